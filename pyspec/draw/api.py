@@ -10,7 +10,6 @@ from typing import Protocol
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import find
 from pyspec.draw.analysis.explored import Explored, explore
-from pyspec.draw.analysis.fields import fields_of
 from pyspec.draw.analysis.observed import observe
 from pyspec.draw.diagrams import chain, chart, machine, quotient, snapshot
 from pyspec.draw.diagrams import protocol_map as map_
@@ -21,6 +20,7 @@ from pyspec.lang.queries.projection import MODEL, Projection, load_projected, pa
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.traces.charts.fields import fields_of
 from pyspec.model.traces.trace import Step, Trace
 
 #: The default limits for exploring a state graph.

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 
 from pyspec.base.words import plural
 from pyspec.draw import Diagram
-from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.diagrams.quotient import LABEL_WIDTH, NODE_WIDTH, columns
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
@@ -25,6 +24,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
 from pyspec.model.traces.text import show_in
 from pyspec.model.traces.trace import Step, Trace

@@ -19,6 +19,8 @@ from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.output.mermaid import MAX_EDGES, chart_mermaid, graph_mermaid
 from pyspec.lang.text.lexer import HARD
 from pyspec.model.traces.mermaid import escaped, identifier, participant
+from tests.draw.specs import QUEUE
+from tests.draw.traces import crashing, found
 
 Parse = Callable[[list[str]], list[dict[str, Any]]]
 KEYWORDS = (
@@ -46,15 +48,15 @@ invariant unheard: all n in Node: not n.greeted
 model ci: Node = {{{word}, other}}
 """
     phases = f"protocol p\nenum Place: idle, {word}\nvar at: Place = idle\naction go(p: Place): at = p\n"
-    found = []
+    texts = []
     for source in (text, phases + "invariant stays: at == idle\nmodel ci\n"):
         model = pyspec.load(text=source)
         trace = model.check(engine="python").properties[0].trace
         assert trace is not None
         pictures = [draw.message_chart(trace), draw.protocol_map(model.instance)]
         pictures += draw.state_machines(model.instance, look=False)
-        found += [trace.to_mermaid(), *(picture.mermaid() for picture in pictures)]
-    return found
+        texts += [trace.to_mermaid(), *(picture.mermaid() for picture in pictures)]
+    return texts
 
 
 def graph_of(text: str, edges: int = 1) -> Graph:
@@ -70,6 +72,28 @@ def chart_of(text: str, loop_start: int | None = None) -> Chart:
 def test_keywords_are_not_identifiers() -> None:
     chart = named_diagrams("critical")[0]
     assert "participant critical_ as critical" in chart and "critical_->>other_: Hello" in chart
+
+
+TICKING = """protocol ticking
+role Client:
+    left: 0..2 in {1, 2}
+var now: 0..2 = 0
+action tick:
+    now += 1
+    for c in Client: c.left -= 1
+invariant in_time: all c in Client: c.left > 0
+model ci: Client = 1
+"""
+
+
+def test_a_report_shows_the_changes_of_a_step_outside_roles() -> None:
+    chart = found(TICKING, "in_time").to_mermaid()
+    assert all(part in chart for part in ("left = 1", "Note over Client1: left: 1 → 0", "now: 0 → 1", "is false"))
+
+
+def test_reports_and_diagrams_have_the_same_chart() -> None:
+    for trace in (found(TICKING, "in_time"), found(QUEUE, "all_acked"), crashing()):
+        assert draw.message_chart(trace).mermaid().endswith(f"---\n{trace.to_mermaid()}")
 
 
 def test_syntax_in_a_text_is_escaped() -> None:

@@ -104,7 +104,8 @@ def test_mermaid(trace: Trace) -> None:
     assert lines[0] == "sequenceDiagram"
     assert lines[1:3] == ["participant Server1", "participant Server2"]
     assert "Server1->>Server2: Vote(term=1, granted=true)" in lines
-    assert any(line.startswith("Note over Server1: Server1.ask") for line in lines)
+    assert any(line.startswith("Note over Server1: 1. ask<br/>term: 0 → 1") for line in lines)
+    assert "Server2-xServer1: Vote(term=1, granted=true)" in lines
 
 
 def test_html_is_escaped(trace: Trace) -> None:

@@ -10,7 +10,6 @@ from typing import Literal, get_args
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
 from pyspec.draw.analysis.loops import Seen
 from pyspec.draw.analysis.observed import Observed
-from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap_names
 from pyspec.draw.measures.sizes import LABEL
@@ -20,6 +19,7 @@ from pyspec.lang.core.walk import descendants
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.concrete import spent_from_the_start
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 
 GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels

@@ -6,7 +6,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from pyspec.draw.analysis.parties import GLOBAL, Parties, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL
@@ -14,6 +13,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import children, descendants
 from pyspec.lang.queries.unparse import type_text
+from pyspec.model.traces.charts.parties import GLOBAL, Parties, action_text, parties
 
 DETAIL_WIDTH = 190.0
 MOST_EDGES = 22  # with more edges between actions and variables, only writes are drawn

@@ -12,13 +12,13 @@ from dataclasses import dataclass, field
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
 from pyspec.draw.analysis.explored import Explored
-from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.values import Atom, Map, Value, sort_key
+from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Trace
 

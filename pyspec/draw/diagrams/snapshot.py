@@ -7,15 +7,15 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from pyspec.draw.analysis.fields import Fields
-from pyspec.draw.analysis.flights import Flights, Message
-from pyspec.draw.analysis.parties import GLOBAL, actors, nodes, parties
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value, show
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.charts.fields import Fields
+from pyspec.model.traces.charts.flights import Flights, Message
+from pyspec.model.traces.charts.parties import GLOBAL, actors, nodes, parties
 from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Step, Trace
 

@@ -28,12 +28,6 @@ HUES: Final[dict[str, tuple[tuple[str, str], tuple[str, str], tuple[str, str]]]]
     "pink": (("#fbe7f0", "#451d31"), ("#b8437c", "#ef86b5"), ("#701c46", "#fad3e4")),
     "grey": (("#eef0f3", "#2a2f37"), ("#6b7685", "#8d97a5"), ("#333c49", "#d9dde3")),
 }
-ROLE_HUES: Final = ("blue", "orange", "green", "purple", "teal", "pink")
-
-
-def hue(number: int | None) -> str:
-    """The hue of the role with this index; grey for None."""
-    return "grey" if number is None else ROLE_HUES[number % len(ROLE_HUES)]
 
 
 def colour(ink: str, dark: bool = False) -> str:

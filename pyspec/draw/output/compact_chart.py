@@ -10,11 +10,11 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final, Literal
 
-from pyspec.draw.analysis.parties import GLOBAL
 from pyspec.draw.diagrams.chart import Arrow, Chart, Lane, Row
 from pyspec.draw.measures.metrics import GLUE, widest, width, wrap
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.lanes import cross
+from pyspec.model.traces.charts.parties import GLOBAL
 
 TEXT: Final = 11.5
 LINE: Final = 13.0

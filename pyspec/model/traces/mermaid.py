@@ -1,12 +1,17 @@
-"""Traces as Mermaid sequence diagrams: an arrow for each message received, a note for each other step."""
+"""Writes message charts as Mermaid sequence diagrams, for reports and for `pyspec diagram`."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
-from pyspec.model.data.values import Atom, Rec, Value
-from pyspec.model.traces.steps import Step, TraceData
-from pyspec.model.traces.text import bare, changes, label, message_of
+from pyspec.model.traces.charts.builder import ChartBuilder
+from pyspec.model.traces.charts.chart import Chart, Lane, Row
+from pyspec.model.traces.charts.fields import Fields
+from pyspec.model.traces.charts.flights import Flights
+from pyspec.model.traces.charts.parties import GLOBAL
+from pyspec.model.traces.steps import TraceData
+from pyspec.model.traces.text import explanation
 
 #: What Mermaid would take for syntax inside a text.
 _SPECIAL = re.compile(
@@ -32,46 +37,61 @@ def identifier(name: str) -> str:
     return f"_{name.encode(errors='replace').hex()}_"
 
 
-def participant(name: str) -> str:
+def escaped_lines(lines: Sequence[str]) -> str:
+    """Escape a text of several lines."""
+    return "<br/>".join(map(escaped, lines or [""]))
+
+
+def participant(name: str, title: str | None = None) -> str:
     """The statement that declares a participant."""
-    alias = "" if identifier(name) == name else f" as {escaped(name)}"
+    title = name if title is None else title
+    alias = "" if identifier(name) == title else f" as {escaped(title)}"
     return f"    participant {identifier(name)}{alias}"
 
 
-def mermaid(trace: TraceData) -> str:
-    """The text of a sequence diagram; participants in the order of their first appearance."""
-    statements: list[tuple[str | None, str]] = []  # the part before the colon (None: a note over all), and the text
-    people: list[str] = []
-    before = trace.states()[0] if trace.states() else None
-    for step in trace.steps[1:]:
-        who, text = _step(trace, step)
-        people = list(dict.fromkeys([*people, *who]))
-        ids = [identifier(name) for name in who]
-        statements.append(("->>".join(ids) if len(ids) == 2 else f"Note over {ids[0]}" if ids else None, text))
-        if before is not None and step.state is not None and who:
-            local = [text for text in changes(before, step.state, trace.instance) if text.startswith(f"{who[-1]}.")]
-            statements += [(f"Note over {ids[-1]}", ", ".join(local))] if local else []
-        before = step.state or before
-    people = people or ["system"]
-    everyone = "Note over " + ",".join(dict.fromkeys(map(identifier, (people[0], people[-1]))))
-    body = [f"    {head or everyone}: {escaped(text)}" for head, text in statements]
-    return "\n".join(["sequenceDiagram", *map(participant, people), *body]) + "\n"
+def mermaid(trace: TraceData, because: Sequence[str] | None = None) -> str:
+    """The sequence diagram of a trace. `because` is its explanation, if that is known already.
+
+    Every report has one, so no step is evaluated again: the messages that guards read have no arrows.
+    """
+    if trace.instance is None or not trace.steps:
+        rows = tuple(Row(number, GLOBAL, repr(step), "action") for number, step in enumerate(trace.steps[1:], 1))
+        return sequence_diagram(Chart("", "", "", (Lane(GLOBAL, "grey"),), rows, trace.loop_start))
+    spec = trace.instance.spec
+    state = trace.steps[0].state
+    alone = len(trace.steps) == 1 or trace.start != TraceData.start
+    fixed = set() if alone else {var.name for var in spec.vars if var.init is not None}
+    first = [name for name in (state.values() if state is not None else ()) if name not in fixed]
+    because = explanation(trace) if because is None else because
+    return sequence_diagram(ChartBuilder(trace, Fields(), Flights(spec)).chart("", "", first, because))
 
 
-def _step(trace: TraceData, step: Step) -> tuple[list[str], str]:
-    """The participants of a step (two for a sender and a receiver), and its text."""
-    shown: list[tuple[str, Value]] = list(step.args)
-    message = message_of(shown)
-    action = trace.instance.action(step.action) if trace.instance is not None and step.action else None
-    if message is not None and action is not None and action.kind == "handler":
-        fields = dict(zip(message._names, message._values, strict=True))
-        me = next((value for name, value in shown if name == "self"), fields.get("to"))
-        sender = fields.get("from")
-        if isinstance(me, Atom) and isinstance(sender, Atom):
-            return [sender.name, me.name], bare(message)
-        if isinstance(me, Atom):
-            return [me.name], f"receives {bare(message)}"
-    actor = next((value for name, value in shown if isinstance(value, Atom)), None)
-    if actor is not None and not isinstance(message, Rec):
-        return [actor.name], label(trace, step)
-    return [], label(trace, step)
+def sequence_diagram(chart: Chart) -> str:
+    """A chart without its title; messages are drawn where they are received."""
+    lines = ["sequenceDiagram", *(participant(lane.name, lane.title) for lane in chart.lanes)]
+    ends = [identifier(lane.name) for lane in (*chart.lanes[:1], *chart.lanes[1:][-1:])]
+    everyone = f"    Note over {','.join(ends)}"
+    looping = False
+    for row in chart.rows:
+        if not looping and chart.loop_start is not None and row.number > chart.loop_start:
+            lines.append("    loop forever")
+            looping = True
+        lines += (f"    {line}" for line in _row_lines(row))
+    if looping:
+        lines.append("    end")
+    elif chart.loop_start is not None and ends:
+        lines.append(f"{everyone}: then stuttering forever")
+    if chart.verdict and ends:
+        lines.append(f"{everyone}: {escaped_lines(chart.verdict)}")
+    return "\n".join(lines) + "\n"
+
+
+def _row_lines(row: Row) -> list[str]:
+    signs = {"received": "->>", "read": "-->>", "lost": "-x"}
+    lines = [f"{identifier(a.source)}{signs[a.kind]}{identifier(a.target)}: {escaped(a.text)}" for a in row.arrows]
+    changed = {row.lane: [f"{row.number}. {row.text}", *(f"sends {text}" for text in row.unreceived)]}
+    if row.kind == "failed":
+        changed[row.lane].append("evaluation fails here")
+    for lane, text in row.changes:
+        changed.setdefault(lane, []).append(text)
+    return lines + [f"Note over {identifier(lane)}: {escaped_lines(texts)}" for lane, texts in changed.items()]

@@ -49,8 +49,12 @@ def of_trace(trace: Trace | None) -> TraceReport | None:
     """Returns a trace as JSON, with its readable form under "text"."""
     if trace is None:
         return None
-    chart = trace.to_mermaid() if trace.instance is not None else ""
-    return {"length": len(trace.steps) - 1, **trace.to_json(), "text": trace.text(), "mermaid": chart}
+    from pyspec.model.traces.mermaid import mermaid
+
+    fields = trace.to_json()
+    because = fields["failing"]["because"] if isinstance(fields["failing"], dict) else ()
+    chart = mermaid(trace, because) if trace.instance is not None else ""
+    return {"length": len(trace.steps) - 1, **fields, "text": trace.text(), "mermaid": chart}
 
 
 def of_property(result: PropertyResult) -> PropertyReport:

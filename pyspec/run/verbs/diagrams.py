@@ -14,11 +14,11 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.files import write_whole
 from pyspec.base.source import Span
 from pyspec.draw import api, saved
-from pyspec.draw.analysis.fields import fields_of
 from pyspec.draw.measures import page
 from pyspec.draw.outdated import open_trace
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
+from pyspec.model.traces.charts.fields import fields_of
 from pyspec.run.reports import exits
 from pyspec.run.reports.schema import Report
 from pyspec.run.search import tla

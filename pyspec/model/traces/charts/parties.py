@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from pyspec.draw.measures.theme import hue
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance
 
 GLOBAL = "global"
+#: The names of the parties' colours, in declaration order. The theme of a diagram gives them their values.
+ROLE_HUES = ("blue", "orange", "green", "purple", "teal", "pink")
 
 
 @dataclass(frozen=True)
@@ -24,7 +25,7 @@ class Parties:
 
     def hue(self, name: str) -> str:
         """The colour of a party, which is the same in every diagram of the specification."""
-        return hue(self.names.index(name) if name in self.names else None)
+        return ROLE_HUES[self.names.index(name) % len(ROLE_HUES)] if name in self.names else "grey"
 
     def of_sort(self, sort: str) -> str | None:
         """The party whose members are of this sort; the first, if several roles share it."""

@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
 from dataclasses import dataclass, field
-from itertools import pairwise
 
-from pyspec.draw.analysis.parties import GLOBAL
-from pyspec.draw.analysis.readings import reads_of
-from pyspec.draw.analysis.witnesses import Read, Witnesses
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
+from pyspec.model.traces.charts.parties import GLOBAL
+from pyspec.model.traces.steps import Step
 from pyspec.model.traces.text import bare
-from pyspec.model.traces.trace import Step
 
 Sent = tuple[int, str]  # the step's number and its lane
 
@@ -34,8 +30,6 @@ class Flights:
     """Tracks the messages of one trace, step by step."""
 
     def __init__(self, spec: core.Spec) -> None:
-        self._spec = spec
-        self._witnesses = Witnesses(spec)
         self._consumed = {info.var: info.network != "set" for info in spec.messages}
         self._infos = {info.type.name: info for info in spec.messages}
         self._open: dict[Message, list[Sent]] = {}
@@ -47,19 +41,9 @@ class Flights:
         found = self.content(state) if state is not None else Counter[Message]()
         self._open = {message: [(0, message.sender or GLOBAL)] * count for message, count in found.items()}
 
-    def prefer_needed(self, steps: Sequence[Step]) -> None:
-        """Notes the forged messages that some step cannot do without. A step that accepts any of several then shows
-        one of these, so that a Byzantine node sends no more than it must."""
-        for last, step in pairwise(steps):
-            action = next((one for one in self._spec.actions if one.name == step.action), None)
-            if action is not None and action.kind != "fault" and last.state is not None:
-                found = self._reads(action, step, last.state)
-                self._witnesses.preferred |= {read.message for read in found if read.forged and read.needed}
-
-    def _reads(self, action: core.Action, step: Step, before: State) -> tuple[Read, ...]:
-        if step.state is None:
-            return ()
-        return reads_of(self._spec, self._witnesses, action, dict(step.args), before.values(), step.state.values())
+    def reads(self, action: core.Action, step: Step, before: State) -> list[Message]:
+        """The messages that a step reads in the network. Finding them is costly, so only a subclass does."""
+        return []
 
     def content(self, state: State) -> Counter[Message]:
         """The messages in the network."""
@@ -78,12 +62,7 @@ class Flights:
         found: list[tuple[Message, Sent | None, str]] = []
         if message is not None:
             found.append((message, self._take(message, self._consumed[message.var]), "received"))
-        for read in self._reads(action, step, before):
-            seen = _of_case(read.var, read.ends, read.message) if read.ends else _of_record(read.var, read.message)
-            if read.forged:
-                self._witnesses.preferred.add(read.message)
-            if seen != message:
-                found.append((seen, self._take(seen, False), "read"))
+        found += [(one, self._take(one, False), "read") for one in self.reads(action, step, before) if one != message]
         return found
 
     def _take(self, message: Message, consumed: bool) -> Sent | None:
@@ -99,14 +78,14 @@ class Flights:
         values = dict(step.args)
         for value in values.values():
             if isinstance(value, Rec) and value._name in self._infos:
-                return _of_record(self._infos[value._name].var, value)
+                return of_record(self._infos[value._name].var, value)
         sender, receiver = values.get("sender"), values.get("self", values.get("receiver"))
         var = self._infos[action.message].var if action.message in self._infos else _channel(action, self._consumed)
         queues = before.values().get(var) if var is not None else None
         if isinstance(queues, Map) and isinstance(sender, Atom) and isinstance(receiver, Atom):
             queue = queues.get((sender, receiver))
             if isinstance(queue, tuple) and queue:
-                return _of_case(str(var), (sender, receiver), queue[0])
+                return of_case(str(var), (sender, receiver), queue[0])
         return None
 
     def departures(
@@ -131,24 +110,26 @@ class Flights:
 
 def _messages(var: str, value: Value) -> Counter[Message]:
     if isinstance(value, frozenset):
-        return Counter(_of_record(var, one) for one in value if isinstance(one, Rec))
+        return Counter(of_record(var, one) for one in value if isinstance(one, Rec))
     if isinstance(value, Bag):
-        return Counter({_of_record(var, one): n for one, n in value.counts() if isinstance(one, Rec)})
+        return Counter({of_record(var, one): n for one, n in value.counts() if isinstance(one, Rec)})
     found: Counter[Message] = Counter()
     if isinstance(value, Map):
         for ends, queue in value.items():
             assert isinstance(ends, tuple) and isinstance(queue, tuple)
-            found.update(_of_case(var, ends, one) for one in queue)
+            found.update(of_case(var, ends, one) for one in queue)
     return found
 
 
-def _of_record(var: str, message: Rec) -> Message:
+def of_record(var: str, message: Rec) -> Message:
+    """A message of a set or a bag."""
     ends = [message[word] if word in message._names else None for word in ("from", "to")]
     sender, receiver = (one.name if isinstance(one, Atom) else None for one in ends)
     return Message(bare(message), sender, receiver, var, message)
 
 
-def _of_case(var: str, ends: tuple[Value, ...], message: Value) -> Message:
+def of_case(var: str, ends: tuple[Value, ...], message: Value) -> Message:
+    """A message of the channel between two nodes."""
     assert isinstance(message, Rec) and isinstance(ends[0], Atom) and isinstance(ends[1], Atom)
     return Message(bare(message), ends[0].name, ends[1].name, var, message)
 
