@@ -56,7 +56,10 @@ def _table(reports: Sequence[ModelReport], result: RunResult) -> Iterator[str]:
         own = RunResult(tuple(o for o in result.failures if (o.spec, o.suite) == (r["file"], suite_of(r))))
         states = f"{r['distinct']:,}" if r["verdict"] != "error" else ""
         model = r["model"] if r["verdict"] != "error" else ""
-        yield f"| {inline(r['protocol'])} | {inline(model)} | {label(r, own.exit_code)} | {states} |"
+        verdict = label(r, own.exit_code)
+        if verdict == "violated" and own.ok:
+            verdict = "violated, as expected"
+        yield f"| {inline(r['protocol'])} | {inline(model)} | {verdict} | {states} |"
     if len(reports) > MOST_ROWS:
         yield f"\n... and {len(reports) - MOST_ROWS} more searches."
 
