@@ -40,3 +40,35 @@ def test_a_summary_tells_an_expected_violation(
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
     assert guarded(["check", "counter.pspec", "-m", model, "--github", "--engine", "python"]) == code
     assert f"| counter | {model} | {verdict} |" in Path("summary.md").read_text(encoding="utf-8")
+
+
+def draw(capsys: pytest.CaptureFixture[str], *arguments: str, form: str = "mermaid") -> str:
+    capsys.readouterr()
+    assert guarded(["diagram", *arguments, "-f", form, "-o", "-"]) == 0
+    return capsys.readouterr().out
+
+
+NESTED = """protocol nested
+network set
+message Vote(view: 0..1, log: seq[bool, 2]) from Node
+message Proof(votes: set[Vote], round: 0..1) from Node
+role Node:
+    kept: set[Vote] = {}
+    action vote: send Vote(1, [true, false])
+    action collect(got in subsets(network.Vote)):
+        when len(got) == 2
+        kept = got
+        send Proof(got, 1)
+reachable collected: exists n in Node: n.kept != {}
+model ci: Node = 2
+"""
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize(("fields", "inner"), [("kept,Vote", ""), ("kept,Vote.view,Proof.votes", "view=1, ")])
+def test_fields_apply_to_messages_within_values(fields: str, inner: str, capsys: pytest.CaptureFixture[str]) -> None:
+    Path("nested.pspec").write_text(NESTED)
+    chart = draw(capsys, "nested.pspec", "--reach", "collected", "--fields", fields)
+    votes = f"{{Vote({inner}from=Node1), Vote({inner}from=Node2)}}"
+    assert f"collect({votes})" in chart and f"Proof(votes={votes}" in chart and "kept" in chart
+    assert "log" not in chart and ("round" in chart) == (not inner)

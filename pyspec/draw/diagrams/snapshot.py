@@ -157,9 +157,9 @@ class _Builder:
         short = var.name.rpartition(".")[2] if var.kind != "budget" else f"{var.name.partition('.')[2]} left"
         if isinstance(value, Map) and isinstance(old, Map) and isinstance(var.type, ty.Map) and self._owned(value):
             for key in value:
-                yield show(key), _entry(self.spec, short, value[key], old[key], var.type.value)
+                yield show(key), self._entry(short, value[key], old[key], var.type.value)
         else:
-            yield GLOBAL, _entry(self.spec, short, value, old, var.type)
+            yield GLOBAL, self._entry(short, value, old, var.type)
 
     def _owned(self, value: Map) -> bool:
         return bool(value) and all(isinstance(key, Atom) and key.name in self.nodes for key in value)
@@ -175,12 +175,12 @@ class _Builder:
             fresh = count > old[message]
             if fresh and sender is None:
                 sender = self.actor
-            text = self.fields.label(message.record, message.text)
+            text = self.fields.trim(message.text)
             found.setdefault(str(owner), []).append(Letter(text, sender, message.receiver, count, fresh))
         for letters in found.values():
             letters.sort(key=lambda letter: (letter.sender or "", letter.text))
         return found
 
-
-def _entry(spec: core.Spec, name: str, value: Value, old: Value, of: ty.Type) -> Entry:
-    return Entry(name, show_in(spec, value, of), show_in(spec, old, of) if old != value else None)
+    def _entry(self, name: str, value: Value, old: Value, of: ty.Type) -> Entry:
+        now, before = (self.fields.trim(show_in(self.spec, one, of)) for one in (value, old))
+        return Entry(name, now, before if old != value else None)

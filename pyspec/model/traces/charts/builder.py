@@ -86,6 +86,7 @@ class ChartBuilder:
             yield Row(0, news[0][0], self.trace.start, "start", (), (), tuple(news))
 
     def _on_lane(self, line: str) -> tuple[str, str]:
+        line = self.fields.trim(line)
         return _place(line, self.nodes) or (GLOBAL, _pretty(line))
 
     # ---------------------------------------------------------------------------------------------- rows
@@ -117,10 +118,10 @@ class ChartBuilder:
             for m, sent, kind in arrows
         )
         kind = "failed" if step.state is None else _kind(action)
-        yield Row(number, lane, self._text(action, step, bool(found)), kind, found, (), news)
+        yield Row(number, lane, self.fields.trim(self._text(action, step, bool(found))), kind, found, (), news)
 
     def _label(self, message: Message) -> str:
-        return self.fields.label(message.record, message.text)
+        return self.fields.trim(message.text)
 
     def _source(self, message: Message, sent: tuple[int, str] | None) -> str:
         if sent is not None and sent[1] in (*self.nodes, GLOBAL):

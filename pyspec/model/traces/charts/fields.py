@@ -3,12 +3,23 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import core
-from pyspec.model.data.values import Rec, show
+
+#: The parts of a printed value: a bracket with the name before it, a separator, a word, or any other character.
+_TOKEN = re.compile(r"(?:\w+\.)*\w*\(|, |\w+|.", re.DOTALL)
+
+
+class _Bracket(NamedTuple):
+    """An open bracket, and the items that follow it so far."""
+
+    opening: str
+    parts: list[str]
 
 
 @dataclass(frozen=True)
@@ -22,13 +33,30 @@ class Fields:
         """Whether a variable is shown."""
         return usually if self.variables is None else var.name in self.variables
 
-    def label(self, message: Rec | None, usual: str) -> str:
-        """The text of a message, with its chosen fields."""
-        if message is None or message._name not in self.messages:
-            return usual
-        chosen = (name for name in message._names if name in self.messages[message._name])
-        inner = ", ".join(f"{name}={show(message[name])}" for name in chosen)
-        return f"{message._name}({inner})" if inner else message._name
+    def trim(self, text: str) -> str:
+        """A text of values, with only the chosen fields of each message in it, at any depth. A sender stays, since
+        it tells the messages of a set apart."""
+        if not self.messages:
+            return text
+        open_brackets = [_Bracket("", [""])]
+        for token in _TOKEN.findall(text):
+            if token[-1] in "([{":
+                open_brackets.append(_Bracket(token, [""]))
+            elif token in ")]}" and len(open_brackets) > 1:
+                closed = self._close(open_brackets.pop(), token)
+                open_brackets[-1].parts[-1] += closed
+            elif token == ", ":
+                open_brackets[-1].parts.append("")
+            else:
+                open_brackets[-1].parts[-1] += token
+        return "".join(one.opening + ", ".join(one.parts) for one in open_brackets)
+
+    def _close(self, bracket: _Bracket, closing: str) -> str:
+        name = bracket.opening.removesuffix("(")
+        if name not in self.messages:
+            return bracket.opening + ", ".join(bracket.parts) + closing
+        kept = [part for part in bracket.parts if part.partition("=")[0] in self.messages[name] | {"from"}]
+        return f"{name}({', '.join(kept)})" if kept else name
 
 
 def fields_of(spec: core.Spec, names: str | Iterable[str] | None) -> Fields:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from pyspec.lang import core
 from pyspec.model.data.state import State
@@ -23,7 +23,6 @@ class Message:
     sender: str | None
     receiver: str | None
     var: str
-    record: Rec | None = field(default=None, compare=False)
 
 
 class Flights:
@@ -125,13 +124,13 @@ def of_record(var: str, message: Rec) -> Message:
     """A message of a set or a bag."""
     ends = [message[word] if word in message._names else None for word in ("from", "to")]
     sender, receiver = (one.name if isinstance(one, Atom) else None for one in ends)
-    return Message(bare(message), sender, receiver, var, message)
+    return Message(bare(message), sender, receiver, var)
 
 
 def of_case(var: str, ends: tuple[Value, ...], message: Value) -> Message:
     """A message of the channel between two nodes."""
     assert isinstance(message, Rec) and isinstance(ends[0], Atom) and isinstance(ends[1], Atom)
-    return Message(bare(message), ends[0].name, ends[1].name, var, message)
+    return Message(bare(message), ends[0].name, ends[1].name, var)
 
 
 def _channel(action: core.Action, consumed: dict[str, bool]) -> str | None:
