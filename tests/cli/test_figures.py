@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -72,3 +73,10 @@ def test_fields_apply_to_messages_within_values(fields: str, inner: str, capsys:
     votes = f"{{Vote({inner}from=Node1), Vote({inner}from=Node2)}}"
     assert f"collect({votes})" in chart and f"Proof(votes={votes}" in chart and "kept" in chart
     assert "log" not in chart and ("round" in chart) == (not inner)
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("kind", ["--graph", "--by=x", "--machine", "--property=small"])
+def test_a_caption_names_overrides_and_flaws(kind: str, capsys: pytest.CaptureFixture[str]) -> None:
+    svg = draw(capsys, "counter.pspec", kind, "-c", "TOP=1", "--flaw", "jumps", form="svg")
+    assert "model ci with TOP = 1, the flaw jumps" in " ".join(re.findall(">([^<]+)</text>", svg))

@@ -4,10 +4,12 @@ and the variables in which initial states differ."""
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import pairwise
 
 from pyspec.draw.analysis.readings import reads_of
 from pyspec.draw.analysis.witnesses import Read, Witnesses
+from pyspec.draw.diagrams.captions import describe_model
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
@@ -28,7 +30,10 @@ def chart(trace: Trace, name: str, title: str, fields: Fields | None = None) -> 
     if byzantine_nodes(trace.instance.spec, trace.steps[0].state):
         flights.prefer_needed(trace.steps)
     first = _list_telling_variables(trace, trace.instance)
-    return ChartBuilder(trace, fields or Fields(), flights).chart(name, title, first, trace.explanation())
+    found = ChartBuilder(trace, fields or Fields(), flights).chart(name, title, first, trace.explanation())
+    if trace.instance.overridden or any(f"flaw {flaw}" not in title for flaw in trace.instance.flaws):
+        return replace(found, notes=(*found.notes, f"A run of {describe_model(trace.instance)}."))
+    return found
 
 
 def _list_telling_variables(trace: Trace, instance: Instance) -> list[str]:

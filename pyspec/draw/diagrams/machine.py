@@ -10,6 +10,7 @@ from typing import Literal, get_args
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
 from pyspec.draw.analysis.loops import Seen
 from pyspec.draw.analysis.observed import Observed
+from pyspec.draw.diagrams.captions import describe_model
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap_names
 from pyspec.draw.measures.sizes import LABEL
@@ -23,7 +24,7 @@ from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 
 GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels
-MODEL = "Transitions that do not occur in model {} are omitted."
+MODEL = "Transitions that do not occur in {} are omitted."
 DOUBT = "Dashed: no guard forbids the transition, but it did not occur in the explored states."
 #: How often an action assigns a node the value that it has, and also assigns another variable.
 Stays = Literal["never", "sometimes", "always"]
@@ -166,16 +167,18 @@ def machine(
         ),
         edges=tuple(_edges(spec, kept, set(doubtful))),
         kind="machine",
-        notes=tuple(_notes(doubtful, lost, instance if kept != list(every) else None)),
+        notes=tuple(_notes(doubtful, lost, instance, omits=kept != list(every))),
         key=("dashed: not found in the explored states",) if doubtful else (),
     )
 
 
-def _notes(doubtful: list[Move], lost: set[str], instance: Instance | None) -> Iterator[str]:
+def _notes(doubtful: list[Move], lost: set[str], instance: Instance | None, *, omits: bool) -> Iterator[str]:
     if doubtful:
         yield DOUBT
-    elif instance is not None:
-        yield MODEL.format(instance.model.name)
+    if instance is not None and omits and not doubtful:
+        yield MODEL.format(describe_model(instance))
+    elif instance is not None and (instance.overridden or instance.flaws):
+        yield f"Drawn for {describe_model(instance)}."
     if lost:
         yield f"Never reached: {', '.join(sorted(lost))}."
 

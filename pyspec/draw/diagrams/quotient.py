@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
 from pyspec.draw.analysis.explored import Explored
+from pyspec.draw.diagrams.captions import describe_model
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
@@ -163,7 +164,8 @@ picture = diagram  # its name in 0.2.0
 
 
 def _about(explored: Explored, request: Request) -> str:
-    of = f"{len(explored.states):,} states and {len(explored.edges) // 3:,} steps of model {request.model}"
+    model = describe_model(explored.instance, request.model)
+    of = f"{len(explored.states):,} states and {len(explored.edges) // 3:,} steps of {model}"
     return f"All {of}." if request.by is None else f"Exact: covers all {of}."
 
 

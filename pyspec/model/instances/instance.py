@@ -51,6 +51,8 @@ class Instance:
     capped: bool = True  # if false, collections may lack a capacity, and the native engine cannot hold them
     #: The actions that the model disables, and that are kept because they may fail before their false guard.
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
+    #: The settings that were given in place of the model's, as `NAME = VALUE`. Only captions use them.
+    overridden: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
 
     @property
     def meant_to_fire(self) -> list[core.Action]:
@@ -107,9 +109,11 @@ def instantiate(
     try:
         make = Concretizer(spec, Given(spec, block, overrides or {}, capped), flaws, most_elements)
         with phase("putting the sizes and constants into the specification"):
-            return _instantiate(make, block, flaws, searched)
+            instance = _instantiate(make, block, flaws, searched)
     except RecursionError:
         raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
+    overridden = tuple(f"{name} = {value}" for name, value in (overrides or {}).items())
+    return dataclasses.replace(instance, overridden=overridden)
 
 
 def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:

@@ -461,7 +461,8 @@ class Maker:
         return report
 
     def _no_trace(self, prop: str, flaws: tuple[str, ...], report: Report, verdict: str) -> Exception:
-        where = f"in model {report['model']}" + (f" with {', '.join(flaws)}" if flaws else "")
+        changes = [*(f"{name} = {value}" for name, value in self.wanted.consts), *flaws]
+        where = f"in model {report['model']}" + (f" with {', '.join(changes)}" if changes else "")
         if report["errors"]:
             first = report["errors"][0]
             return error(first["code"], f"{first['message']} (searching for a trace of {prop} {where})")
