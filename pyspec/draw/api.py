@@ -77,15 +77,24 @@ def protocol_map(model: HasInstance | Instance | core.Spec) -> Diagram:
 
 
 def message_chart(
-    trace: Trace | None, title: str | None = None, name: str | None = None, *, fields: Names = None
+    trace: Trace | None,
+    title: str | None = None,
+    name: str | None = None,
+    *,
+    fields: Names = None,
+    essential: bool = False,
+    goal: str | None = None,
 ) -> Diagram:
     """The message chart of a trace that has an instance, as those from searches do. `fields` chooses the
-    variables and message fields to show. Raises SpecError."""
+    variables and message fields to show. With `essential`, it has only the steps that the violation depends on, or for
+    a trace to a `reachable` property, those that this `goal` depends on. Raises SpecError."""
     if trace is None or trace.instance is None or not trace.steps:
         raise error("E0803", "there is no trace to draw")
     spec = trace.instance.spec
     heading = title or (f"{spec.name}: {trace.failing.name} is violated" if trace.failing else f"{spec.name}: a run")
     name = name or f"{spec.name}-trace"
+    if essential:
+        return Diagram(name, chart.essential_chart(trace, name, heading, fields_of(spec, fields), goal))
     return Diagram(name, chart.chart(trace, name, heading, fields_of(spec, fields)))
 
 

@@ -25,7 +25,7 @@ from pyspec.run.verbs.diagrams import BudgetSpent, Maker, Wanted, no_graphviz
 
 #: Options without a value, and their names in `Wanted`.
 FLAGS: Final = {"machine": "machine", "map": "as_map", "chain": "chain", "graph": "graph", "stutter": "stutter",
-                "compact": "compact"}  # fmt: skip
+                "compact": "compact", "essential": "essential"}  # fmt: skip
 LISTS: Final = {"flaw": "flaws", "reach": "goals", "property": "properties"}
 NUMBERS: Final = {"max-nodes": int, "max-states": int, "max-seconds": float}
 TEXTS: Final = ("by", "model", "fields", "width")

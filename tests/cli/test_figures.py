@@ -80,3 +80,14 @@ def test_fields_apply_to_messages_within_values(fields: str, inner: str, capsys:
 def test_a_caption_names_overrides_and_flaws(kind: str, capsys: pytest.CaptureFixture[str]) -> None:
     svg = draw(capsys, "counter.pspec", kind, "-c", "TOP=1", "--flaw", "jumps", form="svg")
     assert "model ci with TOP = 1, the flaw jumps" in " ".join(re.findall(">([^<]+)</text>", svg))
+
+
+@pytest.mark.compiler
+def test_a_long_chart_offers_to_leave_steps_out(capsys: pytest.CaptureFixture[str]) -> None:
+    Path("long.pspec").write_text(
+        "protocol long\nvar x: 0..30 = 0\naction up: x += 1\ninvariant small: x < 25\nmodel ci\n"
+    )
+    assert guarded(["diagram", "long.pspec", "--property", "small"]) == 0
+    assert "has 25 steps; --essential" in capsys.readouterr().out
+    assert "(0 of 25 steps left out)" in draw(capsys, "long.pspec", "--property", "small", "--essential")
+    assert guarded(["diagram", "long.pspec", "--map", "--essential"]) == 2

@@ -12,6 +12,7 @@ from pyspec.run.reports.text import plain
 
 SUMMARY_LIMIT = 900_000  # bytes; GitHub refuses a summary of more than a mebibyte
 CHART_LIMIT = 40_000  # characters; Mermaid refuses a diagram of more than 50,000
+LONG_CHART = 40  # lines; for a longer chart, the summary says how to get a shorter one
 MOST_CHARTS = 12  # pages with many diagrams are slow to open
 MOST_ROWS = 500  # of the table, so that there is room for the failures
 
@@ -72,6 +73,8 @@ def _failure(o: Outcome, *, charted: bool) -> str:
         lines += ["", f"{ticks}{pad}{place}{pad}{ticks}"]
     if charted and o.chart and len(o.chart) <= CHART_LIMIT:
         lines += ["", fenced("mermaid", o.chart.rstrip())]
+    if o.chart.count("\n") > LONG_CHART:
+        lines += ["", "`pyspec diagram --essential` draws only the steps and messages that a violation depends on."]
     if o.story:
         block = fenced("diff" if o.code == "snapshot" else "text", o.excerpt)
         title = "step by step" if o.chart else "details"

@@ -7,10 +7,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise
 
+from pyspec.base.words import plural
+from pyspec.draw.analysis.essential import find_essential
 from pyspec.draw.analysis.readings import reads_of
 from pyspec.draw.analysis.witnesses import Read, Witnesses
 from pyspec.draw.diagrams.captions import describe_model
 from pyspec.lang import core
+from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
@@ -20,7 +23,7 @@ from pyspec.model.traces.charts.fields import Fields
 from pyspec.model.traces.charts.flights import Flights, Message, of_case, of_record
 from pyspec.model.traces.trace import Step, Trace
 
-__all__ = ["Arrow", "Chart", "Lane", "Row", "chart"]
+__all__ = ["Arrow", "Chart", "Lane", "Row", "chart", "essential_chart"]
 
 
 def chart(trace: Trace, name: str, title: str, fields: Fields | None = None) -> Chart:
@@ -34,6 +37,35 @@ def chart(trace: Trace, name: str, title: str, fields: Fields | None = None) -> 
     if trace.instance.overridden or any(f"flaw {flaw}" not in title for flaw in trace.instance.flaws):
         return replace(found, notes=(*found.notes, f"A run of {describe_model(trace.instance)}."))
     return found
+
+
+def essential_chart(trace: Trace, name: str, title: str, fields: Fields, goal: str | None) -> Chart:
+    """The chart of the steps and messages that the violation, or else the goal, depends on. The steps keep their
+    numbers, and the title says how much is left out."""
+    assert trace.instance is not None
+    spec = trace.instance.spec
+    target = trace.failing.name if trace.failing is not None else goal
+    prop = next((one for one in spec.properties if one.name == target), None)
+    if prop is not None and trace.failing is None and prop.kind != "reachable":
+        prop = None
+    kept = find_essential(trace, prop) if prop is not None else None
+    if prop is None or kept is None:
+        return chart(trace, name, f"{title} (all steps: this kind of run cannot be shortened)", fields)
+    found = chart(replace(trace, steps=tuple(kept.values())), name, title, fields)
+    read = variables_read(prop, {function.name: function for function in spec.functions})
+    # What nobody receives still matters to a property of the network, and to a deadlock.
+    watched = prop.kind == "deadlock_free" or any(info.var in read for info in spec.messages)
+    unread = 0 if watched else sum(len(row.unreceived) for row in found.rows)
+    numbers = list(kept)
+    rows = tuple(_renumber(row if watched else replace(row, unreceived=()), numbers) for row in found.rows)
+    left_out = f"{len(trace.steps) - len(kept)} of {plural(len(trace), 'step')}"
+    left_out += f" and {plural(unread, 'unread message')}" if unread else ""
+    return replace(found, title=f"{title} ({left_out} left out)", rows=rows)
+
+
+def _renumber(row: Row, numbers: Sequence[int]) -> Row:
+    arrows = tuple(one if one.sent_in is None else replace(one, sent_in=numbers[one.sent_in]) for one in row.arrows)
+    return replace(row, number=numbers[row.number], arrows=arrows)
 
 
 def _list_telling_variables(trace: Trace, instance: Instance) -> list[str]:

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from pyspec.run.search.runner import Request
 
 CURRENT = "up to date"
+LONG = 20  # for a chart of more steps, a note offers --essential
 SMALL = 30  # --all includes a state graph of at most this many states
 #: Suffixes of image formats that pyspec cannot write. As the value of -o, they are not meant as a folder's name.
 UNSUPPORTED = frozenset([
@@ -73,6 +74,7 @@ class Wanted:
     compact: bool = False
     width: str | None = None
     fields: str | None = None
+    essential: bool = False
 
     @classmethod
     def of(cls, spec: str, asked: dict[str, Any]) -> Wanted:
@@ -93,6 +95,8 @@ class Wanted:
             raise UsageError(f"the compact style needs one of the formats {', '.join(IMAGES)}")
         if made.fields is not None and made.static and not (made.machine or made.charts):
             raise UsageError("--fields applies to message charts and state machines; project a state graph with --by")
+        if made.essential and not (made.goals or made.properties or made.traces or made.flaw_charts or made.all_to):
+            raise UsageError("--essential needs --flaw, --property, --reach, --trace or --all")
         return made
 
     @property
@@ -400,15 +404,19 @@ class Maker:
             runs = graphing.witnesses(stutter=wanted.stutter, most=wanted.max_nodes)
             for number, (pair, trace) in enumerate(runs.items(), 1):
                 edge = f"{self.name}-edge-{number:03}"
-                chart = self._chart(trace, f"{self.name}: a shortest run to an edge of the graph", edge)
+                title = f"{self.name}: a shortest run to an edge of the graph"
+                chart = api.message_chart(trace, title, edge, fields=wanted.fields)
                 yield dataclasses.replace(chart, name=f"{wanted.witness}/{edge}" if wanted.witness != "." else edge)
                 links[pair] = f"{wanted.witness}/{edge}.svg"
         yield graphing.picture(stutter=wanted.stutter, most=wanted.max_nodes, links=links)
 
     # --------------------------------------------------------------------------------------------- charts
 
-    def _chart(self, trace: Trace, title: str, name: str) -> Diagram:
-        return api.message_chart(trace, title, name, fields=self.wanted.fields)
+    def _chart(self, trace: Trace, title: str, name: str, goal: str | None = None) -> Diagram:
+        essential = self.wanted.essential
+        if len(trace) > LONG and trace.loop_start is None and not essential:
+            self.notes.append(f"{name} has {len(trace)} steps; --essential shows only what its end depends on.")
+        return api.message_chart(trace, title, name, fields=self.wanted.fields, essential=essential, goal=goal)
 
     def flaw_chart(self, name: str) -> Diagram:
         """Draws the counterexample of a flaw."""
@@ -422,7 +430,7 @@ class Maker:
     def goal_chart(self, name: str) -> Diagram:
         """Draws a run to a goal."""
         trace = self._search(name, self.wanted.flaws, self.wanted.model, None, "holds")
-        return self._chart(trace, f"{self.name}: {name}", f"{self.name}-reach-{name}")
+        return self._chart(trace, f"{self.name}: {name}", f"{self.name}-reach-{name}", name)
 
     def property_chart(self, name: str) -> Diagram:
         """Draws the counterexample of a property."""
@@ -493,7 +501,9 @@ class Maker:
                 instances.append(instantiate(self.spec, model, dict(found.sizes_in(self.spec)), flaws))
         opened = open_trace(found, instances, path)
         self.notes += [f"{path}: {note}" for note in opened.notes]
-        return self._chart(opened.trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}")
+        return self._chart(
+            opened.trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}", found.name
+        )
 
 
 def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = "E0803") -> None:
