@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Literal, get_args
 
 from pyspec.draw.analysis.abstract import Look, TooMany, outcomes
 from pyspec.draw.analysis.loops import Seen
 from pyspec.draw.analysis.observed import Observed
-from pyspec.draw.analysis.parties import GLOBAL, action_text, parties
+from pyspec.draw.diagrams.captions import describe_model
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap_names
 from pyspec.draw.measures.sizes import LABEL
@@ -19,11 +20,14 @@ from pyspec.lang.core.walk import descendants
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.concrete import spent_from_the_start
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 
 GREY = "grey"  # the hue of unreachable states
 LABEL_WIDTH = 170.0  # pixels
-MODEL = "Transitions that do not occur in model {} are omitted."
+MODEL = "Transitions that do not occur in {} are omitted."
 DOUBT = "Dashed: no guard forbids the transition, but it did not occur in the explored states."
+#: How often an action assigns a node the value that it has, and also assigns another variable.
+Stays = Literal["never", "sometimes", "always"]
 
 
 @dataclass(frozen=True)
@@ -67,10 +71,12 @@ def moves(spec: core.Spec, var: core.Var, flaws: tuple[str, ...] = ()) -> tuple[
     found: dict[Move, None] = {}
     for action in spec.actions:
         reach = _pairs(spec, action, var, enum, flaws)
-        for (before, after), loop in reach.items():
+        for (before, after), stays in reach.items():
             guarded = action.kind == "fault" or any((other, after) not in reach for other in enum.members)
-            if before != after or (loop and guarded):
+            if before != after:
                 found[Move(before, after, action.name, guarded)] = None
+            elif stays != "never" and action.kind != "fault":
+                found[Move(before, after, action.name, guarded and stays == "always")] = None
     return tuple(found)
 
 
@@ -81,27 +87,28 @@ def moves_in(instance: Instance, var: core.Var) -> tuple[Move, ...]:
 
 def _pairs(
     spec: core.Spec, action: core.Action, var: core.Var, enum: ty.Enum, flaws: tuple[str, ...]
-) -> dict[tuple[str, str], bool]:
-    """Maps each (before, after) pair of an action to whether it is a self-loop worth showing."""
+) -> dict[tuple[str, str], Stays]:
+    """Maps each (before, after) pair of an action to whether its runs from `before` are self-loops."""
     scalar = not isinstance(var.type, ty.Map)
     consts: dict[str, object] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
     functions = {function.name: function for function in spec.functions}
     sort = var.type.key.name if isinstance(var.type, ty.Map) and isinstance(var.type.key, ty.Sort) else None
     spent = frozenset(one.name for one in spec.vars if spent_from_the_start(one, one.type))
     look = Look(var.name, enum.members, scalar, functions, consts, sort, spent=spent)
-    found: dict[tuple[str, str], bool] = {}
+    found: dict[tuple[str, str], Stays] = {}
     for subject in subjects(action, var.name, scalar):
         for before in enum.members:
             try:
                 ends = outcomes(action, subject, look, before)
             except TooMany:
-                return {(p, q): p != q for p in enum.members for q in enum.members}
-            stays = bool(ends) and all(e.assigned and e.value == before and e.other for e in ends)
+                return {(p, q): "sometimes" for p in enum.members for q in enum.members}
+            loops = [end.assigned and end.value == before and end.other for end in ends]
+            stays: Stays = "never" if not any(loops) else "always" if all(loops) else "sometimes"
             assigned = {str(end.value) for end in ends if end.assigned}
             for after in enum.members:  # the order of a set differs from run to run
                 if after in assigned:
                     pair = (before, after)
-                    found[pair] = found.get(pair, False) or (stays and action.kind != "fault")
+                    found[pair] = max(found.get(pair, stays), stays, key=get_args(Stays).index)
     return found
 
 
@@ -160,16 +167,18 @@ def machine(
         ),
         edges=tuple(_edges(spec, kept, set(doubtful))),
         kind="machine",
-        notes=tuple(_notes(doubtful, lost, instance if kept != list(every) else None)),
+        notes=tuple(_notes(doubtful, lost, instance, omits=kept != list(every))),
         key=("dashed: not found in the explored states",) if doubtful else (),
     )
 
 
-def _notes(doubtful: list[Move], lost: set[str], instance: Instance | None) -> Iterator[str]:
+def _notes(doubtful: list[Move], lost: set[str], instance: Instance | None, *, omits: bool) -> Iterator[str]:
     if doubtful:
         yield DOUBT
-    elif instance is not None:
-        yield MODEL.format(instance.model.name)
+    if instance is not None and omits and not doubtful:
+        yield MODEL.format(describe_model(instance))
+    elif instance is not None and (instance.overridden or instance.flaws):
+        yield f"Drawn for {describe_model(instance)}."
     if lost:
         yield f"Never reached: {', '.join(sorted(lost))}."
 
