@@ -9,7 +9,7 @@ import pytest
 
 from pyspec import run
 from pyspec.run.search import budgets
-from tests.run.test_hidden_gaps import check, list_skipped, write
+from tests.run.small_specs import check, list_skipped, write
 
 ANY_START = "var x: 0..3 in 0..3\naction stay: pass\n"
 

@@ -9,21 +9,9 @@ import pytest
 import pyspec
 from pyspec import run
 from pyspec.check import search
+from tests.run.small_specs import check, list_skipped, write
 
 COUNTER = "var x: 0..3 = 0\nfair action up:\n    when x < 3\n    x += 1\n"
-
-
-def write(folder: Path, text: str, name: str = "low") -> Path:
-    (folder / f"{name}.pspec").write_text(f"protocol {name}\n{text}\n")
-    return folder / f"{name}.pspec"
-
-
-def check(path: Path, **options):
-    return run.check(path, **{"engine": "python", "cache": False, **options})
-
-
-def list_skipped(result) -> dict[str, bool]:
-    return {entry.claim: entry.excused for entry in result.skipped}
 
 
 @pytest.mark.parametrize(
