@@ -124,7 +124,8 @@ def test_a_value_that_the_model_cannot_use(pyspec_command: Command, model: str, 
 
 def test_maps_in_sets_and_long_comments_in_edn(pyspec_command: Command) -> None:
     Path("history").write_text(f"[{';' * 200}\n{{:process 1 :type :ok :value [[:w :x #{{[{{:a {{:b 1}} 2 3}}]}}]]}}]")
-    assert pyspec_command(CHECKS[0]).code == 0
+    done = pyspec_command(CHECKS[0])
+    assert done.code == 3 and "SKIPPED" in done.out, "it is read, but a single write constrains nothing"
 
 
 @pytest.mark.parametrize("form", ['unmatched = "skip"', "pattern = '(?P<rest>.*)'"])

@@ -81,7 +81,9 @@ def test_a_step_without_an_action_is_rejected(mapping):
 
 def test_an_undecided_run_is_neither_a_pass_nor_a_violation(mapping, monkeypatch):
     monkeypatch.setattr(Checker, "check", lambda *_, **__: Outcome("unknown", 0, ("gave up",)))
-    result = conclude(mapping, {"verdict": "violated"}, next(failures(mapping)))
+    result = conclude(
+        mapping, {"verdict": "violated", "way": "campaign", "runs": {}, "steps": 0}, next(failures(mapping))
+    )
     assert result.exit_code == 3 and result.text.startswith("no verdict: gave up")
 
 

@@ -37,16 +37,19 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
     alone = without_checkpoint(request)
     parts = [run(replace(alone, only=(name,), max_seconds=budgets[name]), progress, spec) for name in apart]
     if len(apart) == len(asked) and report["stopped_by"] == "time" and not report["expectations"]:
-        report = _after_timeout(report, parts)
+        report = _after_timeout(report, parts, is_selective=request.only is not None)
     for name, part in zip(apart, parts, strict=True):
         report = _with_part(report, part, name)
     return {**report, "properties": _in_order(report, spec)}
 
 
-def _after_timeout(report: Report, parts: Sequence[Report]) -> Report:
-    """The search without properties ran out of time. That is harmless only if another one took every step."""
+def _after_timeout(report: Report, parts: Sequence[Report], *, is_selective: bool) -> Report:
+    """The search without properties ran out of time. That is harmless if another one took every step.
+
+    It is also if the user selected properties, since such a search ends as soon as they are decided.
+    """
     claims = [claim for part in parts if not part["stopped_by"] for claim in VerdictScope.from_json(part).checked]
-    if any(claim.claim == EVALUATION and not claim.extent.startswith(ENDED_EARLY) for claim in claims):
+    if is_selective or any(claim.claim == EVALUATION and not claim.extent.startswith(ENDED_EARLY) for claim in claims):
         return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
     scope = VerdictScope.from_json(report)
     unseen = SkippedClaim(f"{EVALUATION} of the other states", BUDGETS["time"])

@@ -174,7 +174,7 @@ def session() -> Iterator[None]:
     with _ONE_AT_A_TIME:
         frames = sys.getrecursionlimit()
         collecting = gc.isenabled()
-        sys.setrecursionlimit(max(frames, MOST_FRAMES))
+        sys.setrecursionlimit(MOST_FRAMES)  # also if the caller allows more: an endless recursion must not crash
         gc.disable()  # a search keeps nearly all that it makes, so collections would find nothing
         try:
             yield

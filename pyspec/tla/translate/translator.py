@@ -45,7 +45,7 @@ _MOST_FRAMES = 20_000
 def _deep_recursion(span: Span) -> Iterator[None]:
     """Terms nest as deeply as definitions call each other, which takes more frames than Python allows by default."""
     before = sys.getrecursionlimit()
-    sys.setrecursionlimit(max(before, _MOST_FRAMES))
+    sys.setrecursionlimit(_MOST_FRAMES)
     try:
         yield
     except RecursionError:

@@ -5,6 +5,7 @@ The modules were written by a model.
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -212,7 +213,12 @@ def test_an_error_has_its_own_line(tmp_path: Path) -> None:
     ],
 )
 def test_a_recursion_without_end_is_named_and_is_no_violation(tmp_path: Path, definition: str) -> None:
-    code, _, text = check(write(tmp_path, COUNT + definition, PLAIN))
+    limit = sys.getrecursionlimit()
+    sys.setrecursionlimit(1_000_000)  # as many programs do; the C stack holds far fewer frames
+    try:
+        code, _, text = check(write(tmp_path, COUNT + definition, PLAIN))
+    finally:
+        sys.setrecursionlimit(limit)
     assert code == 3
     assert "the recursion of `F` does not end" in text
 
