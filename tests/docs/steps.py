@@ -55,7 +55,7 @@ def commands_in(kind: str, body: str) -> list[Command]:
                 found += [Command(line)] if line.strip() and not line.startswith("#") else []
             elif line.startswith("$ "):
                 found.append(Command(line[2:].partition("  #")[0].strip()))
-            elif match := re.fullmatch(r"\[exit (\d)\]", line):
+            elif match := re.fullmatch(r"\[exit (\d+)\]", line):
                 found[-1].code = int(match[1])
             elif found:
                 found[-1].output.append(line)

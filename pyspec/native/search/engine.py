@@ -250,10 +250,10 @@ def _watch(
             if search.wait(wait):
                 if not search.paused():
                     break
-                if left is None and code.lasts():
+                is_due = left is None and pauses.is_due(code.used())
+                if left is None and (code.lasts() or not is_due):
                     code.optimize()
                     search.lib = code.library.handle
-                is_due = left is None and pauses.is_due(code.used())
                 if is_due and (cycles := pauses.examine(decide, search.progress().distinct)):
                     return cycles
                 search.go_on()

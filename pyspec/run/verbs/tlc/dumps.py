@@ -48,7 +48,7 @@ def _describe_action(step: StepFields, report: Report) -> str:
             "beginLine": place["line"],
             "beginColumn": place["column"],
             "endLine": place["end_line"],
-            "endColumn": place["end_column"] - 1,
+            "endColumn": max(place["end_column"] - 1, 1),
             "module": Path(place["file"] or "").stem,
         }
         fields["location"] = _write_record({name: json.dumps(value) for name, value in location.items()})

@@ -30,7 +30,7 @@ def describe_diagnostic(diagnostic: DiagnosticReport) -> str:
 def describe_place(place: PlaceFields) -> str:
     """A place in a module, in TLC's words. TLC's last column is the last one inside."""
     start = f"line {place['line']}, col {place['column']}"
-    end = f"line {place['end_line']}, col {place['end_column'] - 1}"
+    end = f"line {place['end_line']}, col {max(place['end_column'] - 1, 1)}"
     return f"{start} to {end} of module {Path(place['file'] or '').stem}"
 
 
