@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import threading
 from contextlib import closing
 from dataclasses import replace
 from itertools import count
@@ -122,5 +123,5 @@ def test_a_dropped_fsync_is_caught(certificates: Path, monkeypatch: pytest.Monke
 @pytest.mark.slow
 def test_an_acknowledgement_before_the_fsync_is_caught(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     sync = FileDisk.sync
-    monkeypatch.setattr(FileDisk, "sync", lambda *args: asyncio.get_running_loop().call_later(0.05, sync, *args))
+    monkeypatch.setattr(FileDisk, "sync", lambda *args: threading.Timer(0.05, sync, args).start())
     assert any(losses("raft", certificates, seed) for seed in range(10))

@@ -23,8 +23,8 @@ Value: TypeAlias = Any
 K = TypeVar("K")
 V = TypeVar("V")
 
-#: Python frames. Some calls pass through C, whose stack holds this many.
-MOST_FRAMES = 20_000
+#: Python frames. Under a debugger each may pass through C, where a stack of 8 MB holds about 17,000.
+MOST_FRAMES = 10_000
 MOST_REMEMBERED = 400_000  # entries of a table that only saves time
 LONGEST_TEXT = 200  # of a value in a message
 

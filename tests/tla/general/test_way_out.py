@@ -215,9 +215,12 @@ def test_an_error_has_its_own_line(tmp_path: Path) -> None:
 def test_a_recursion_without_end_is_named_and_is_no_violation(tmp_path: Path, definition: str) -> None:
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(1_000_000)  # as many programs do; the C stack holds far fewer frames
+    tracer = sys.gettrace()
+    sys.settrace(lambda *_: None)  # as a debugger does; Python then makes more calls through C
     try:
         code, _, text = check(write(tmp_path, COUNT + definition, PLAIN))
     finally:
+        sys.settrace(tracer)
         sys.setrecursionlimit(limit)
     assert code == 3
     assert "the recursion of `F` does not end" in text
