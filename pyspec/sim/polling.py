@@ -19,6 +19,9 @@ from pyspec.sim.sockets import FIRST_DESCRIPTOR
 
 _real_poll = select.poll
 _LAST_STANDARD_STREAM = 2
+#: `select.EPOLLET` and `select.EPOLLONESHOT`, which only Linux defines.
+_EDGE_TRIGGERED = 1 << 31
+_ONE_SHOT = 1 << 30
 
 
 def _number(item: Any) -> int:
@@ -141,9 +144,9 @@ class _Epoll(_Poll):
         self.closed = False
 
     def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        if eventmask & select.EPOLLET:
+        if eventmask & _EDGE_TRIGGERED:
             self._process.refuse("uses epoll with EPOLLET, which is not simulated")
-        self._once[_number(fd)] = bool(eventmask & select.EPOLLONESHOT)
+        self._once[_number(fd)] = bool(eventmask & _ONE_SHOT)
         super().register(fd, eventmask)
         for fiber, wanted in self._process.interests.items():
             if wanted is self._wanted and self._process.threads is not None:
