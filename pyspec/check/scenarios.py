@@ -85,7 +85,12 @@ def run_scenario(
     stages = _split_at_gaps(scenario.lines)
     if len(stages) > 1 and (run := searcher.search_in_stages(stages)) is not None:
         return run
-    return searcher.search_whole([line for stage in stages for line in stage])
+    return searcher.search_whole(list_deciding_lines(scenario))
+
+
+def list_deciding_lines(scenario: core.Scenario) -> list[core.ScenarioLine]:
+    """The lines of a scenario without the gaps at its end."""
+    return [line for stage in _split_at_gaps(scenario.lines) for line in stage]
 
 
 def _split_at_gaps(lines: Sequence[core.ScenarioLine]) -> list[list[core.ScenarioLine]]:

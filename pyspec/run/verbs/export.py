@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic
@@ -11,6 +11,7 @@ from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
+from pyspec.run.search.request import Request
 from pyspec.run.search.runner import bounds, load
 from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
 from pyspec.run.verbs.results import Result, failing_as
@@ -39,8 +40,10 @@ def export(
     """Writes a TLA+ module and a TLC configuration into a folder, as `pyspec export` does.
 
     It passes if nothing is left out. With one flaw and no model, it uses the model and settings that the flaw names.
+    The scenarios that `check` would verify with these options get modules of their own.
     """
     from pyspec.model.instances.instance import choose_model
+    from pyspec.run.search.scenarios import choose_scenarios
     from pyspec.tla.export import folder, to_tla
 
     if Path(output).exists() and not Path(output).is_dir():
@@ -50,12 +53,17 @@ def export(
     loaded = load(path)
     flaw = next((one for one in loaded.flaws if model is None and enabled == (one.name,)), None)
     block = choose_model(loaded, model) if flaw is None else bounds(loaded, choose_model(loaded, flaw.model), flaw.name)
-    made = to_tla(loaded, block, dict(as_constants(consts)), enabled, symmetry)
+    scenarios, skipped = choose_scenarios(Request(path, model, as_constants(consts), enabled), loaded)
+    made = to_tla(loaded, block, dict(as_constants(consts)), enabled, symmetry, scenarios)
+    notes = [
+        *made.notes,
+        *(f"The {claim.claim} is written by an export without -m, -c and --flaw." for claim in skipped),
+    ]
     written = folder.write(made, Path(output), force)
 
     out = Transcript(on_line)
     out.print(plain(f"{loaded.name}, model {block.name}: wrote {', '.join(map(str, written))}"))
-    for note in made.notes:
+    for note in notes:
         out.print(f"note: {note}")
     errors = [Diagnostic("E0041", f"not exported: {one.what}: {one.reason}", one.span) for one in made.omitted]
     diagnostics.show(out, errors)
@@ -70,7 +78,8 @@ def export(
         "flaws": list(enabled),
         "module": made.module,
         "files": list(map(str, written)),
-        "notes": list(made.notes),
+        "notes": notes,
+        "scenarios": [{**asdict(claim), "flaws": list(claim.flaws)} for claim in made.claims],
         "omitted": [{"what": one.what, **diagnostics.to_json(d)} for one, d in zip(made.omitted, errors, strict=True)],
         "exit_code": result.exit_code,
         **result.to_json(),

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.lang import core
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.instance import instantiate
 from pyspec.tla.export.expressions import translate
-from pyspec.tla.export.files import Export, Omission, Writer
+from pyspec.tla.export.files import Export, ExportedClaim, Omission, Writer
 from pyspec.tla.export.module import Module, Unsupported
+from pyspec.tla.export.scenarios import build_claim_spec, name_claim_module, name_invariant
 from pyspec.tla.export.simplify import simplified
 
-__all__ = ["Export", "Omission", "to_tla"]
+__all__ = ["Export", "ExportedClaim", "Omission", "to_tla"]
 
 
 def to_tla(
@@ -23,16 +25,65 @@ def to_tla(
     overrides: Mapping[str, Override] | None = None,
     flaws: tuple[str, ...] = (),
     symmetry: bool = True,
+    scenarios: Sequence[core.Scenario] = (),
 ) -> Export:
-    """The files for one model. Raises SpecError if the initial states or the steps cannot be expressed for TLC."""
+    """The files for one model, and for some scenarios, which have their own settings and flaws.
+
+    Raises SpecError if the initial states or the steps of the model cannot be expressed for TLC.
+    """
+    export = _export_model(spec, model, overrides or {}, flaws, symmetry)[0]
+    for scenario in scenarios:
+        for claim in scenario.claims:
+            export = _add_claim(export, spec, scenario, claim, symmetry)
+    return export
+
+
+def _export_model(
+    spec: core.Spec,
+    model: core.Model | str | None,
+    overrides: Mapping[str, Override],
+    flaws: tuple[str, ...],
+    symmetry: bool,
+    about: str | None = None,
+) -> tuple[Export, Writer]:
     instance = instantiate(spec, model, overrides, flaws)
-    concrete = Concretizer(spec, Given(spec, instance.model, overrides or {}), flaws)
+    concrete = Concretizer(spec, Given(spec, instance.model, overrides), flaws)
     try:
         if not instance.spec.vars:
             raise Unsupported("TLC needs at least one variable")
         module = Module(simplified(spec, instance), instance, concrete, translate)
-        return Writer(module, instance.model.settings, symmetry).export()
+        writer = Writer(module, instance.model.settings, symmetry, about)
+        return writer.export(), writer
     except Unsupported as problem:
         raise error("E0040", f"{spec.name} cannot be exported: {problem.reason}", problem.span) from None
     except RecursionError:
         raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
+
+
+def _add_claim(
+    export: Export, spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, symmetry: bool
+) -> Export:
+    """The export with a module for one claim of a scenario, or else with the reason why there is none."""
+    name = name_claim_module(export.module, scenario, claim, [earlier.module for earlier in export.claims])
+    what = f"scenario {scenario.name}" + (f" with {', '.join(claim.flaws)}" if claim.flaws else "")
+    product, model = build_claim_spec(spec, scenario, claim, name)
+    about = f"The {what} of {spec.name}. The module is only right for these constants."
+    try:
+        own, writer = _export_model(product, model, {}, claim.flaws, symmetry, about)
+    except SpecError as refusal:
+        omission = Omission(what, refusal.diagnostics[0].message, scenario.span)
+        return replace(export, omitted=(*export.omitted, omission))
+    invariant = writer.module.name("property", name_invariant(scenario))
+    if claim.possible:
+        note = f"{name}.tla: {what} is possible if TLC reports {invariant} as violated."
+    else:
+        extent = " within the limit of its model" if writer.limit else ""
+        note = f"{name}.tla: {what} is impossible{extent} if TLC reports no error."
+    omitted = [replace(part, what=f"{part.what}, in {what}") for part in own.omitted if part not in export.omitted]
+    return replace(
+        export,
+        files=export.files | own.files,
+        omitted=(*export.omitted, *omitted),
+        notes=(*export.notes, note),
+        claims=(*export.claims, ExportedClaim(scenario.name, claim.flaws, claim.possible, name, invariant)),
+    )

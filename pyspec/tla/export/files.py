@@ -34,6 +34,17 @@ class Omission:
 
 
 @dataclass(frozen=True)
+class ExportedClaim:
+    """The module for a scenario with some flaws. Its invariant is violated exactly if a run fits the scenario."""
+
+    scenario: str
+    flaws: tuple[str, ...]
+    possible: bool  # as the specification claims
+    module: str
+    invariant: str
+
+
+@dataclass(frozen=True)
 class Export:
     """The files of an export by name, what they leave out, and what a user of TLC should know about them."""
 
@@ -41,17 +52,26 @@ class Export:
     files: dict[str, str]
     omitted: tuple[Omission, ...]
     notes: tuple[str, ...]
+    claims: tuple[ExportedClaim, ...] = ()
 
 
 def file_names(module: str) -> tuple[str, ...]:
-    """The names of all files that an export of a module may have."""
+    """The names of all files that an export of a module may have, besides those of scenarios."""
     return f"{module}.tla", f"{module}.cfg", f"{module}_goals.tla", f"{module}_goals.cfg", f"{module}_liveness.cfg"
 
 
-class Writer:
-    """Writes the files for one model."""
+def scenario_prefix(module: str) -> str:
+    """How the names of the modules for scenarios begin."""
+    return f"{module}_scenario_"
 
-    def __init__(self, module: Module, settings: Sequence[core.Setting], symmetry: bool) -> None:
+
+class Writer:
+    """Writes the files for one model. `about` replaces the comment at the top of its configurations."""
+
+    def __init__(
+        self, module: Module, settings: Sequence[core.Setting], symmetry: bool, about: str | None = None
+    ) -> None:
+        self._about = about
         self.module, self.spec, self.name = module, module.spec, module_name(module.spec.name)
         self.omitted: list[Omission] = []
         self.notes: list[str] = []
@@ -194,7 +214,7 @@ class Writer:
     # -------------------------------------------------------------------------------------- the configurations
 
     def _config(self, checks: Checks, view: str | None, postcondition: str | None = None) -> str:
-        about = (
+        about = self._about or (
             f"The model {self.module.instance.model.name} of {self.spec.name}. Capacities, fault budgets, range checks "
             "and symmetry\nwere chosen for these constants. For others, export again with -c or --flaw."
         )

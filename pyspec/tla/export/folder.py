@@ -11,7 +11,9 @@ from pathlib import Path
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.files import write_whole
 from pyspec.base.source import Span
-from pyspec.tla.export.files import Export, file_names
+from pyspec.tla.export.files import Export, file_names, scenario_prefix
+
+_SUFFIXES = (".tla", ".cfg")
 
 
 def _last_line(content: bytes) -> bytes:
@@ -36,7 +38,8 @@ def write(export: Export, folder: Path, force: bool = False) -> list[Path]:
     for path in paths:
         content = export.files[path.name].encode()
         write_whole(path, content + _last_line(content))
-    for name in file_names(export.module):
+    scenarios = (path.name for path in folder.glob(f"{scenario_prefix(export.module)}*") if path.suffix in _SUFFIXES)
+    for name in (*file_names(export.module), *scenarios):
         if name not in export.files and _is_untouched(folder / name):
             (folder / name).unlink()
     return paths
