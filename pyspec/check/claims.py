@@ -295,6 +295,6 @@ def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
             yield SkippedClaim(f"the assertions of {refined.other}", reason, excused=True)
 
 
-def list_unchecked_scenarios(spec: core.Spec) -> list[SkippedClaim]:
+def list_unchecked_scenarios(spec: core.Spec, reason: str = "scenarios need `pyspec check`") -> list[SkippedClaim]:
     """The scenarios, for a command that does not decide them."""
-    return [SkippedClaim(f"scenario {s.name}", "scenarios need `pyspec check`", excused=True) for s in spec.scenarios]
+    return [SkippedClaim(f"scenario {scenario.name}", reason, excused=True) for scenario in spec.scenarios]

@@ -1,7 +1,7 @@
 """Finds what two versions of a specification claim or assume differently, whatever their runs and verdicts are.
 
-Each property, assumption, fairness condition, assertion, flaw and restriction of the model becomes a `Definition`, made
-of normal forms. Definitions with equal forms cancel out, and those that are left are reported.
+Each property, assumption, fairness condition, assertion, flaw, scenario and restriction of the model becomes a
+`Definition`, made of normal forms. Definitions with equal forms cancel out, and those that are left are reported.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _NAMELESS = ("assume", "terminal", "fairness", "assert", "limit", "view", "dorma
 
 @dataclass(frozen=True)
 class DefinitionChange:
-    """A property, assumption, fairness condition, assertion, flaw or setting that the versions define differently."""
+    """A property, assumption, fairness condition, assertion, flaw, scenario or setting that the versions differ in."""
 
     kind: str
     name: str
@@ -83,6 +83,7 @@ class Definitions:
             *self._fairness(),
             *self._assertions(),
             *self._flaws(),
+            *self._scenarios(),
             *self._of_model(),
             *self._constants(),
             *self._fault_modes(),
@@ -166,6 +167,28 @@ class Definitions:
                 "its model": (flaw.model, frozenset(map(self.forms.of, flaw.overrides))),
             }
             yield Definition("flaw", "flaw", flaw.name, aspects)
+
+    def _scenarios(self) -> Iterator[Definition]:
+        for scenario in self.spec.scenarios:
+            aspects: dict[str, Hashable] = {
+                "its claim": frozenset((claim.possible, frozenset(claim.flaws)) for claim in scenario.claims),
+                "its model": (scenario.model, frozenset(map(self.forms.of, scenario.overrides))),
+                "its lines": tuple(map(self._describe_line, scenario.lines)),
+            }
+            conditions = tuple(line.condition for line in scenario.lines if line.condition is not None)
+            yield Definition("scenario", "scenario", scenario.name, aspects, conditions)
+
+    def _describe_line(self, line: core.ScenarioLine) -> Hashable:
+        """A step is the name of its action and its arguments. What the action does is compared with the runs."""
+        if line.condition is not None:
+            return self.forms.of(line.condition)
+        if line.kind == "gap" and line.patterns == tuple(core.StepPattern(action.name) for action in self.spec.actions):
+            return "any steps"
+        steps = set()
+        for pattern in line.patterns:
+            inside = self.forms.inside_action(pattern.action)
+            steps.add((pattern.action, frozenset(self.forms.of(test, inside) for _, test in pattern.tests)))
+        return line.kind, frozenset(steps)
 
     def _constants(self) -> Iterator[Definition]:
         """The types of the constants of both versions: a proof assumes them. Those of a translation are guessed."""

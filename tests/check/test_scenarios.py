@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 from random import Random
 
 import pytest
@@ -11,6 +12,7 @@ from click.testing import CliRunner
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
+from pyspec.cli.commands import check as check_command
 from pyspec.cli.commands import diagram, repl
 from pyspec.lang import load_text
 from pyspec.lang.text.format import format_text
@@ -200,3 +202,51 @@ def test_a_scenario_is_drawn(check, tmp_path):
     result = CliRunner().invoke(diagram.command, arguments)
     assert result.exit_code == 0
     assert "Ping" in result.stdout
+
+
+@pytest.fixture
+def diff(tmp_path):
+    def diff_texts(old, new):
+        (tmp_path / "old.pspec").write_text(old)
+        (tmp_path / "new.pspec").write_text(new)
+        return run.diff(tmp_path / "old.pspec", tmp_path / "new.pspec", engine="python", cache=False)
+
+    return diff_texts
+
+
+@pytest.mark.parametrize(
+    ("new", "changes"),
+    [
+        ("", [("s", "removed", "")]),
+        (write("t", "up(2)", "...", "when even"), [("s", "removed", ""), ("t", "added", "")]),
+        (write("s is impossible", "up(2)", "...", "when even"), [("s", "changed", "its claim")]),
+        (write("s is possible unless unguarded", "up(2)", "...", "when even"), [("s", "changed", "its claim")]),
+        (write("s with capacity seq = 2", "up(2)", "...", "when even"), [("s", "changed", "its model")]),
+        (write("s", "up(1)", "...", "when even"), [("s", "changed", "its lines")]),
+        (write("s", "up(2)", "... of up", "when even"), [("s", "changed", "its lines")]),
+        (write("s", "up(2)", "...", "when not even"), [("s", "changed", "its lines")]),
+    ],
+)
+def test_diff_names_a_changed_scenario(diff, new, changes):
+    result = diff(COUNTER + write("s", "up(2)", "...", "when even"), COUNTER + new)
+    assert [(change.name, change.change, change.detail) for change in result.definitions] == changes
+    assert result.exit_code == 1
+
+
+def test_diff_says_that_it_decides_no_scenario(diff):
+    old = COUNTER + write("s", "up(2)", "...", "when even")
+    result = diff(old, old.replace("by", "amount") + "action never:\n    when x > 4\n    x = 0\n")
+    assert result.ok and not result.definitions
+    assert "the verdict of scenario s" in [skipped.claim for skipped in result.scope.skipped]
+
+
+@pytest.mark.solver
+def test_prove_names_the_command_that_checks_the_scenarios(tmp_path):
+    path = tmp_path / "spec.pspec"
+    path.write_text(COUNTER + write("s", "down") + write("t", "up"))
+    (reason,) = {
+        skipped.reason for skipped in run.prove(path, cache=False).scope.skipped if "scenario" in skipped.claim
+    }
+    result = CliRunner().invoke(check_command.command, [str(path), *reason.split("`")[1].split()[3:], "--json"])
+    verdicts = {prop["name"]: prop["verdict"] for prop in json.loads(result.stdout)["properties"]}
+    assert verdicts == {"s": "violated", "t": "holds"}

@@ -87,6 +87,9 @@ def _list_uncovered(definitions: DefinitionComparison) -> Iterator[SkippedClaim]
     from pyspec.check.claims import list_unimported
 
     yield from dict.fromkeys((*list_unimported(definitions.old.spec), *list_unimported(definitions.new.spec)))
+    for scenario in definitions.new.spec.scenarios:
+        reason = "only the text of a scenario is compared: `pyspec check` decides it"
+        yield SkippedClaim(f"the verdict of scenario {scenario.name}", reason, excused=True)
     for name in definitions.list_imported_budgets():
         reason = "they differ, but only proofs use the models of an import"
         yield SkippedClaim(f"the fault budgets of {name}", reason, excused=True)

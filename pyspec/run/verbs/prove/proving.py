@@ -83,7 +83,9 @@ def _scope(report: JsonObject, result: ProofResult, whole: core.Spec, spec: core
     from pyspec.prove.result import scope_of
 
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
-    skipped += [*of_translation(spec), *list_unimported(whole), *list_unchecked_scenarios(whole)]
+    skipped += [*of_translation(spec), *list_unimported(whole)]
+    command = " ".join(["pyspec check SPEC", *(f"--property {scenario.name}" for scenario in whole.scenarios)])
+    skipped += list_unchecked_scenarios(whole, f"a scenario is about one model: run `{command}`")
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
