@@ -499,4 +499,4 @@ class _Report:
 def diagnostic_of(problem: EvaluationError) -> Diagnostic:
     """An evaluation error as a diagnostic."""
     hint = f"a larger `{problem.knob} = ...` in the model makes room, if this is intended" if problem.knob else None
-    return Diagnostic(EVALUATION_ERRORS[problem.kind][0], problem.message, problem.span, hint)
+    return Diagnostic(EVALUATION_ERRORS[problem.kind][0], problem.message, problem.span, hint or problem.hint)

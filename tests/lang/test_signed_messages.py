@@ -162,8 +162,11 @@ def test_votes_that_a_guard_rejects_are_not_listed(tmp_path):
         ("len(votes) > 1 and 1 // (1 if v else 0) == 1 and all m in votes: m.value == v and not v", False),
     ],
 )
-def test_the_restriction_changes_no_result(tmp_path, monkeypatch, guard, is_restricted):
-    text = CERTIFICATES.format(signed="signed ", guard=guard).replace("Node = 4", "Node = 2")
+@pytest.mark.parametrize("votes", ["set[Vote]", "set[Vote, 2]"])
+def test_the_restriction_changes_no_result(tmp_path, monkeypatch, guard, is_restricted, votes):
+    text = (
+        CERTIFICATES.format(signed="signed ", guard=guard).replace("Node = 4", "Node = 2").replace("set[Vote]", votes)
+    )
     text += "def matches(given: set[Vote], wanted: bool): all m in given: m.value == wanted\n"
 
     def observe():
@@ -196,3 +199,46 @@ def test_the_export_has_the_same_states(tmp_path):
     result = check(tmp_path, CARRIER.format(type="set[Vote]", votes="part", send="send Vote(true)"), symmetry=False)
     exported = run.export(tmp_path / "spec.pspec", tmp_path / "tla", symmetry=False)
     assert run.check(exported.files[0], cache=False).searches[0].distinct == result.searches[0].distinct
+
+
+#: A Byzantine node has 20 votes of its own.
+MANY_VOTES = """protocol many
+signed message Vote(value: 0..19) from Node
+record Box(votes: set[Vote])
+message Certificate(value: 0..19, {field}) from Node
+byzantine role Node:
+    decided: bool = false
+    action vote: send Vote(0)
+    on Certificate(v, {name}):
+        when {guard}
+        decided = true
+reachable decides: exists a in Node: a.decided
+invariant anchor: true
+model ci: Node = 2, byzantine = 1
+"""
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize(
+    ("field", "path"), [("votes: set[Vote]", "votes"), ("votes: set[Vote, 2]", "votes"), ("qc: Box", "qc.votes")]
+)
+def test_the_error_for_too_many_votes_has_a_guard_that_helps(tmp_path, unoptimized, field, path, engine):
+    text = MANY_VOTES.format(field=field, name=field.partition(":")[0], guard=f"len({path}) == 2")
+    (error,) = check(tmp_path, text, engine).reports[0]["errors"]
+    assert error["code"] == "E0608" and "Vote messages that it has into a Certificate" in error["hint"]
+    guard = error["hint"].split("`")[1].replace("CONDITION", "m.value == v")
+    assert check(tmp_path, text.replace("        when", f"        {guard}\n        when")).ok
+
+
+@pytest.mark.parametrize(
+    ("field", "more"), [("votes: set[Vote]?", ""), ("votes: set[Vote]", "reachable quiet: network.Certificate == {}\n")]
+)
+def test_the_error_offers_no_guard_where_none_helps(tmp_path, field, more):
+    (error,) = check(tmp_path, MANY_VOTES.format(field=field, name="votes", guard="v == 0") + more).reports[0]["errors"]
+    assert "Send only the set of their senders" in error["hint"] and "when all" not in error["hint"]
+
+
+def test_other_subsets_get_no_advice_on_certificates(tmp_path):
+    text = MANY_VOTES.format(field="votes: bool", name="votes", guard="len(subsets(network.Vote)) > 0")
+    (error,) = check(tmp_path, text).reports[0]["errors"]
+    assert error["code"] == "E0608" and not error["hint"]

@@ -33,6 +33,19 @@ def restrict_certificates(out: Lowered) -> None:
     out.properties = [restrictor.rewrite(prop) for prop in out.properties]
 
 
+def find_subsets(domain: c.Expr) -> c.Op | None:
+    """The subsets from which a forged field of a set type is chosen. With a capacity, the larger ones are dropped."""
+    if isinstance(domain, c.SetComp) and len(domain.gens) == 1 and _is_local(domain.body, domain.gens[0].var):
+        domain = domain.gens[0].domain
+    return domain if isinstance(domain, c.Op) and domain.op == "set.subsets" else None
+
+
+def _replace_subsets(domain: c.Expr, subsets: c.Op) -> c.Expr:
+    if isinstance(domain, c.SetComp):
+        return replace(domain, gens=(replace(domain.gens[0], domain=subsets),))
+    return subsets
+
+
 def _find_forged(domain: c.Expr) -> c.SetComp | None:
     """The forged part of `network.M`."""
     if isinstance(domain, c.Op) and domain.op == "set.union":
@@ -86,12 +99,12 @@ class _Restrictor:
             return domain
         gens = list(forged.gens)
         for at, gen in enumerate(gens):
-            if isinstance(gen.domain, c.Op) and gen.domain.op == "set.subsets":
-                (votes,) = gen.domain.args
+            if subsets := find_subsets(gen.domain):
+                (votes,) = subsets.args
                 for vote, test in self._list_tests(forged, at, self._list_guards(block, {name: forged.body})):
                     assert isinstance(votes.type, t.Set)
                     votes = c.SetComp(votes.type, (c.Gen(vote, votes),), test, c.Local(votes.type.item, vote))
-                gens[at] = replace(gen, domain=replace(gen.domain, args=(votes,)))
+                gens[at] = replace(gen, domain=_replace_subsets(gen.domain, replace(subsets, args=(votes,))))
         return replace(domain, args=(*domain.args[:-1], replace(forged, gens=tuple(gens))))
 
     def _list_tests(

@@ -25,12 +25,17 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
 @dataclass
 class EvaluationError(Exception):
     """Raised by the interpreter. `knob` names the model setting to change for a capacity or a range, where there is
-    one."""
+    one. `hint` is other advice."""
 
     kind: str
     message: str
     span: Span = NOWHERE
     knob: str | None = None
+    hint: str | None = None
 
     def __str__(self) -> str:
         return f"{EVALUATION_ERRORS[self.kind][0]} {self.message}"
+
+
+class TooManySubsets(EvaluationError):
+    """A set is too large for its subsets to be listed."""

@@ -14,7 +14,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import LISTABLE, describe, values_of
 from pyspec.model.data.domains import domain as domain
 from pyspec.model.data.domains import fits as fits
-from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.errors import EvaluationError, TooManySubsets
 from pyspec.model.data.recursion import recursive as recursive
 from pyspec.model.data.state import State as State
 from pyspec.model.data.values import Atom, Map, Rec, Value, ordered, show
@@ -25,6 +25,7 @@ Items = tuple[Value, ...]
 
 GREATEST = 2**63 - 1
 LEAST = -(2**63)
+MAX_SUBSETS_OF = 16  # the elements of the largest set whose subsets are listed
 
 
 def _whole(value: int, text: str) -> int:
@@ -99,8 +100,8 @@ def elements(items: Iterable[Value]) -> Items:
 
 def subsets(items: Set) -> Set:
     """All subsets."""
-    if len(items) > 16:
-        raise EvaluationError("capacity", f"a set of {len(items)} elements has too many subsets to list")
+    if len(items) > MAX_SUBSETS_OF:
+        raise TooManySubsets("capacity", f"a set of {len(items)} elements has too many subsets to list")
     sizes = range(len(items) + 1)
     return frozenset(frozenset(part) for size in sizes for part in itertools.combinations(items, size))
 

@@ -15,10 +15,11 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core.walk import variables_written
-from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.errors import EvaluationError, TooManySubsets
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.certificate_hint import advise_on_certificate
 from pyspec.model.interpreter.generate import PREDICATES, Generated, generate, stateful
 
 T = TypeVar("T")
@@ -185,6 +186,8 @@ class Machine:
         except EvaluationError as problem:
             if problem.span == NOWHERE:
                 problem.span = self._place(problem.__traceback__) or NOWHERE
+            if isinstance(problem, TooManySubsets):
+                problem.hint = advise_on_certificate(self.instance.spec, problem.span)
             raise
         except RecursionError:
             raise error("E0712", f"{self.instance.spec.name} needs too deep a recursion") from None
