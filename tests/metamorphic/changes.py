@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from tests.metamorphic import preludes, relations, rewrites, scenarios, tla_subjects
+from tests.metamorphic import capacities, generated_tests, preludes, relations, rewrites, scenarios, tla_subjects
 from tests.metamorphic.questions import NotCompared, Question, Rewrite, Session
 from tests.metamorphic.subjects import Subject, render
 
@@ -33,7 +33,7 @@ class Change:
     #: "relation" that is tested instead of equal verdicts.
     target: str
     languages: tuple[str, ...] = BOTH
-    options: tuple[str, ...] = ()  # the arguments of `run.check` or `run.prove` that it gives, as "check.threads"
+    options: tuple[str, ...] = ()  # the arguments of the functions of `run` that it gives, as "check.threads"
     partners: tuple[str, ...] = ("text", "search", "history")  # the targets of the changes that it combines with
     weight: float = 1.0  # how often it is chosen: less if it compiles or proves
 
@@ -106,6 +106,7 @@ def _repeat_constant(session: Session) -> list[tuple[str, str]]:
 _NATIVE = {"engine": "native"}
 _GUIDED = _NATIVE | {"guided": True, "seed": lambda session: session.random.randrange(100), "max_states": 20_000}
 _PROOF_OPTIONS = tuple(f"prove.{name}" for name in (*relations.PROOF_OPTIONS, "flaws"))
+_SIMULATE_OPTIONS = tuple(f"simulate.{name}" for name in generated_tests.OPTIONS)
 
 CHANGES = (
     _search("native_engine", _NATIVE, 0.6),
@@ -153,6 +154,9 @@ CHANGES = (
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(scenarios.restate_as_scenarios, ("text", "search"), 1.5),
     _relation(scenarios.replay_counterexample, ("text", "search"), 1.0, "check.save_scenario"),
+    _relation(scenarios.export_scenario, ("text", "search"), 1.0),
+    _relation(capacities.widen_capacity, ("text", "search", "history"), 1.5),
+    _relation(generated_tests.cover_transitions, ("text",), 1.5, *_SIMULATE_OPTIONS),
     _relation(relations.search_proved, ("text",), 2.0, *_PROOF_OPTIONS, tla=True),
     _relation(relations.compare_proofs, ("text",), 0.5),
     _relation(relations.suggest_lemmas, ("text",), 0.3, "prove.suggest"),

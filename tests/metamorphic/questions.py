@@ -164,9 +164,12 @@ class Session:
         return {**question.options, "consts": (), "flaws": ()} if question.exported else dict(question.options)
 
 
-def compare_checks(session: Session, question: Question) -> None:
-    """The usual relation: the changed question has the verdicts of the plain one."""
-    subject = session.rewrite(question)
+def compare_checks(
+    session: Session, question: Question, subject: Subject | None = None, plain: Answer | None = None
+) -> None:
+    """The usual relation: the changed question has the verdicts of the plain one, by default about the session's text."""
+    plain = plain or session.reference
+    subject = session.rewrite(question, subject)
     path = session.prepare(question, subject)
     options = session.complete(session.options_for(question))
     for prelude in question.preludes:
@@ -177,8 +180,8 @@ def compare_checks(session: Session, question: Question) -> None:
     if has_premises and "unknown" in session.check(session.write(subject)).verdicts.values():
         raise NotCompared("the assumptions may have no behaviour")
     # `enabled` is a claim of progress, also in an invariant.
-    safety = session.reference.safety - {claim.name for claim in subject.claims if "enabled(" in claim.text}
-    require_agreement(replace(session.reference, safety=safety), replace(answer, safety=safety), question)
+    safety = plain.safety - {claim.name for claim in subject.claims if "enabled(" in claim.text}
+    require_agreement(replace(plain, safety=safety), replace(answer, safety=safety), question)
 
 
 def require_agreement(plain: Answer, changed: Answer, question: Question) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from random import Random
 
 from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session
 from tests.metamorphic.subjects import Claim, Subject
@@ -68,3 +69,32 @@ def replay_counterexample(session: Session, question: Question) -> None:
         raise NotCompared("undecided")
     if answer.verdicts.get(name) != "holds":
         raise Disagreement(f"the saved counterexample is no possible scenario: {answer.verdicts} {answer.errors}")
+
+
+def export_scenario(session: Session, question: Question) -> None:
+    """The invariant in the export of a scenario is violated exactly if the scenario is possible."""
+    _require_plain_instance(session, replace(question, exported=False))
+    subject = session.rewrite(question).keep_claims(set())
+    lines = [_choose_line(subject, session.random) for _ in range(session.random.randint(1, 3))]
+    lines.append(session.random.choice([session.random.choice(subject.actions), f"when {subject.atoms[0]}"]))
+    path = session.write(_add_claim(subject, "drawn", "\n    ".join(["scenario drawn:", *lines])))
+    answer = session.check(path, only=["drawn"])
+    if answer.errors or answer.verdicts["drawn"] not in ("holds", "violated"):
+        raise NotCompared("undecided")
+    folder = session.make_folder()
+    result = session.call("export", path, folder, symmetry=bool(question.options.get("symmetry")))
+    if not result.ok:
+        raise NotCompared("not exported")
+    (claim,) = result.to_json()["scenarios"]
+    again = session.check(folder / f"{claim['module']}.tla", **question.options)
+    verdict = again.verdicts.get(claim["invariant"])
+    if again.refused or (verdict != "violated" and not again.finished):
+        raise NotCompared("the import is refused, or too large")
+    if again.errors or verdict != {"holds": "violated", "violated": "holds"}[answer.verdicts["drawn"]]:
+        raise Disagreement(f"the scenario: {answer.verdicts['drawn']}, its export: {again.verdicts} {again.errors}")
+
+
+def _choose_line(subject: Subject, random: Random) -> str:
+    action = random.choice(subject.actions)
+    atom = random.choice(subject.atoms)
+    return random.choice(["...", f"... of {action}", action, f"when {atom}", f"when not {atom}"])

@@ -1,10 +1,10 @@
-"""Every construct of the language and every option of `check` and `prove` is generated, or excused with a reason."""
+"""Every construct of the language and every option of `check`, `prove` and `simulate` is generated, or excused."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-from pyspec.cli.commands import check, prove
+from pyspec.cli.commands import check, prove, simulate
 from tests.metamorphic.changes import CHANGES
 from tests.metamorphic.coverage import find_missing, list_constructs, list_options
 from tests.metamorphic.templates import PART_NAMES
@@ -23,15 +23,13 @@ EXCUSED_CONSTRUCTS = {
     **dict.fromkeys(("rule scenario_gap", "rule scenario_condition", "word scenario", "word ..."), _SCENARIO),
 }
 
+_COMMANDS = ("check", "prove", "simulate")
 _FORMAT = "writes a finished result in another format: tests/cli"
 _TLA_FILES = "only says where the files of a TLA+ model are: tests/tla"
 EXCUSED_OPTIONS = {
-    **{
-        f"{command} --{name}": _FORMAT
-        for command in ("check", "prove")
-        for name in ("json", "junit", "sarif", "github")
-    },
-    **{f"{command} --{name}": _TLA_FILES for command in ("check", "prove") for name in ("config", "library")},
+    **{f"{command} --{name}": _FORMAT for command in _COMMANDS for name in ("json", "junit", "sarif", "github")},
+    **{f"{command} --{name}": _TLA_FILES for command in _COMMANDS for name in ("config", "library")},
+    **{f"simulate --{name}": "only for walks that are not saved: tests/native" for name in ("engine", "threads")},
     "check --mpi": "needs mpiexec;  compares it with a single process",
     "check --changed": "only selects the files to check: tests/cli",
     "check --tla": "only selects the files to check: tests/tla",
@@ -57,5 +55,5 @@ def test_a_construct_that_is_not_generated_is_reported(tmp_path: Path) -> None:
 def test_every_option_is_varied_or_excused() -> None:
     # `test_each_change_with_others` checks that each change really gives the options that it lists.
     varied = {option for change in CHANGES for option in change.options}
-    options = list_options(check.command) | list_options(prove.command)
+    options = list_options(check.command) | list_options(prove.command) | list_options(simulate.command)
     assert {flag for flag, argument in options.items() if argument not in varied} == EXCUSED_OPTIONS.keys()

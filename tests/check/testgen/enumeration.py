@@ -21,9 +21,9 @@ def freeze(state: Any) -> frozenset[tuple[str, Any]]:
     return frozenset((name, decode(encode(value, state.TYPES[name]))) for name, value in state.values().items())
 
 
-def enumerate_model(path: Path, most: int) -> tuple[set[Any], set[Any]] | None:
+def enumerate_model(path: Path, most: int, consts: Any = (), flaws: Any = ()) -> tuple[set[Any], set[Any]] | None:
     """The initial states and transitions of the plain interpreter; None if there are too many, or an error."""
-    model = pyspec.load(path)
+    model = pyspec.load(path, flaws=flaws, **dict(consts))
     try:
         states = list(dict.fromkeys(model.initial()))
         initial = set(map(freeze, states))
@@ -42,6 +42,13 @@ def enumerate_model(path: Path, most: int) -> tuple[set[Any], set[Any]] | None:
     return initial, transitions
 
 
+def read_transitions(folder: Path) -> tuple[set[Any], set[Any]]:
+    """The initial states and transitions of saved runs."""
+    initial = {frozenset(read_variables(states[0]).items()) for states in read_runs(folder)}
+    steps = list_steps(folder)
+    return initial, {(frozenset(old.items()), action, frozenset(new.items())) for old, action, _, new in steps}
+
+
 def compare_with_enumeration(path: Path, most: int = 600) -> bool:
     """Whether a specification could be compared. The verdict must be that of `check`, too."""
     folder = path.parent
@@ -58,9 +65,7 @@ def compare_with_enumeration(path: Path, most: int = 600) -> bool:
         assert checked.error or (found and found <= violated)
         return False
     steps = list_steps(folder / "runs")
-    initial = {frozenset(read_variables(states[0]).items()) for states in read_runs(folder / "runs")}
-    taken = {(frozenset(before.items()), action, frozenset(after.items())) for before, action, _, after in steps}
-    assert (initial, taken) == expected
+    assert read_transitions(folder / "runs") == expected
     # The picks determine the outcome, or a program could not replay the step.
     outcomes: dict[object, object] = {}
     for before, action, picks, after in steps:
