@@ -14,10 +14,10 @@ from typing import Final
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.editor.answers import Answers
+from pyspec.editor.declarations import KINDS
 from pyspec.editor.heads import head_of
 from pyspec.editor.session import Session
 from pyspec.editor.typed import declarable, go_through
-from pyspec.editor.uses import KINDS
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t

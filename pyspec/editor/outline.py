@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Final
 
 from pyspec.base.source import Span
+from pyspec.editor.declarations import KINDS
 from pyspec.editor.heads import head_of
 from pyspec.editor.session import Session
-from pyspec.editor.uses import KINDS
 from pyspec.lang import syntax as s
 from pyspec.lang.text.lexer import TOKEN
 from pyspec.lang.text.tokens import Words

@@ -8,16 +8,15 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import NOWHERE, Span
+from pyspec.editor.declarations import KINDS, TypeParts, declared, find_title, strip_option
+from pyspec.editor.linked_names import list_imported_names, list_refined_names, read_refined
 from pyspec.editor.typed import Typed
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules import scopes
-from pyspec.lang.modules.link import find
-from pyspec.lang.modules.refined import find_protocol
 from pyspec.lang.modules.scopes import LASTING, NAMES, dotted
 from pyspec.lang.text.tokens import Words
 from pyspec.lang.typing.builtins import BUILTINS
@@ -25,15 +24,6 @@ from pyspec.lang.typing.names import RESERVED, short
 from pyspec.lang.typing.timer_reads import TIME
 
 Scope = dict[str, Span]
-#: The kind of name that each declaration introduces, used for hover and semantic highlighting.
-KINDS: Final[Mapping[type[s.Node], str]] = {
-    s.SortDecl: "sort", s.EnumDecl: "enum", s.RecordDecl: "record", s.UnionDecl: "union", s.AliasDecl: "type",
-    s.ConstDeclaration: "constant", s.QuorumDecl: "constant", s.MessageDecl: "message", s.VarDecl: "variable",
-    s.DefDecl: "function", s.ProcedureDecl: "procedure", s.ActionDecl: "action", s.RoleDecl: "role",
-    s.HandlerDecl: "action", s.PropertyDecl: "property", s.LivenessDecl: "property", s.FlawDecl: "flaw",
-    s.ModelDecl: "model", s.ScenarioDecl: "property", s.Header: "protocol",
-    s.TimerDecl: "variable", s.PauseItem: "variable", s.TimeoutDecl: "action",
-}  # fmt: skip
 _APART: Final = {"action": "actions", "property": "properties", "model": "models"}  # not named in expressions
 
 
@@ -69,6 +59,11 @@ class Walk:
         """The path of the file being traversed."""
         return str(self.typed.path)
 
+    @property
+    def types(self) -> TypeParts:
+        """Finds the declarations of fields, cases and members."""
+        return TypeParts(self.typed, self.words)
+
     def uses(self) -> tuple[Use, ...]:
         """Every name, in the order of the text."""
         self._declarations()
@@ -76,7 +71,7 @@ class Walk:
             if isinstance(d, s.Import) and d.alias and (place := self.words(self.file).last(d.alias, d.span)):
                 self.aliases[d.alias] = (place, "module")
             elif isinstance(d, s.RefinesDecl):
-                self.aliases[short(d.other)] = (_title(self._refined(d)), "module")
+                self.aliases[short(d.other)] = (find_title(read_refined(d, self.typed, self.words)), "module")
         for d in self.decls:
             self._visit(d, {})
         return tuple(sorted(self.out.values(), key=lambda use: (use.span.line, use.span.column)))
@@ -241,9 +236,9 @@ class Walk:
             return
         made = self.typed.of(e)
         kind = made.type if made is not None else None
-        member = _value_of(kind)
+        member = strip_option(kind)
         if isinstance(member, t.Enum) and self.top.get(e.name, (None, "member"))[1] == "member":
-            home = self.member(member, e.name)
+            home = self.types.member(member, e.name)
             if home is not None:
                 self._note(e.span, e.name, "member", home)
                 return
@@ -268,7 +263,7 @@ class Walk:
                 self._top(place, full)
                 return
             owner = self.typed.names.types.get(dotted(e.item) or "")
-            if isinstance(owner, t.Enum | t.Union) and (home := self.part_of(owner, e.name)):
+            if isinstance(owner, t.Enum | t.Union) and (home := self.types.part_of(owner, e.name)):
                 self._visit(e.item, here)
                 self._note(place, e.name, "member" if isinstance(owner, t.Enum) else "record", home)
                 return
@@ -276,7 +271,7 @@ class Walk:
         made = self.typed.of(e.item)
         if made is not None and e.name in ("running", "remaining") and made.type in (TIME, TIME.item):
             self._note(place, e.name, "builtin", None)
-        if made is not None and (found := self.part_of(made.type, e.name)):
+        if made is not None and (found := self.types.part_of(made.type, e.name)):
             self._note(place, e.name, "function" if self._method(made.type, e.name) else "field", found)
 
     def _method(self, kind: t.Type, name: str) -> bool:
@@ -305,7 +300,7 @@ class Walk:
         """The `key` of `min` or `max`: fields of the elements, or functions."""
         made = self.typed.of(call)
         for part in key.items if isinstance(key, s.TupleDisplay) else (key,):
-            if made is not None and isinstance(part, s.Name) and (home := self.part_of(made.type, part.name)):
+            if made is not None and isinstance(part, s.Name) and (home := self.types.part_of(made.type, part.name)):
                 self._note(part.span, part.name, "function" if self._method(made.type, part.name) else "field", home)
             else:
                 self._visit(part, here)
@@ -324,7 +319,7 @@ class Walk:
     def _argument(self, e: s.CallExpr, arg: s.NamedArg) -> None:
         """`term` in `Entry(term = 1)`, `entry.with(term = 1)`, `f(term = 1)`."""
         made = self.typed.of(e)
-        home = self.part_of(made.type, arg.name) if made is not None else None
+        home = self.types.part_of(made.type, arg.name) if made is not None else None
         callee = self.out.get(e.func.span)
         if home is None and callee is not None and callee.home is not None and callee.kind in ("function", "procedure"):
             head = dataclasses.replace(callee.home, end_line=callee.home.line + 1, end_column=1)
@@ -337,7 +332,7 @@ class Walk:
         message = self.typed.names.messages.get(d.message.name)
         for p in d.patterns or ():
             if isinstance(p, s.NamedPattern) and message is not None:
-                home = self.part_of(message.record, p.field)
+                home = self.types.part_of(message.record, p.field)
                 self._note(self.word(p.field, p.span), p.field, "field", home)
         self.parts(d, here)
 
@@ -400,104 +395,14 @@ class Walk:
             place = self.words(self.file).last(d.alias, d.span)
             self._note(place, d.alias, "module", place)
         self._visit(tuple(a.value if isinstance(a, s.NamedArg) else a for a in d.args), here)
-        try:
-            header = self.words(str(find(d, self.typed.path)))
-        except SpecError:
-            return
-        self._note(self.word(d.path[-1], d.span), d.path[-1], "module", _title(header))
-        for arg in d.args:
-            if isinstance(arg, s.NamedArg):
-                home = header.first(arg.name, Span(header.file, 1, 1, 100, 1))
-                self._note(self.word(arg.name, arg.span), arg.name, "constant", home)
+        for name in list_imported_names(d, self.typed, self.words):
+            self._note(*name)
 
     def _refines(self, d: s.RefinesDecl, here: Scope) -> None:
-        """`refines OTHER with var = expr`: the names left of `=` belong to the other protocol."""
         for pair in d.mapping:
             self._visit(pair.value, here)
-        other = self._refined(d)
-        if other is None:
-            return
-        self._note(self.word(d.other.rpartition(".")[2], d.span), d.other, "module", _title(other))
-        homes = {name: (place, kind) for a in self.typed.linked.abstracts if a.decl.span == d.span
-                 for x in a.decls for name, place, kind in declared(x, self.words(x.span.file))}  # fmt: skip
-        for pair in d.mapping:
-            name = pair.name.rpartition(".")[2]
-            home = homes.get(f"{short(d.other)}.{pair.name}") or homes.get(pair.name)
-            found = home[0] if home else other.first(name, Span(other.file, 1, 1, 10**9, 1))
-            self._note(self.word(name, pair.span), name, home[1] if home else "variable", found)
-
-    def _refined(self, d: s.RefinesDecl) -> Words | None:
-        try:
-            return self.words(str(find_protocol(d, self.typed.path)))
-        except SpecError:
-            return None
-
-    # --------------------------------------------------------------------------------------------- parts of types
-
-    def part_of(self, kind: t.Type, name: str) -> Span | None:
-        """Where the field, case, member or function of a type is declared."""
-        kind = _value_of(kind) or kind
-        names = self.typed.names
-        if isinstance(kind, t.Enum):
-            return self.member(kind, name)
-        if isinstance(kind, t.Sort):
-            full = names.fields_of(kind.name).get(name)
-            if full is not None:
-                return names.vars[full].span
-            method = names.method(kind.name, name)
-            span = names.functions[method].decl.span if method else None
-            return self.words(span.file).first(name, span) if span else None
-        d = self._declaration(kind)
-        if isinstance(d, s.UnionDecl):
-            cases = {k.name: k for k in d.cases}
-            if name in cases:
-                return self.words(d.span.file).first(name, cases[name].span)
-        owners = d.cases if isinstance(d, s.UnionDecl) else (d,)
-        fields = (f for one in owners for f in getattr(one, "fields", ()))
-        found = next((f.span for f in fields if f.name == name), None)
-        return self.words(found.file).first(name, found) if found else None
-
-    def member(self, kind: t.Enum, name: str) -> Span | None:
-        """Where the member of an enum is declared."""
-        d = self._declaration(kind)
-        members = d.members if isinstance(d, s.EnumDecl) else ()
-        return next((one.span for one in members if short(one.name) == name), None)
-
-    def _declaration(self, kind: t.Type) -> s.Decl | None:
-        """The declaration of a type that has a name."""
-        name = getattr(kind, "name", None)
-        return next(
-            (d for d in self.typed.linked.decls if getattr(d, "name", None) == name and type(d) in _TYPES), None
-        )
-
-
-_TYPES: Final = (s.EnumDecl, s.RecordDecl, s.UnionDecl, s.MessageDecl)
-
-
-def _value_of(kind: t.Type | None) -> t.Type | None:
-    return kind.item if isinstance(kind, t.Option) else kind
-
-
-def _title(words: Words | None) -> Span | None:
-    """The name after `protocol` or `module`."""
-    return words.span(1) if words is not None and len(words.places) > 1 else None
-
-
-def declared(d: s.Decl, words: Words) -> Iterator[tuple[str, Span, str]]:
-    """(name, place of the name, kind) for what a declaration declares at top level."""
-    kind = KINDS.get(type(d), "")
-    for one in getattr(d, "names", ()):
-        yield one.name, one.span, kind
-    for one in getattr(d, "members", ()):
-        yield one.name, one.span, "member"
-    for case in getattr(d, "cases", ()):
-        if place := words.first(short(case.name), case.span):
-            yield case.name, place, "record"
-    if isinstance(name := getattr(d, "name", None), str) and (place := words.first(short(name), d.span)):
-        yield name, place, kind
-    for item in getattr(d, "items", ()):
-        if isinstance(item, s.ActionDecl) and (place := words.first(item.name, item.span)):
-            yield item.name, place, "action"
+        for name in list_refined_names(d, self.typed, self.words):
+            self._note(*name)
 
 
 _PARTS: Final[Mapping[str, Callable[[Walk, Any, Scope, s.Node], None]]] = {

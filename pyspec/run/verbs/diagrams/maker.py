@@ -1,0 +1,262 @@
+"""Chooses the diagrams that the options ask for, and makes them."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.source import Span
+from pyspec.draw import api, saved
+from pyspec.draw.measures import page
+from pyspec.draw.outdated import open_trace
+from pyspec.draw.output.diagram import Diagram
+from pyspec.model.traces.charts.fields import fields_of
+from pyspec.run.verbs.diagrams.options import Wanted
+from pyspec.run.verbs.diagrams.searching import BudgetSpent, find_trace
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+    from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.trace import Trace
+
+LONG = 20  # for a chart of more steps, a note offers --essential
+SMALL = 30  # --all includes a state graph of at most this many states
+
+
+class Maker:
+    """Makes the diagrams that were asked for."""
+
+    def __init__(self, wanted: Wanted) -> None:
+        self.wanted = wanted
+        self.notes: list[str] = []
+        if wanted.column is not None:
+            page.points(wanted.column)  # a wrong width is reported before any search
+        self.folder = Path(wanted.spec).is_dir()
+        self.name = Path(wanted.spec).resolve().name if self.folder else ""
+        if not self.folder:
+            from pyspec.run.search.runner import load
+
+            self.spec: core.Spec = load(wanted.spec)
+            self.name = self.spec.name
+            self._check_names()
+
+    def _check_names(self) -> None:
+        from pyspec.model.instances.instance import choose_model
+
+        choose_model(self.spec, self.wanted.model)
+        fields_of(self.spec, self.wanted.fields)
+        goals = [p.name for p in self.spec.properties if p.kind == "reachable"]
+        others = [p.name for p in self.spec.properties if p.kind not in ("reachable", "assume", "terminal", "hint")]
+        for name in self.wanted.goals:
+            _known(name, goals, "reachable goal", self.spec)
+        for name in self.wanted.properties:
+            _known(name, others, "property", self.spec)
+        for name in self.wanted.flaws:
+            _known(name, [flaw.name for flaw in self.spec.flaws], "flaw", self.spec, "E0710")
+
+    def pictures(self) -> Iterator[Diagram]:
+        """Every diagram, in order."""
+        column = self.wanted.column
+        return (picture if column is None else picture.compact(column) for picture in self._pictures())
+
+    def _pictures(self) -> Iterator[Diagram]:
+        wanted = self.wanted
+        if self.folder:
+            if wanted.picked and not wanted.chain:
+                raise error("E0002", f"{wanted.spec} is a folder", Span(wanted.spec), "name one specification in it")
+            yield api.refinement_chain(wanted.spec)
+            return
+        if wanted.flaw_charts:
+            yield from map(self.flaw_chart, wanted.flaws)
+            if wanted.all_to is None:
+                return
+        everything = wanted.all_to is not None
+        usual = everything or not wanted.picked
+        if wanted.machine or usual:
+            yield from self.machines(required=wanted.machine)
+        if wanted.as_map or usual:
+            yield api.protocol_map(self.spec)
+        if wanted.chain or usual:
+            yield from self.chain(required=wanted.chain)
+        if wanted.graph or wanted.by is not None:
+            yield from self.graph()
+        yield from (self.goal_chart(name) for name in wanted.goals)
+        yield from (self.property_chart(name) for name in wanted.properties)
+        yield from (self.scenario_chart(name) for name in wanted.scenarios)
+        yield from (self.trace_chart(file) for file in wanted.traces)
+        if everything:
+            yield from self.everything()
+
+    def everything(self) -> Iterator[Diagram]:
+        """Yields what `--all` adds: the state graph if it is small, and a chart for each flaw, goal and scenario."""
+        try:
+            yield api.Graphing(self.instance(), self._model_name(), None, SMALL, 10.0).picture()
+        except (api.NotExact, SpecError):
+            self.notes.append(f"The state graph of {self.name} is left out: it is too large; draw it with --by.")
+        for flaw in self.spec.flaws:
+            yield from self._or_note(lambda name=flaw.name: self.flaw_chart(name))
+        for prop in self.spec.properties:
+            if prop.kind == "reachable":
+                yield from self._or_note(lambda name=prop.name: self.goal_chart(name))
+        for scenario in self.spec.scenarios:
+            yield from self._or_note(lambda name=scenario.name: self.scenario_chart(name))
+
+    def _or_note(self, work: Any) -> Iterator[Diagram]:
+        try:
+            yield work()
+        except (SpecError, BudgetSpent) as problem:
+            said = problem.diagnostics[0].message if isinstance(problem, SpecError) else str(problem)
+            self.notes.append(f"Left out: {said}")
+
+    # --------------------------------------------------------------------------------------------- static
+
+    def instance(self) -> Instance:
+        """The instance that was asked for."""
+        from pyspec.model.instances.instance import instantiate
+
+        return instantiate(self.spec, self.wanted.model, dict(self.wanted.consts), self.wanted.flaws)
+
+    def _model_name(self) -> str:
+        from pyspec.model.instances.instance import choose_model
+
+        return choose_model(self.spec, self.wanted.model).name
+
+    def machines(self, required: bool) -> Iterator[Diagram]:
+        """Yields the state machines. If the model has sizes, it is explored to decide which transitions occur."""
+        try:
+            instance: Instance | None = self.instance()
+        except SpecError:
+            if self.wanted.model or self.wanted.consts:
+                raise
+            instance = None
+        found = api.machines_of(self.spec, instance, flaws=self.wanted.flaws, fields=self.wanted.fields)
+        if not found and required:
+            hint = 'state machines are drawn for variables and fields of an enum type; for others use --by "EXPR"'
+            among = " among the chosen fields" if self.wanted.fields is not None else ""
+            raise error("E0808", f"{self.name} has no variable of an enum type{among}", hint=hint)
+        yield from found
+
+    def chain(self, required: bool) -> Iterator[Diagram]:
+        """The refinement chain, if the specification is part of one."""
+        try:
+            yield api.refinement_chain(self.wanted.spec)
+        except SpecError:
+            if required:
+                raise
+
+    def graph(self) -> Iterator[Diagram]:
+        """The state graph or its quotient, and the charts of its edges."""
+        from pyspec.lang.queries.projection import MODEL
+        from pyspec.model.instances.instance import instantiate
+
+        wanted = self.wanted
+        spec, name, projection = api.prepare(wanted.spec, wanted.by, wanted.model, dict(wanted.consts))
+        instance = instantiate(spec, MODEL if projection else wanted.model, dict(wanted.consts), wanted.flaws)
+        states, seconds = wanted.max_states or api.MOST_STATES, wanted.max_seconds or api.MOST_SECONDS
+        graphing = _evaluated(lambda: api.Graphing(instance, name, projection, states, seconds))
+        links: dict[tuple[int, int], str] = {}
+        if wanted.witness is not None:
+            runs = graphing.witnesses(stutter=wanted.stutter, most=wanted.max_nodes)
+            for number, (pair, trace) in enumerate(runs.items(), 1):
+                edge = f"{self.name}-edge-{number:03}"
+                title = f"{self.name}: a shortest run to an edge of the graph"
+                chart = api.message_chart(trace, title, edge, fields=wanted.fields)
+                yield dataclasses.replace(chart, name=f"{wanted.witness}/{edge}" if wanted.witness != "." else edge)
+                links[pair] = f"{wanted.witness}/{edge}.svg"
+        yield graphing.picture(stutter=wanted.stutter, most=wanted.max_nodes, links=links)
+
+    # --------------------------------------------------------------------------------------------- charts
+
+    def _chart(self, trace: Trace, title: str, name: str, goal: str | None = None) -> Diagram:
+        essential = self.wanted.essential
+        if len(trace) > LONG and trace.loop_start is None and not essential:
+            self.notes.append(f"{name} has {len(trace)} steps; --essential shows only what its end depends on.")
+        return api.message_chart(trace, title, name, fields=self.wanted.fields, essential=essential, goal=goal)
+
+    def flaw_chart(self, name: str) -> Diagram:
+        """Draws the counterexample of a flaw."""
+        flaw = next(one for one in self.spec.flaws if one.name == name)
+        prop = flaw.violates[0]
+        model = self.wanted.model or flaw.model
+        trace = find_trace(self.spec, self.wanted, prop, (name,), model, name if flaw.overrides else None, "violated")
+        title = f"{self.name} with the flaw {name}: {prop} is violated"
+        return self._chart(trace, title, f"{self.name}-flaw-{name}")
+
+    def goal_chart(self, name: str) -> Diagram:
+        """Draws a run to a goal."""
+        trace = find_trace(self.spec, self.wanted, name, self.wanted.flaws, self.wanted.model, None, "holds")
+        return self._chart(trace, f"{self.name}: {name}", f"{self.name}-reach-{name}", name)
+
+    def property_chart(self, name: str) -> Diagram:
+        """Draws the counterexample of a property."""
+        trace = find_trace(self.spec, self.wanted, name, self.wanted.flaws, self.wanted.model, None, "violated")
+        return self._chart(trace, f"{self.name}: {name} is violated", f"{self.name}-violates-{name}")
+
+    def scenario_chart(self, name: str) -> Diagram:
+        """Draws a run that fits a scenario; if there is none, the part of it that is possible."""
+        from pyspec.check.scenarios import choose_shown_flaws, find_scenario, run_scenario
+        from pyspec.run.search.runner import Request, execute
+        from pyspec.run.search.scenarios import describe_block, make_goal_search
+
+        wanted = self.wanted
+        scenario = find_scenario(self.spec, name)
+        flaws = wanted.flaws or choose_shown_flaws(scenario)
+        request = Request(wanted.spec, max_states=wanted.max_states, max_seconds=wanted.max_seconds)
+        run = run_scenario(self.spec, scenario, flaws, make_goal_search(request, execute))
+        if run.error is not None:
+            raise SpecError([run.error])
+        if run.outcome == "undecided" or run.trace is None:
+            raise BudgetSpent(f"the search for scenario {name} did not finish: {run.stopped_by or run.reason[0]}")
+        title = " with the flaw ".join(filter(None, (self.name, ", ".join(flaws)))) + f": {name}"
+        if run.blocked is not None:
+            title += f", up to line {run.blocked.span.line}, which is impossible"
+            self.notes.append("\n".join(describe_block(run)))
+        return self._chart(run.trace, title, f"{self.name}-scenario-{name}")
+
+    def trace_chart(self, path: str) -> Diagram:
+        """Draws a saved trace."""
+        from pyspec.model.instances.instance import instantiate
+
+        wanted = self.wanted
+        found = saved.traces_in(saved.read_json(path), path)[0]
+        model = wanted.model or (found.model if found.model in {block.name for block in self.spec.models} else None)
+        flaws = wanted.flaws or tuple(flaw.name for flaw in self.spec.flaws if flaw.name in found.flaws)
+        instances = [instantiate(self.spec, model, dict(wanted.consts), flaws)]
+        if found.sizes and not wanted.consts:
+            with suppress(SpecError):  # today's assumptions may exclude the file's sizes
+                instances.append(instantiate(self.spec, model, dict(found.sizes_in(self.spec)), flaws))
+        opened = open_trace(found, instances, path)
+        self.notes += [f"{path}: {note}" for note in opened.notes]
+        return self._chart(
+            opened.trace, f"{self.name}: {found.name}", f"{self.name}-trace-{Path(path).stem}", found.name
+        )
+
+
+def _known(name: str, known: list[str], what: str, spec: core.Spec, code: str = "E0803") -> None:
+    import difflib
+
+    if name not in known:
+        close = difflib.get_close_matches(name, known, 1)
+        hint = f"did you mean {close[0]}?" if close else f"there are: {', '.join(known) or 'none'}"
+        raise error(code, f"{spec.name} has no {what} {name}", hint=hint)
+
+
+def _evaluated(work: Any) -> api.Graphing:
+    """The result of an exploration; raises if it ended early."""
+    from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
+
+    try:
+        found = work()
+    except api.NotExact as short:
+        raise BudgetSpent(
+            f"{short}, so the graph would not be exact; take a smaller model, or more --max-states or --max-seconds"
+        ) from None
+    except EvaluationError as problem:
+        code = EVALUATION_ERRORS[problem.kind][0]
+        raise error(code, f"while the states were explored: {problem.message}", problem.span) from None
+    assert isinstance(found, api.Graphing)
+    return found

@@ -1,0 +1,81 @@
+"""Searches for the run that a message chart shows."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import error
+from pyspec.draw import saved
+from pyspec.run.reports.schema import Report
+from pyspec.run.verbs.diagrams.options import Wanted
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+    from pyspec.model.traces.trace import Trace
+    from pyspec.run.search.runner import Request
+
+
+class BudgetSpent(Exception):
+    """The limit on time or states was reached before the diagram was complete."""
+
+
+def find_trace(
+    spec: core.Spec,
+    wanted: Wanted,
+    prop: str,
+    flaws: tuple[str, ...],
+    model: str | None,
+    bounds_of: str | None,
+    verdict: str,
+) -> Trace:
+    """The run that gives a property this verdict. Raises SpecError or BudgetSpent if there is none."""
+    from pyspec.model.instances.instance import choose_model, instantiate
+    from pyspec.run.search.runner import Request, bounds
+
+    limits = {"max_states": wanted.max_states, "max_seconds": wanted.max_seconds}
+    request = Request(wanted.spec, model, wanted.consts, flaws, only=(prop,), bounds_of=bounds_of, **limits)  # type: ignore[arg-type]
+    report = _run(spec, request)
+    found = next((p for p in report["properties"] if p["name"] == prop), None)
+    if found is None or found["verdict"] != verdict or not found["trace"]:
+        raise _no_trace(wanted, prop, flaws, report, verdict)
+    block = bounds(spec, choose_model(spec, model), bounds_of)
+    instance = instantiate(spec, block, dict(wanted.consts), flaws)
+    return saved.trace_of(dict(found["trace"]), instance)
+
+
+def _run(spec: core.Spec, request: Request) -> Report:
+    """Searches with one thread, so that the trace is deterministic. It has its own cache key, because other
+    searches may find other traces.
+    """
+    from pyspec.run.reports.report import is_complete
+    from pyspec.run.search import cache
+    from pyspec.run.search.runner import load_cached, remember, run
+
+    name = cache.key(request.path, {**request.decides(), "for": "chart"})
+    if name and (known := load_cached(name)):
+        return known
+    report = run(dataclasses.replace(request, threads=1, use_cache=False), None, spec)
+    if name and is_complete(report):
+        remember(name, report, spec)
+    return report
+
+
+def _no_trace(wanted: Wanted, prop: str, flaws: tuple[str, ...], report: Report, verdict: str) -> Exception:
+    changes = [*(f"{name} = {value}" for name, value in wanted.consts), *flaws]
+    where = f"in model {report['model']}" + (f" with {', '.join(changes)}" if changes else "")
+    if report["errors"]:
+        first = report["errors"][0]
+        return error(first["code"], f"{first['message']} (searching for a trace of {prop} {where})")
+    if report["stopped_by"]:
+        return BudgetSpent(f"a budget ran out before {prop} was decided {where}")
+    found, evidence = next(
+        ((p["verdict"], p["evidence"]) for p in report["properties"] if p["name"] == prop), (None, "")
+    )
+    if found == verdict:
+        return error("E0803", f"there is no trace to draw: {prop} fails without a run, as a law or a goal does")
+    if part := evidence.partition("within ")[2]:
+        where += f", within its {part}"
+    what = f"{prop} is never reached {where}" if verdict == "holds" else f"{prop} is not violated {where}"
+    hint = "try another model (-m), larger sizes (-c), or a flaw (--flaw)"
+    return error("E0803", f"there is no trace to draw: {what}", hint=hint)
