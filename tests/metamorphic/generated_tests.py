@@ -51,7 +51,7 @@ def cover_transitions(session: Session, question: Question) -> None:
 
 
 def _require_disabled(steps: list[Any], folders: list[Path]) -> None:
-    """No step of the model has the state, action and arguments of a disabled one. Its picks may have further choices."""
+    """No step of the model has the state, action and arguments of a disabled one. A step may have more picks."""
     enabled = defaultdict(list)
     for before, action, picks, _ in steps:
         enabled[frozenset(before.items()), action].append(picks)

@@ -167,7 +167,7 @@ class Session:
 def compare_checks(
     session: Session, question: Question, subject: Subject | None = None, plain: Answer | None = None
 ) -> None:
-    """The usual relation: the changed question has the verdicts of the plain one, by default about the session's text."""
+    """The usual relation: the changed question about a subject has the verdicts of the plain answer."""
     plain = plain or session.reference
     subject = session.rewrite(question, subject)
     path = session.prepare(question, subject)

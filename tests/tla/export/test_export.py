@@ -69,6 +69,19 @@ def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.Monke
     assert {one.what for one in export.omitted} - laws == {f"property {n}" for n in NOT_FOR_TLC.get(path.stem, ())}
 
 
+@pytest.mark.library
+@pytest.mark.parametrize("name", ["fenced_lock", "hotstuff", "raft", "vector_clock"])
+def test_library_scenarios_give_valid_modules(name: str, root: Path) -> None:
+    spec = library_spec(root / "specs" / f"{name}.pspec")
+    export = to_tla(spec, scenarios=spec.scenarios)
+    assert len(export.claims) == sum(len(scenario.claims) for scenario in spec.scenarios) > 0
+    assert not [omission for omission in export.omitted if "scenario" in omission.what]
+    for claim in export.claims:
+        files = {name: export.files[name] for name in (f"{claim.module}.tla", f"{claim.module}.cfg")}
+        assert_valid(replace(export, files=files))
+        assert claim.invariant in files[f"{claim.module}.cfg"].split()
+
+
 @pytest.mark.parametrize("name", CASES)
 def test_cases_give_valid_modules(name: str, tmp_path: Path) -> None:
     export = exported(name, tmp_path)
