@@ -25,7 +25,9 @@ def _add_collection(session: Session) -> Subject:
     growth = _GROWTH.format(most=most, guard=random.choice(["true", *session.subject.atoms]), more=more)
     claims = (
         Claim("hoarded", f"reachable hoarded: len(hoard) == {most}"),
-        Claim("modest", f"invariant modest: len(hoard) < {most} or {random.choice(session.subject.atoms)}"),
+        Claim(
+            "hoard_is_small", f"invariant hoard_is_small: len(hoard) < {most} or {random.choice(session.subject.atoms)}"
+        ),
     )
     subject = session.subject.substitute(r"^view \(", "view (hoard, ")
     declarations = (*subject.declarations, f"var hoard: {of} = {full}", growth)
