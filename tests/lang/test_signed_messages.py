@@ -124,6 +124,41 @@ def test_only_unverified_unsigned_messages_get_a_warning():
     assert "W0708" not in list_warnings(CERTIFICATES.format(signed="", guard=f"votes <= network.Vote and {COUNTS}"))
 
 
+NESTED = """protocol nested
+signed message Vote from Node
+message Mid(part: {part}) from Node
+message Top(mid: Mid) from Node
+message Other(vote: Vote) from Node
+byzantine role Node:
+    got: Mid? = none
+    seen: bool = false
+    on Other: seen = true
+    {reader}
+invariant real: all n in correct(Node): n.got == none or n.got! in network
+model ci: Node = 2, byzantine = 1
+"""
+
+
+@pytest.mark.parametrize("part", ["bool", "Vote", "set[Vote]"])
+@pytest.mark.parametrize(
+    ("reader", "warns"),
+    [
+        ("on Top(m): got = m", True),
+        ("on Top(m):\n        got = m\n        if seen: send Mid(m.part)", True),
+        ("on Top(m):\n        got = m\n        if got != none: seen = m in network", True),
+        ("action look(m: Mid, n: Node):\n        when Top(m, from = n) in network\n        got = m", True),
+        ("action look: got = none if network.Top == {} else (choose t in network.Top).mid", True),
+        ("on Top(m):\n        when m in network\n        got = m", False),
+        ("on Top(m):\n        if m in network.Mid: got = m", False),
+    ],
+    ids=["stores", "sends", "notes", "guard", "assignment", "verifies", "branches"],
+)
+def test_the_warning_comes_whenever_the_search_finds_a_forgery(part, reader, warns, tmp_path):
+    text = NESTED.format(part=part, reader=reader)
+    assert ("W0708" in list_warnings(text)) == warns
+    assert check(tmp_path, text).exit_code == warns
+
+
 @pytest.mark.parametrize(
     ("old", "new"),
     [

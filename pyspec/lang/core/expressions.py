@@ -40,6 +40,8 @@ class StateVar(Expr):
     """The current value of a state variable."""
 
     name: str
+    #: Whether it is a network that is read only to learn which signed messages a Byzantine node has.
+    for_signatures: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

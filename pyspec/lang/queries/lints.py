@@ -10,7 +10,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
 from pyspec.lang.core.type_walk import messages_in
-from pyspec.lang.core.walk import children, descendants, tabulate_reads, variables_read
+from pyspec.lang.core.walk import children, descendants, descendants_through_calls, tabulate_reads
 
 _STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
 
@@ -116,18 +116,32 @@ def _unsigned(spec: c.Spec) -> Iterator[Diagnostic]:
     by_name = {message.type.name: message for message in spec.messages}
     functions = {function.name: function for function in spec.functions}
     for outer in (message for message in spec.messages if dict(message.type.fields).get("from") in byzantine):
-        reads = (
-            variables_read((action.params, *(s for s in action.body if not isinstance(s, c.Assign))), functions)
+        readers = [
+            action
             for action in spec.actions
-            if action.kind != "fault" and (outer.network != "fifo" or action.message == outer.type.name)
-        )
-        readers = [read for read in reads if outer.var in read]
+            if action.kind != "fault"
+            and (outer.network != "fifo" or action.message == outer.type.name)
+            and outer.var in _list_stated_reads(action, functions, in_assignments=True)
+        ]
+        tested = [set(_list_stated_reads(action, functions, in_assignments=False)) for action in readers]
         for inner in (by_name[name] for name in messages_in(outer.type)[1:] if name in by_name):
-            # A reader that also looks at the inner type in the network may verify the messages itself.
-            if not inner.signed and "from" in dict(inner.type.fields) and any(inner.var not in r for r in readers):
+            # A reader that also tests the inner type in the network may verify the messages itself.
+            if not inner.signed and "from" in dict(inner.type.fields) and any(inner.var not in r for r in tested):
                 name = inner.type.name
                 text = f"a Byzantine node can make up the {name} messages of other nodes inside a {outer.type.name}"
                 yield _warn("W0708", text, outer.span, f"if their senders sign them, write `signed message {name}`")
+
+
+def _list_stated_reads(node: object, functions: dict[str, c.Function], *, in_assignments: bool) -> Iterator[str]:
+    """The variables that an action reads in its own text, and not merely to send or to forge a message."""
+    if isinstance(node, c.Expr):
+        parts = descendants_through_calls(node, functions)
+        yield from (part.name for part in parts if isinstance(part, c.StateVar) and not part.for_signatures)
+    elif in_assignments or not isinstance(node, c.Assign):
+        target = node.var if isinstance(node, c.Assign) else None
+        for child in children(node):
+            reads = _list_stated_reads(child, functions, in_assignments=in_assignments)
+            yield from (name for name in reads if name != target)
 
 
 def _sent(actions: list[c.Action]) -> set[str]:

@@ -157,7 +157,7 @@ class _Forger:
         """The messages of a signed type that are in the network, alone or inside others."""
         parts = []
         for carrier in _list_carriers(signed, self._names):
-            pool = c.StateVar(t.Set(carrier.record), carrier.var, span=self._span)
+            pool = c.StateVar(t.Set(carrier.record), carrier.var, span=self._span, for_signatures=True)
             parts.append(self._list_inside(pool, signed))
         return self._unite(signed.record, parts)
 
