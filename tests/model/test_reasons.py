@@ -95,3 +95,35 @@ def test_no_desugared_form_is_shown(claim, lines):
 
 def test_every_kind_of_expression_has_a_notation():
     assert {kind.__name__ for kind in written.FORMS} == {kind.__name__ for kind in RULES if kind is not Start}
+
+
+CONSTANTS = """protocol p
+sort Node
+quorum Quorum of Node
+const GROUPS: set[set[0..3]] = {{1}, {2, 3}}
+const ORDER: seq[bool] = [true, false]
+const PAIRS: set[(0..3, bool)] = {(1, true)}
+var x: 0..3 = 0
+model ci: Node = {a, b}
+invariant wrong: """
+
+
+@pytest.mark.parametrize(
+    ("claim", "line"),
+    [
+        ("exists q in Quorum: len(q) == x", "no q in Quorum = {{a, b}} has len(q) == x"),
+        ("exists g in GROUPS: x in g", "no g in GROUPS = {{1}, {2, 3}} has x in g"),
+        ("exists (n, _) in PAIRS: n == x", "no (n, _) in PAIRS = {(1, true)} has n == x"),
+        ("ORDER[x + 1]", "ORDER[x + 1] is false"),
+    ],
+)
+def test_a_constant_collection_is_shown_by_name(claim, line):
+    instance = instantiate(load_text(CONSTANTS + claim))
+    (prop,) = instance.spec.properties
+    assert explain(prop, StateModel(instance).initial(), instance)[0] == line
+
+
+def test_a_value_without_a_name_is_shown_as_the_language_writes_it():
+    constants = instantiate(load_text(CONSTANTS + "true")).spec.consts
+    texts = {decl.name: with_values(decl.default, {}) for decl in constants}
+    assert texts == {"Quorum": "{{a, b}}", "GROUPS": "{{1}, {2, 3}}", "ORDER": "[true, false]", "PAIRS": "{(1, true)}"}

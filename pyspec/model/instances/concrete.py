@@ -248,7 +248,7 @@ class Concretizer:
     def expr(self, expr: core.Expr) -> core.Expr:
         """An expression with constants folded and types concrete."""
         if isinstance(expr, core.Const):
-            return core.Lit(self.type(expr.type, False), self.const(expr.name), span=expr.span)
+            return core.Lit(self.type(expr.type, False), self.const(expr.name), span=expr.span, written=expr.written)
         if isinstance(expr, core.Lit):
             kind = self.type(expr.type, False)
             if isinstance(kind, ty.Sort) and isinstance(expr.value, str):

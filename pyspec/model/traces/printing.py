@@ -18,7 +18,7 @@ from pyspec.model.data.values import Atom, Value, show
 def with_values(expr: core.Expr, known: Mapping[str, Value], around: int = 0) -> str:
     """The text of an expression, in parentheses if the surrounding precedence is higher."""
     inside = set().union(*map(binds, expressions(expr)))
-    plain = {n: v for n, v in known.items() if n not in inside and (v is None or isinstance(v, Atom | bool | int))}
+    plain = {n: v for n, v in known.items() if n not in inside and _is_plain(v)}
     return expr_text(_as_written(_replaced(expr, plain), plain), around)
 
 
@@ -35,8 +35,10 @@ def _as_written(whole: core.Expr, known: Mapping[str, Value]) -> core.Expr:
         return show(known[part.name]) if isinstance(part, syntax.Name) and part.name in known else None
 
     def printed(part: core.Expr) -> core.Expr | None:
-        if not isinstance(part.written, syntax.Expr) or isinstance(part, core.Lit | Printed):
+        if isinstance(part, Printed) or (isinstance(part, core.Lit) and _is_plain(part.value)):
             return None
+        if not isinstance(part.written, syntax.Expr):
+            return Printed(part.type, ATOM, show(part.value, part.type)) if isinstance(part, core.Lit) else None
         level, text = written.FORMS[type(part.written)](written.Printer(instead), part.written)
         return Printed(part.type, _LEVELS.get(level, level), text)
 
@@ -47,9 +49,13 @@ def _as_written(whole: core.Expr, known: Mapping[str, Value]) -> core.Expr:
 _LEVELS = {7: 6, 8: 6, 9: 7, 10: 8, written.MINUS: 9, written.ATOM: ATOM}
 
 
+def _is_plain(value: Value) -> bool:
+    return value is None or isinstance(value, Atom | bool | int)
+
+
 def _value_text(expr: core.Expr) -> str | None:
     """The text of a plain value or of a node's field. Other values, such as a constant set, are clearer by name."""
-    if isinstance(expr, core.Lit) and (expr.value is None or isinstance(expr.value, Atom | bool | int)):
+    if isinstance(expr, core.Lit) and _is_plain(expr.value):
         return expr_text(expr)
     return expr.text if isinstance(expr, Printed) else None
 
