@@ -1,5 +1,6 @@
 """The library's modules can be imported from any folder, and a user's own file of that name wins."""
 
+import shutil
 import subprocess
 
 import pytest
@@ -38,3 +39,72 @@ def test_a_revision_may_import_a_module_of_the_library(tmp_path):
     for command in (["init", "-q"], ["add", "p.pspec"], ["commit", "-qm", "first"]):
         subprocess.run([*git, *command], check=True)
     assert run.diff(path, base="HEAD").ok
+
+
+IMPORTER = """protocol p
+sort Node
+import lib.{module}{alias}
+var x: bool = false
+action flip: x = not x
+invariant mine: x or not x
+model ci: Node = 2
+"""
+ARGUMENTS = {"quorums": "", "logs": "(0..20)", "dotted": "(Node, bool, 2)", "causal_broadcast": "(Node, bool, 1)"}
+
+
+def write_importer(folder, module, alias="", more=""):
+    path = folder / "p.pspec"
+    path.write_text(IMPORTER.format(module=module + ARGUMENTS[module], alias=alias) + more)
+    return path
+
+
+def list_laws(path):
+    return [prop.name for prop in load_spec(path).properties if prop.kind == "law"]
+
+
+@pytest.mark.parametrize("alias", ["", " as m"])
+@pytest.mark.parametrize("module", sorted(path.stem for path in (home() / "specs" / "lib").glob("*.pspec")))
+def test_an_importer_can_be_exported(module, alias, tmp_path):
+    exported = run.export(write_importer(tmp_path, module, alias), tmp_path / "out")
+    assert exported.ok, exported.text
+    has_laws = "\nlaw " in (home() / "specs" / "lib" / f"{module}.pspec").read_text()
+    assert (f"laws of lib.{module}" in exported.text) == has_laws
+
+
+@pytest.mark.parametrize("alias", ["", " as m"])
+def test_a_result_has_one_line_for_the_laws_of_the_library(alias, tmp_path):
+    result = run.check(write_importer(tmp_path, "quorums", alias), engine="python")
+    assert result.ok and "skipped: the 4 laws of lib.quorums" in result.text
+    assert "UPTO" not in result.text and "intersect" not in result.text
+
+
+@pytest.mark.parametrize(
+    ("alias", "use"),
+    [
+        ("", "var n: Size = 0"),
+        ("", "invariant few: all s in Split where s.both == 0: s.left < 9"),
+        ("", "const MORE: int = UPTO + 1"),
+        (" as m", "var n: m.Size = 0"),
+        (" as m", "invariant few: m.UPTO < 9"),
+    ],
+)
+def test_a_result_names_a_constant_of_the_library_that_is_used(alias, use, tmp_path):
+    assert "UPTO = 7" in run.check(write_importer(tmp_path, "quorums", alias, f"{use}\n"), engine="python").text
+
+
+def test_a_law_that_the_importer_names_stays(tmp_path):
+    path = write_importer(tmp_path, "quorums", more="flaw odd violates majorities_intersect\n")
+    assert list_laws(path) == ["majorities_intersect"]
+    text = run.check(path, engine="python").text
+    assert "UPTO = 7" in text and "the 3 laws of lib.quorums" in text
+
+
+def test_claims_about_the_state_of_a_module_stay(tmp_path):
+    path = write_importer(tmp_path, "causal_broadcast", more="action spoil: again = true\n")
+    assert "Counterexample to no_duplication" in run.check(path, engine="python").text
+
+
+def test_the_library_and_a_copy_of_a_module_keep_their_laws(tmp_path):
+    shutil.copytree(home() / "specs" / "lib", tmp_path / "lib")
+    laws = list_laws(write_importer(tmp_path, "quorums"))
+    assert len(laws) == 4 and set(laws) <= set(list_laws(home() / "specs" / "pbft_certificates.pspec"))

@@ -348,6 +348,8 @@ class Spec:
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     # The flaws of imported protocols that are off for good, each as `FLAW of PROTOCOL`.
     unimported_flaws: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    # The constants of the library's modules on which nothing in this protocol depends. Results do not list them.
+    unused_constants: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs

@@ -308,6 +308,7 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         refines=tuple(out.refines),
         unimported=linked.unimported,
         unimported_flaws=linked.unimported_flaws,
+        unused_constants=linked.unused_constants,
         files=linked.files,
         origin=linked.origin,
         assumptions=tuple(out.assumptions.items()),

@@ -18,6 +18,7 @@ from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
 from pyspec.lang.modules import terminals
+from pyspec.lang.modules.bundled import find_unused
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
 from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, list_nodes, uses_majority
 from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias, vocabulary
@@ -42,6 +43,7 @@ class Linked:
     files: tuple[str, ...]
     unimported: tuple[tuple[str, tuple[str, ...]], ...] = dataclasses.field(default=(), kw_only=True)
     unimported_flaws: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    unused_constants: frozenset[str] = dataclasses.field(default=frozenset(), kw_only=True)
     generic_patterns: dict[Span, set[str]] = dataclasses.field(default_factory=dict, kw_only=True, compare=False)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
@@ -143,8 +145,11 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     decls = terminals.with_one_deadlock_claim(tuple(d for d in expanded if not _is_imported_model(d)))
     models = tuple(d for d in expanded if isinstance(d, s.ModelDecl) and _is_imported_model(d))
     abstracts = tuple(_read_abstract(d, Path(main.path), files, decls) for d in decls if isinstance(d, s.RefinesDecl))
+    unused = find_unused(main.path, decls, tuple(d for other in abstracts for d in other.decls))
+    decls = tuple(d for d in decls if not any(d is law for law in unused.laws))
+    files.unimported.update(unused.describe_laws())
     linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
-    linked = dataclasses.replace(linked, generic_patterns=files.generic_patterns)
+    linked = dataclasses.replace(linked, generic_patterns=files.generic_patterns, unused_constants=unused.constants)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
 

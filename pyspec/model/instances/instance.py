@@ -322,5 +322,6 @@ def _explain_unreduced_view(spec: core.Spec, block: core.Model, symmetric: tuple
 def describe_constants(instance: Instance) -> str:
     """The constants of an instance on one line, for a heading: `RM = 3, MaxTerm = 2`."""
     sizes = [f"{name} = {len(instance.sort(name).elements or ())}" for name in instance.spec.sorts]
-    values = [f"{name} = {show(value)}" for name, value in instance.constants.items() if isinstance(value, bool | int)]
+    used = {name: value for name, value in instance.constants.items() if name not in instance.spec.unused_constants}
+    values = [f"{name} = {show(value)}" for name, value in used.items() if isinstance(value, bool | int)]
     return ", ".join(sizes + [text for text in values if not text.startswith("budget.")])

@@ -54,7 +54,7 @@ class Writer:
     def __init__(self, module: Module, settings: Sequence[core.Setting], symmetry: bool) -> None:
         self.module, self.spec, self.name = module, module.spec, module_name(module.spec.name)
         self.omitted: list[Omission] = []
-        self.notes: list[str] = []
+        self.notes = [f"An import leaves out {', '.join(claims)} of {other}." for other, claims in self.spec.unimported]
         self._inherit_omissions()
         self.constants = declare(module)
         self._conditions = Conditions(module)
