@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import tempfile
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path, PurePath
 from threading import Lock
 from typing import Any, Final
@@ -13,6 +14,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.limits import load_json
 from pyspec.base.text import TooLarge
 from pyspec.check.walker import WalkError
+from pyspec.draw import Diagram, message_chart
 from pyspec.draw.output import svg
 from pyspec.draw.output.layout import NoGraphviz
 from pyspec.explorer import views
@@ -60,6 +62,7 @@ class Answers:
         session, path = self.session, self.session.path
         room = min(max(float(asked.get("room") or 860), 240), 1400)
         parts = {
+            "instance": views.instance_bar(session),
             "diagram": views.diagram(session, room),
             "state": views.state(session),
             "moves": views.moves(session, str(asked.get("filter") or "")),
@@ -138,10 +141,18 @@ def _log(session: Session, asked: Asked) -> None:
 
 
 def draw_chart(session: Session) -> Html:
-    """The message chart of the path up to the position."""
-    if session.path.at > LONGEST_CHART:
-        return tag("p", f"The path has {session.path.at:,} steps: too many for a chart.", class_="note")
-    return Html(svg.svg(session.chart().scene(), None))
+    """The message chart of the path. That of a long path ends at the position."""
+    at = session.path.at
+    last = len(session.path.steps) - 1
+    if at > LONGEST_CHART:
+        return tag("p", f"The path has {last:,} steps: too many for a chart.", class_="note")
+    note = tag("p", f"The path is long, so the chart ends at step {at} of {last:,}.", class_="note")
+    return join(note if last > LONGEST_CHART else None, Html(svg.svg(_chart(session).scene(), None)))
+
+
+def _chart(session: Session) -> Diagram:
+    # A run opens at its start, where a chart up to the position would have no step.
+    return message_chart(session.path.trace(whole=len(session.path.steps) - 1 <= LONGEST_CHART))
 
 
 def _graph(session: Session, asked: Asked) -> None:
@@ -182,8 +193,8 @@ def _save(session: Session, asked: Asked) -> Answer:
         "trace.txt": lambda: session.trace().text() + "\n",
         "scenario.pspec": lambda: session.to_scenario(str(asked["name"])),
         "state.svg": lambda: session.diagram().svg(),
-        "chart.svg": lambda: session.chart().svg(),
-        "chart.mmd": lambda: session.chart().mermaid(),
+        "chart.svg": lambda: _chart(session).svg(),
+        "chart.mmd": lambda: _chart(session).mermaid(),
         "graph.svg": lambda: svg.svg(views.scene(session.graph)) if session.graph else "",
     }
     if kind not in made:
@@ -213,6 +224,7 @@ VERBS: Final[dict[str, Callable[[Session, Asked], Answer | None]]] = {
     "unmark": _unmark,
     "ask": _ask,
     "choose": lambda session, asked: _done(session.choose(read_choice(asked))),
+    "unflaw": lambda session, asked: _done(session.choose(replace(session.choice, flaws=()))),
     "open": _open,
     "log": _log,
     "graph": _graph,

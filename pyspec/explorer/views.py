@@ -20,6 +20,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.ask import FILE
 from pyspec.model.data.values import Bag, Map, Value, ordered, show
+from pyspec.model.instances.instance import describe_constants
 from pyspec.model.traces.text import show_in
 
 MOST_MOVES = 150
@@ -34,6 +35,23 @@ def position(session: Session) -> str:
     path = session.path
     of = f" of {len(path.steps) - 1}" if len(path.steps) - 1 > path.at else ""
     return f"Step {path.at}{of}: {label(session, path.at)}"
+
+
+def instance(session: Session) -> Html:
+    """The model, its sizes and the enabled flaws. A scenario or a counterexample changes them for later paths too."""
+    explored = session.instance
+    sizes = describe_constants(explored)
+    text = f"Model {explored.model.name}" + (f" ({sizes})" if sizes else "")
+    if not explored.flaws:
+        return tag("span", text)
+    flaws = f"with the {'flaws' if explored.flaws[1:] else 'flaw'} {', '.join(explored.flaws)}"
+    return tag("span", text, " ", tag("strong", flaws, class_="flawed"))
+
+
+def instance_bar(session: Session) -> Html:
+    """`instance`, and a button to turn its flaws off."""
+    button = tag("button", "Turn off and restart", type="button", data_do="unflaw")
+    return join(instance(session), button if session.instance.flaws else None)
 
 
 def label(session: Session, number: int) -> str:
@@ -369,6 +387,7 @@ def whole(session: Session) -> str:
     more = [tag("li", f"and {len(found) - 30:,} more")] if len(found) > 30 else []
     return join(
         tag("p", tag("b", position(session))),
+        tag("p", instance(session)),
         here(session),
         Html(session.diagram().svg()),
         tag("p", "Enabled steps: ", tag("code", "take(NUMBER)")),

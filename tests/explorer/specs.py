@@ -45,3 +45,15 @@ scenario two_win is possible with greedy = true:
     when not one_winner
 """
 )
+
+#: Node2 is Byzantine in the scenario.
+BYZANTINE = """protocol forged
+message Order from Node
+byzantine role Node:
+    obeys: bool = false
+    on Order: obeys = true
+scenario obeyed:
+    when byzantine(Node) == {Node2}
+    Node1.on_Order
+model ci: Node = 2, byzantine = 1
+"""

@@ -11,7 +11,7 @@ import pytest
 from pyspec.base.source import Source
 from pyspec.explorer.server import Explorer
 from pyspec.explorer.session import Session
-from tests.explorer.specs import VOTES
+from tests.explorer.specs import SCENARIOS, VOTES
 
 
 @pytest.fixture
@@ -102,3 +102,20 @@ def test_names_do_not_break_inside_a_word(page: Any) -> None:
         assert page.locator("body").evaluate(BROKEN) == []
         assert page.locator("#path ol").evaluate("e => e.scrollWidth <= e.clientWidth")
     assert "Coordinator1.become_follower(Coordinator2)" in page.locator("#path").inner_text()
+
+
+@pytest.mark.parametrize("page", [SCENARIOS], ids=["scenarios"], indirect=True)
+def test_a_run_with_a_flaw_is_charted_and_the_flaw_stays_in_sight(page: Any) -> None:
+    page.click("[aria-label='two_win: show its run']")
+    page.wait_for_selector("#position:has-text('Step 0 of')")
+    page.click("nav >> text=Chart")
+    page.wait_for_selector("#chart:has-text('Yes')")
+    assert page.locator("#chart-position").inner_text().startswith("Step 0 of")
+    page.click("nav >> text=Path")
+    page.click("[data-do=start]")
+    page.wait_for_selector("#position:has-text('Step 0: ')")
+    page.locator("#marks").scroll_into_view_if_needed()
+    box = page.locator("#instance >> text=greedy").bounding_box()
+    assert 0 <= box["y"] < 200 and page.locator("html").evaluate("e => e.scrollWidth") <= 390
+    page.click("#instance button")
+    page.wait_for_selector("#instance:not(:has-text('greedy'))")

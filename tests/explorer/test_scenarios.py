@@ -10,11 +10,13 @@ import pyspec
 from pyspec.base.source import Source
 from pyspec.check.walker import WalkError
 from pyspec.cli.main import guarded
+from pyspec.draw.output.scene import Text
+from pyspec.explorer import views
 from pyspec.explorer.answers import Answers
 from pyspec.explorer.searching import InterpretingSearcher
 from pyspec.explorer.server import Explorer
 from pyspec.explorer.session import Session
-from tests.explorer.specs import MARKUP, SCENARIOS
+from tests.explorer.specs import BYZANTINE, MARKUP, SCENARIOS
 
 
 @pytest.fixture
@@ -87,3 +89,43 @@ def test_the_command_opens_a_scenario(
     assert said == ["scenario wins is possible, in 3 steps"]
     for options, message in ((["win"], "did you mean wins?"), (["wins", "-c", "Node=2"], "its own model")):
         assert guarded([*command, *options]) == 2 and message in capfd.readouterr().err
+
+
+@pytest.mark.parametrize(("verb", "name"), [("scenario", "two_win"), ("flaw", "greedy")])
+def test_a_flaw_is_shown_until_it_is_turned_off(session: Session, verb: str, name: str) -> None:
+    answers = Answers(session)
+    assert "greedy" not in answers.look({})["parts"]["instance"]
+    answers.answer(verb, {"name": name})
+    answers.answer("start", {})
+    assert "greedy" in answers.look({})["parts"]["instance"] and "greedy" in views.whole(session)
+    answers.answer("unflaw", {})
+    assert session.instance.flaws == () and "greedy" not in answers.look({})["parts"]["instance"]
+
+
+def test_the_sizes_of_a_scenario_are_shown(session: Session) -> None:
+    assert "Node = 3" in Answers(session).look({})["parts"]["instance"]
+    assert "Node = 2" in Answers(session.show_scenario("wins").start()).look({})["parts"]["instance"]
+
+
+@pytest.mark.parametrize(("verb", "name"), [("scenario", "wins"), ("flaw", "greedy"), ("go", "winner")])
+def test_the_chart_has_the_steps_after_the_position(session: Session, verb: str, name: str) -> None:
+    answers = Answers(session)
+    answers.answer(verb, {"name": name})
+    assert session.path.at == 0
+    assert "Yes" in answers.look({"view": "chart"})["parts"]["chart"]
+    for kind in ("chart.svg", "chart.mmd"):
+        saved = answers.answer("save", {"kind": kind})
+        assert saved is not None and "Yes" in saved["file"]
+
+
+def test_the_chart_of_a_long_path_ends_at_the_position(session: Session, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pyspec.explorer.answers.LONGEST_CHART", 2)
+    chart = Answers(session.show_scenario("wins").forth()).look({"view": "chart"})["parts"]["chart"]
+    assert "ends at step 1 of 3" in chart and "Ask" in chart and "Yes" not in chart
+
+
+def test_the_diagram_of_a_state_marks_byzantine_nodes() -> None:
+    diagram = Session(Source("forged.pspec", BYZANTINE)).show_scenario("obeyed").forth().diagram()
+    texts = [mark.text for mark in diagram.scene().marks if isinstance(mark, Text)]
+    assert texts.count("Byzantine") == 1 and texts[texts.index("Byzantine") - 1] == "Node2"
+    assert "Node2 (Byzantine)" in diagram.mermaid() and "Node1 (Byzantine)" not in diagram.mermaid()

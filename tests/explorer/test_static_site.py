@@ -202,3 +202,9 @@ def test_invalid_options_write_nothing(tmp_path: Path, capfd: pytest.CaptureFixt
     ):
         assert guarded(["explore", *arguments]) == 2 and message in capfd.readouterr().err, arguments
     assert not (tmp_path / "site").exists()
+
+
+def test_the_overview_names_the_flaw_of_its_counterexamples(tmp_path: Path) -> None:
+    assert pyspec.run.site(write_files(tmp_path, {"votes.pspec": SCENARIOS}), tmp_path / "site", flaws="greedy")
+    introduction = read_script(tmp_path / "site" / "pyspec-data.js")["overview"].partition("<h2>")[0]
+    assert "with the flaw greedy" in introduction

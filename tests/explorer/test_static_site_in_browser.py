@@ -108,9 +108,11 @@ def step_through_stored_runs(page: Any) -> None:
     page.wait_for_selector("#chart svg")
     page.click("nav >> text=Path")
     page.wait_for_selector("#here:has-text('one_winner is violated here')")
+    page.wait_for_selector("#instance:has-text('greedy')")
     page.click("nav >> text=Overview")
     page.click("[aria-label='wins: step through']")
     page.wait_for_selector("#position:has-text('Step 0 of 3')")
+    assert "greedy" not in page.locator("#instance").inner_text()
     page.keyboard.press("ArrowRight")
     page.wait_for_selector("#position:has-text('Step 1 of 3: Node2.ask(Node1)')")
 
@@ -124,6 +126,8 @@ def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
         page.wait_for_selector("#busy:has-text('Waiting for Python')")
         gate.set()
         page.wait_for_selector("#position:has-text('Step 2 of 3')")
+        page.click("nav >> text=Chart")
+        page.wait_for_selector("#chart:has-text('won')")  # in step 3
 
         page.click("nav >> text=Open")
         with page.expect_download() as saved:

@@ -13,6 +13,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value, show
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.charts.builder import byzantine_nodes
 from pyspec.model.traces.charts.fields import Fields
 from pyspec.model.traces.charts.flights import Flights, Message
 from pyspec.model.traces.charts.parties import GLOBAL, actors, nodes, parties
@@ -50,6 +51,12 @@ class Card:
     letters: tuple[Letter, ...] = ()
     acts: bool = False
     up: bool = True
+    byzantine: bool = False
+
+    @property
+    def title(self) -> str:
+        """The name, and whether the node is Byzantine."""
+        return f"{self.name} (Byzantine)" if self.byzantine else self.name
 
 
 @dataclass(frozen=True)
@@ -68,7 +75,7 @@ class Snapshot:
         """The snapshot as a graph, for formats that do their own layout."""
         cards = [card for card in (*self.cards, self.shared) if card.entries or card.letters or card is not self.shared]
         made = tuple(
-            Node(card.name, (card.name,), tuple(f"{e.name} = {e.value}" for e in card.entries), hue=card.hue)
+            Node(card.name, (card.title,), tuple(f"{e.name} = {e.value}" for e in card.entries), hue=card.hue)
             for card in cards
         )
         there = {card.name for card in cards}
@@ -110,8 +117,17 @@ class _Builder:
                 for owner, entry in self._entries(var):
                     entries[owner].append(entry)
         letters = self._letters()
+        faulty = byzantine_nodes(self.spec, self.state)
         cards = [
-            Card(name, hue, tuple(entries[name]), tuple(letters.get(name, ())), name == self.actor, self._up(name))
+            Card(
+                name,
+                hue,
+                tuple(entries[name]),
+                tuple(letters.get(name, ())),
+                name == self.actor,
+                self._up(name),
+                name in faulty,
+            )
             for name, hue in self.nodes.items()
         ]
         hue = self.parties.hue(GLOBAL)

@@ -81,7 +81,9 @@ def _least_width(card: Card) -> float:
     """The width that a card needs for its name and its longest words."""
     values = longest_word((entry.value for entry in card.entries), TEXT, bold=True)
     letters = longest_word((letter.text for letter in card.letters), TEXT, bold=True)
-    return max(width(card.name, NAME, bold=True) + 60, _names(card) + values + 24, letters + 44)
+    # Space for `acts` is kept in every state, so that a card keeps its width.
+    status = 60 + (width("Byzantine · ", TEXT) if card.byzantine else 0)
+    return max(width(card.name, NAME, bold=True) + status, _names(card) + values + 24, letters + 44)
 
 
 def _few(text: str, room: float, bold: bool) -> list[str]:
@@ -110,12 +112,14 @@ def _card(one: Placed) -> list[sc.Mark]:
     card, hue = one.card, one.card.hue
     thick = 2.6 if card.acts else 1.2
     dash = "" if card.up else "5 4"
+    fill, border, ink = ("bad.fill", "bad", "bad") if card.byzantine else (f"{hue}.fill", f"{hue}.line", f"{hue}.text")
     marks: list[sc.Mark] = [
-        sc.Box(one.x, one.y, one.width, one.height, f"{hue}.fill", f"{hue}.line", 9, thick, dash),
-        sc.Text(one.x + 12, one.y + 21, card.name, NAME, f"{hue}.text", bold=True),
+        sc.Box(one.x, one.y, one.width, one.height, fill, border, 9, thick, dash),
+        sc.Text(one.x + 12, one.y + 21, card.name, NAME, ink, bold=True),
     ]
-    text = " · ".join([*(["acts"] if card.acts else []), *([] if card.up else ["down"])])
-    marks += [sc.Text(one.x + one.width - 12, one.y + 21, text, TEXT, f"{hue}.text", anchor="end")] if text else []
+    status = {"Byzantine": card.byzantine, "acts": card.acts, "down": not card.up}
+    text = " · ".join(word for word, applies in status.items() if applies)
+    marks += [sc.Text(one.x + one.width - 12, one.y + 21, text, TEXT, ink, anchor="end")] if text else []
     y, names = one.y + 32, _names(card)
     for entry in card.entries:
         lines = _lines(entry, one.width - 24 - names)

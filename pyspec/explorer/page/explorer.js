@@ -93,7 +93,7 @@ function put(name, html) {
   part.innerHTML = shown[name] = html;   // made by pyspec, which escapes all user text
   allow_breaks(part);
   if (name === "graph") part.scrollLeft = (part.scrollWidth - part.clientWidth) / 2;
-  if (held) (part.querySelector(same || "button") ?? part.closest("section").querySelector("h2"))?.focus();
+  if (held) (part.querySelector(same || "button") ?? part.closest("section, #along").querySelector("h2, [data-do=start]"))?.focus();
 }
 
 function show(made) {
@@ -104,7 +104,7 @@ function show(made) {
   for (const [name, html] of Object.entries(made.parts)) put(name, html);
   find("title").textContent = document.title = made.title;
   find("title").title = made.about;
-  find("position").textContent = made.position;
+  find("position").textContent = find("chart-position").textContent = made.position;
   last = made.last;
   Object.assign(find("scrub"), { max: Math.max(last, 1), value: made.at, disabled: last === 0 });
   find("scrub").setAttribute("aria-valuetext", made.position);

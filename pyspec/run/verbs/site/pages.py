@@ -112,7 +112,8 @@ def _list_runs(found: StoredRuns) -> Html:
     if found.omitted:
         sections.append(tag("section", tag("h2", "Not stored"), [tag("p", line) for line in found.omitted]))
     doc = found.session.spec.doc or ""
-    return join(tag("section", [tag("p", paragraph) for paragraph in doc.split("\n\n")]), sections)
+    paragraphs = [tag("p", paragraph) for paragraph in doc.split("\n\n")]
+    return join(tag("section", paragraphs, tag("p", views.instance(found.session), class_="note")), sections)
 
 
 def _describe_run(number: int, run: StoredRun) -> Html:
