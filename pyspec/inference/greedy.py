@@ -1,4 +1,4 @@
-"""The fast search: follow one run of the specification, and never revise it.
+"""The fast search: follow one run of the specification, and never go back in it.
 
 It can show that a run is correct, but not that it is wrong. Steps that change no view are inserted only when a later
 step needs them, and the messages that the program really delivered are tried first.
@@ -15,11 +15,12 @@ import heapq
 import itertools
 import math
 import operator
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from pyspec.inference.arguments import Hints
-from pyspec.inference.mail import MessageHistory, SentMessage
+from pyspec.inference.last_steps import CutStep, list_endings
+from pyspec.inference.mail import MessageHistory, SentMessage, Taken
 from pyspec.inference.observations import Change
 from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
@@ -40,7 +41,8 @@ MOST_WASTED = 32
 #: The most messages that are tried for a delivery that changed no view.
 EAGER_TRIES = 12
 
-Taken = tuple[str, Move, SentMessage | None]
+#: The steps with which some observations begin, by their index. See last_steps.py.
+Endings = Mapping[int, tuple[Taken, ...]]
 
 
 def _remaining(distances: list[int]) -> float:
@@ -68,7 +70,10 @@ class _Path(NamedTuple):
 
 
 class Greedy:
-    """Follows one run. If it is `eager`, messages are handled on delivery even where no view shows it."""
+    """Follows one run. If it is `eager`, messages are handled on delivery even where no view shows it.
+
+    `endings` must come from `revise` of a search with the same other arguments, on the same changes.
+    """
 
     def __init__(
         self,
@@ -77,11 +82,14 @@ class Greedy:
         hidden: set[str],
         tries: int,
         eager: bool,
+        endings: Endings,
     ) -> None:
         self._stepper = stepper
         self._hidden = hidden
         self._tries = tries
         self._eager = eager
+        self._endings = endings
+        self._cut_steps: dict[int, CutStep] = {}
         self.messages = MessageHistory(stepper, clocks, tries)
         self._causal = clocks is not None
         self._targets = Targets(stepper)
@@ -114,6 +122,22 @@ class Greedy:
                 self._adopt(change, given.get(change.index, []))
             elif not self._explain(change):
                 return change
+        return None
+
+    def revise(self, failed: Change) -> Endings | None:
+        """Return endings with which a new search may explain the change at which this one has failed."""
+        target = self._targets.of(failed)
+        for index in self.messages.list_origins(failed.node):
+            if index not in self._cut_steps:
+                continue
+            self.messages.begin(target.numbers(self.owns[failed.node], self.shared))
+            endings = list_endings(self._stepper, self.messages, self._cut_steps[index])
+            self.messages.supposed = {index: [ending[-1][1] for ending in endings]}
+            number = self.messages.find_supposed(self._search(failed, target) or ())
+            self.messages.supposed = {}
+            if number is not None:
+                # The new search repeats this one only up to that step, so later endings may not fit its states.
+                return {**{at: ending for at, ending in self._endings.items() if at < index}, index: endings[number]}
         return None
 
     def witness(self) -> Witness:
@@ -165,13 +189,16 @@ class Greedy:
         if change.status == "up":
             self._take(change, [(node, move, None) for move in status_moves(self._stepper, self.position(node), "up")])
         self._answer(change)
+        ending = self._endings.get(change.index, ())
+        if change.sent and (change.crash or change.unseen):
+            self._take(change, ending)
+            causes = self.messages.list_recent(node)
+            self._cut_steps[change.index] = CutStep(change, self.position(node), causes, ending)
         if change.view is not self._views.get(node) or change.crash:
             target = self._targets.of(change)
             taken = self._search(change, target)
             if taken and self._coupled:
                 taken = self._shorten(taken, target)
-            if taken and change.crash and change.sent:
-                taken = self._add_last_send(taken, node)
             if taken is None and not change.unseen:
                 return False
             self._take(change, taken or ())
@@ -181,6 +208,8 @@ class Greedy:
                 self.messages.settle(node)
         elif self._eager and change.received:
             self._handle_silently(change)
+        if ending and change.unseen:
+            self._views.pop(node, None)
         if self._stepper.awaited:
             self._answer(change)
             for actor in (node, ENVIRONMENT) if self._causal else (node, *self.owns):
@@ -311,23 +340,6 @@ class Greedy:
                         heap, (cost + PATIENCE * (1 + len(path.taken)), next(order), path, unlikely, False, 8 * size)
                     )
         return None
-
-    def _add_last_send(self, taken: Sequence[Taken], node: str) -> Sequence[Taken]:
-        """Return the steps with one that may have sent something just before the crash, which erased its effect."""
-        stepper = self._stepper
-        at = next((at for at, (_, move, _) in enumerate(taken) if move.rule.is_crash), None)
-        if at is None:
-            return taken
-        own = next((move.own for actor, move, _ in reversed(taken[:at]) if actor == node), self.owns[node])
-        position = stepper.position(node, own, taken[at - 1][1].shared if at else self.shared)
-        crash = reboot(stepper, position)
-        hints = Hints(None, self.messages.numbers)
-        moves = (move for rule in stepper.changing[node] for move in stepper.guesses(position, rule, hints))
-        for move in itertools.islice(moves, SLICE):
-            again = reboot(stepper, stepper.position(node, move.own, move.shared)) if move.sent else []
-            if again and (again[-1].own, again[-1].shared) == (crash[-1].own, crash[-1].shared):
-                return [*taken[:at], *[(node, step, None) for step in (move, *again)], *taken[at + len(crash) :]]
-        return taken
 
     def _shorten(self, taken: Sequence[Taken], target: Target) -> Sequence[Taken]:
         """Return the steps without those that are not needed: they may decide hidden variables wrongly."""

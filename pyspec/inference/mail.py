@@ -1,7 +1,7 @@
 """The messages that the fast search may use: those that its steps sent, and those that a node could have sent.
 
 It may overlook a message, since the fast search never rejects. It must not invent one: each comes with the step that
-sends it, unless that step is already in the run.
+sends it, unless that step is already in the run. Only `supposed` messages have none, and no run may take those.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from pyspec.inference.arguments import Hints
 from pyspec.inference.observations import Change
-from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper
+from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Stepper
 from pyspec.inference.targets import Step
 from pyspec.model.data.values import Rec
 
@@ -39,6 +39,10 @@ class SentMessage(NamedTuple):
     serial: int | None = None
     step: Step | None = None
     request: SentMessage | None = None
+
+
+#: A step of an actor, with the message that it receives.
+Taken = tuple[str, Move, SentMessage | None]
 
 
 class _Moment(NamedTuple):
@@ -70,6 +74,8 @@ class MessageHistory:
         self.numbers: tuple[int, ...] = ()
         #: Steps that only send, with their place in the run.
         self.inserted: list[tuple[Time, Step]] = []
+        #: Other last steps that a node may have taken in an observation. `find_supposed` tells their messages apart.
+        self.supposed: dict[int, Sequence[Move]] = {}
 
     def begin(self, numbers: tuple[int, ...]) -> None:
         """Start a search in which these integers are likely arguments."""
@@ -80,6 +86,15 @@ class MessageHistory:
         """Note what a node has received."""
         if change.received:
             self._recent[change.node] = (self._recent[change.node] + change.received)[-RECENT_DELIVERIES:]
+
+    def list_recent(self, node: str) -> tuple[int, ...]:
+        """Return the causes of a node's likely deliveries."""
+        return self._recent[node]
+
+    def list_origins(self, node: str) -> list[int]:
+        """Return the causes of a node's likely deliveries, the newest first, and then what those answered."""
+        causes = [cause for cause in reversed(self._recent[node]) if cause in self._moments]
+        return list(dict.fromkeys([*causes, *(older for cause in causes for older in self._moments[cause].received)]))
 
     def settle(self, node: str) -> None:
         """Note that a node's view has changed. Of its deliveries only the last one from each sender stays likely."""
@@ -142,7 +157,7 @@ class MessageHistory:
 
     # ----------------------------------------------------------------------------------------- candidates
 
-    def within(self, taken: Iterable[tuple[str, Move, SentMessage | None]], receiver: str) -> Iterator[SentMessage]:
+    def within(self, taken: Iterable[Taken], receiver: str) -> Iterator[SentMessage]:
         """Yield the messages of steps that are not yet part of the run, with the serials that they will get."""
         serial = self._serials
         for _, move, _ in taken:
@@ -163,6 +178,8 @@ class MessageHistory:
         senders = [moment.after.actor for moment in moments]
         tried: set[tuple[Position, tuple[int, ...]]] = set()
         for at, moment in enumerate(moments):
+            if moment.observation in self.supposed:
+                yield from self._list_supposed(moment, receiver)
             if senders.index(senders[at]) == at:
                 yield from self._list_posted(
                     senders[at], receiver, moment.observation, RECENT_MESSAGES + senders.count(senders[at])
@@ -241,6 +258,32 @@ class MessageHistory:
                         yield from self._list_messages(
                             move, receiver, time, Step(moment.observation, actor, move), request
                         )
+
+    def _list_supposed(self, moment: _Moment, receiver: str) -> Iterator[SentMessage]:
+        """Yield what each supposed step sends, or lets its node send. A negative place says which step that is."""
+        stepper = self._stepper
+        hints = Hints(stepper.nodes.get(receiver), self.numbers)
+        seen: set[Rec] = set()
+        listed: set[Lazy[Move]] = set()
+        for number, last in enumerate(self.supposed[moment.observation]):
+            sends = stepper.sends(stepper.position(moment.after.actor, last.own, last.shared), hints)
+            fresh = [islice(moves, self._tries) for moves in sends if moves not in listed]
+            listed.update(sends)
+            for move in chain([last], *fresh):
+                for message in move.sent:
+                    if message not in seen and self._is_for(message, receiver):
+                        seen.add(message)
+                        yield SentMessage(message, (moment.observation, -1 - number))
+
+    def find_supposed(self, taken: Sequence[Taken]) -> int | None:
+        """Return the number of the last supposed step whose messages some steps need, if there is one."""
+        numbers = []
+        for _, _, sent in taken:
+            while sent is not None:
+                if sent.time[1] < 0:
+                    numbers.append(-1 - sent.time[1])
+                sent = sent.request
+        return max(numbers, default=None)
 
     def _requests(self, moment: _Moment, depth: int) -> Iterator[SentMessage]:
         actor = moment.after.actor

@@ -322,11 +322,10 @@ class Stepper:
         return lists
 
     def _sends_by(self, position: Position, rule: Rule, hints: Hints) -> Lazy[Move]:
-        if hints.numbers and rule.has_numbers:
-            return Lazy(self._each_move(position, rule, hints))
         names = (*self.private[position.actor], *self.shared)
         values = zip(names, (*position.own.items, *position.shared.items), strict=True)
-        key = (rule, position.actor, hints.node, *[value for name, value in values if name in rule.access.reads])
+        relevant = hints if rule.has_numbers else hints.node
+        key = (rule, position.actor, relevant, *[value for name, value in values if name in rule.access.reads])
         moves = self._sends.get(key)
         if moves is None:
             moves = self._sends[key] = Lazy(self._each_move(position, rule, hints))

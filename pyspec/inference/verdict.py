@@ -79,14 +79,28 @@ class RunCheck:
     ) -> tuple[Change | None, Greedy]:
         """Run the fast search, and again eagerly if that can help. Return where the better one stopped, if it did."""
         part = self.changes if until is None else [change for change in self.changes if change.index <= until]
-        lazy = Greedy(self._stepper, self._clocks, self._hidden, self._budget.tries, eager=False)
-        failed = lazy.follow(part, *prefix or ())
+        failed, lazy = self._follow_and_revise(part, prefix, eager=False)
         if failed is not None and self._hidden & self._stepper.written:
-            eager = Greedy(self._stepper, self._clocks, self._hidden, self._budget.tries, eager=True)
-            later = eager.follow(part, *prefix or ())
+            later, eager = self._follow_and_revise(part, prefix, eager=True)
             if later is None or later.index > failed.index:
                 return later, eager
         return failed, lazy
+
+    def _follow_and_revise(
+        self, part: Sequence[Change], prefix: tuple[Witness, int] | None, eager: bool
+    ) -> tuple[Change | None, Greedy]:
+        """Run the fast search, and again with other last steps of crashed nodes for as long as that gets further."""
+        start = functools.partial(Greedy, self._stepper, self._clocks, self._hidden, self._budget.tries, eager)
+        greedy = start({})
+        failed = greedy.follow(part, *prefix or ())
+        while failed is not None and (endings := greedy.revise(failed)):
+            revised = start(endings)
+            later = revised.follow(part, *prefix or ())
+            if later is not None and later.index <= failed.index:
+                break
+            greedy = revised
+            failed = later
+        return failed, greedy
 
     def outcome(self) -> Outcome:
         """Return the verdict. Where only the exhaustive search finds an explanation, the fast one goes on from it."""
