@@ -2,11 +2,7 @@
 package main
 
 import (
-	"crypto/rand"
 	"errors"
-	"io"
-	"log"
-	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -23,16 +19,15 @@ type node struct {
 func main() { pyspec.Serve(start) }
 
 func start(env *pyspec.Env) (n *node, err error) {
-	rand.Reader = env.Entropy // the library draws its election timeouts from crypto/rand
 	n = &node{env: env, store: raft.NewMemoryStorage()}
 	if err := pyspec.ReadRecords(env.Disk, "wal", n.keep); err != nil {
 		return nil, err
 	}
 	// Each start draws the options, so that the runs cover their combinations.
 	n.RawNode, err = raft.NewRawNode(&raft.Config{
-		ID: uint64(slices.Index(env.Nodes, env.Name) + 1), Storage: n.store, ElectionTick: 3, HeartbeatTick: 1,
+		ID: uint64(env.Index + 1), Storage: n.store, ElectionTick: 3, HeartbeatTick: 1,
 		PreVote: env.Rand.IntN(2) == 0, CheckQuorum: env.Rand.IntN(2) == 0, MaxSizePerMsg: env.Rand.Uint64N(32),
-		MaxInflightMsgs: 1 + env.Rand.IntN(4), Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
+		MaxInflightMsgs:          1 + env.Rand.IntN(4),
 		MaxCommittedSizePerReady: 64, // by default it is MaxSizePerMsg, and with 0 the library panics: see harm/main.go
 	})
 	for i := range env.Nodes {
@@ -48,13 +43,7 @@ func (n *node) Tick() error {
 
 func (n *node) Receive(_ string, message *pb.Message) error { return n.advance(n.Step(message)) }
 
-func (n *node) Request(request pyspec.Request) error {
-	var body struct{ Value string }
-	if err := request.Decode(&body); err != nil {
-		return err
-	}
-	return n.advance(n.Propose([]byte(body.Value)))
-}
+func (n *node) Request(request pyspec.Request) error { return n.advance(n.Propose(request.Body)) }
 
 // A record is what the library asks to be stored at once.
 type record struct {

@@ -14,4 +14,4 @@ class TestEtcdRaft:
         return node.view
 
     def client(self, node, random):
-        node.request({"value": random.choice("xy")})
+        node.request(random.choice("xy"))

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"math"
+	"strings"
 
 	"go.etcd.io/raft/v3"
 )
@@ -30,7 +31,7 @@ func (n *node) View() any {
 	stored, _ := n.store.Entries(1, last+1, math.MaxUint64) // it fails only if the log is empty
 	var log []entry
 	for _, e := range stored {
-		log = append(log, entry{e.GetTerm(), cmp.Or(string(e.Data), "noop")})
+		log = append(log, entry{e.GetTerm(), cmp.Or(strings.Trim(string(e.Data), `"`), "noop")}) // the data is a JSON string
 	}
 	return map[string]any{
 		"term":      status.GetTerm(),

@@ -52,6 +52,7 @@ func (r Request) Decode(target any) error {
 type Env struct {
 	Name  string   // this node, such as "n1"
 	Nodes []string // all nodes, this one included
+	Index int      // of this node in Nodes, for libraries that number their nodes
 	Role  string   // the node's role in the specification, if it has one
 
 	Disk *Disk
@@ -59,7 +60,7 @@ type Env struct {
 	Folder string
 
 	Rand *rand.Rand // seeded by the simulator
-	// Entropy yields seeded random bytes. Assign it to crypto/rand.Reader if a library draws from that.
+	// Entropy yields seeded random bytes. [Serve] makes it the Reader of crypto/rand.
 	Entropy io.Reader
 
 	origin  int64 // the Unix time at which the monotonic clock was zero, in microseconds
@@ -74,6 +75,7 @@ func newEnv(start input) *Env {
 	env := &Env{
 		Name:    start.Node,
 		Nodes:   start.Nodes,
+		Index:   slices.Index(start.Nodes, start.Node),
 		Role:    start.Role,
 		Folder:  start.Folder,
 		Rand:    rand.New(source),

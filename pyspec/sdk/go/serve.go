@@ -2,6 +2,7 @@ package pyspec
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ type effect struct {
 // It calls start for every start and restart of a node. One process serves many nodes and runs in turn,
 // so start must not depend on package variables that an earlier node has changed.
 // Serve points os.Stdout at standard error, so the program may print.
+// It replaces the Reader of crypto/rand with the node's seeded Entropy, so nothing drawn from that is secret.
 func Serve[M any, N Node[M]](start func(*Env) (N, error)) {
 	out := os.Stdout
 	os.Stdout = os.Stderr
@@ -121,6 +123,7 @@ func (s *server[M, N]) step(line input) (result answer) {
 func (s *server[M, N]) handle(line input) (err error) {
 	if line.Type == "start" {
 		s.env = newEnv(line)
+		rand.Reader = s.env.Entropy
 		s.lastView = nil
 		s.node, err = s.start(s.env)
 		return err

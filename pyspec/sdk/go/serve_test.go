@@ -1,6 +1,7 @@
 package pyspec
 
 import (
+	"crypto/rand"
 	"errors"
 	"strings"
 	"testing"
@@ -88,11 +89,19 @@ func TestRandomNumbersDependOnlyOnTheSeed(t *testing.T) {
 	start := func(env *Env) (*probe, error) {
 		entropy := make([]byte, 8)
 		_, err := env.Entropy.Read(entropy)
-		return &probe{view: []any{env.Rand.Uint64(), entropy}}, err
+		secret := make([]byte, 8)
+		_, _ = rand.Read(secret)
+		return &probe{view: []any{env.Rand.Uint64(), entropy, secret}}, err
 	}
 	answers := converse(t, start, startLine, strings.Replace(startLine, `"seed":7`, `"seed":8`, 1), startLine)
 	expect(t, answers[0], answers[2])
 	expect(t, answers[0] == answers[1], false)
+}
+
+func TestANodeKnowsItsIndex(t *testing.T) {
+	start := func(env *Env) (*probe, error) { return &probe{view: env.Index}, nil }
+	answers := converse(t, start, startLine, strings.Replace(startLine, `"node":"n1"`, `"node":"n2"`, 1))
+	expect(t, strings.Join(answers, " "), `{"view":0} {"view":1}`)
 }
 
 func TestARequestIsAnswered(t *testing.T) {

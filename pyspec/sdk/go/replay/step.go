@@ -136,7 +136,7 @@ func assignMap(target reflect.Value, pairs plain.Map, elements plain.List) error
 // assignStruct fills a struct that has some or all of a record's fields, or those and more, as one for a union has.
 // If each side has a field that the other lacks, one is probably misspelt, and would silently stay zero.
 func assignStruct(target reflect.Value, record plain.Map) error {
-	fields := plain.Fields(target.Type())
+	fields := slices.Clone(plain.Fields(target.Type()))
 	var unused []string
 	for _, pair := range record {
 		at := slices.IndexFunc(fields, func(field reflect.StructField) bool { return pair.Key == field.Name })

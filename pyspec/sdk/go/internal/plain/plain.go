@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -134,8 +135,9 @@ func convertMap(v reflect.Value, depth int) (Value, error) {
 }
 
 func convertStruct(v reflect.Value, depth int) (Value, error) {
-	pairs := Map{}
-	for _, field := range Fields(v.Type()) {
+	fields := Fields(v.Type())
+	pairs := make(Map, 0, len(fields))
+	for _, field := range fields {
 		content, err := v.FieldByIndexErr(field.Index)
 		if err != nil {
 			continue // it belongs to an embedded pointer that is nil
@@ -152,8 +154,20 @@ func convertStruct(v reflect.Value, depth int) (Value, error) {
 	return pairs, nil
 }
 
+// knownFields maps a reflect.Type to its Fields, which take longer to list than a struct takes to convert.
+var knownFields sync.Map
+
 // Fields returns the exported fields of a struct, those of embedded structs included, each under its converted name.
+// The caller must not change them.
 func Fields(of reflect.Type) []reflect.StructField {
+	fields, isKnown := knownFields.Load(of)
+	if !isKnown {
+		fields, _ = knownFields.LoadOrStore(of, listFields(of))
+	}
+	return fields.([]reflect.StructField)
+}
+
+func listFields(of reflect.Type) []reflect.StructField {
 	var fields []reflect.StructField
 	for _, field := range reflect.VisibleFields(of) {
 		tag, _, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -199,6 +213,8 @@ func appendJSON(out []byte, value Value) []byte {
 	switch value := value.(type) {
 	case json.Number:
 		return append(out, value...)
+	case string:
+		return appendString(out, value)
 	case Set:
 		return appendJSON(out, List(value))
 	case List:
@@ -216,11 +232,21 @@ func appendJSON(out []byte, value Value) []byte {
 			if i > 0 {
 				out = append(out, ',')
 			}
-			out = append(appendJSON(out, keyText(pair.Key)), ':')
+			out = append(appendString(out, keyText(pair.Key)), ':')
 			out = appendJSON(out, pair.Value)
 		}
 		return append(out, '}')
 	}
-	text, _ := json.Marshal(value) // nil, a bool or a string: it cannot fail
+	text, _ := json.Marshal(value) // nil or a bool: it cannot fail
 	return append(out, text...)
+}
+
+func appendString(out []byte, text string) []byte {
+	for _, letter := range []byte(text) {
+		if letter < ' ' || letter > '~' || letter == '"' || letter == '\\' {
+			escaped, _ := json.Marshal(text)
+			return append(out, escaped...)
+		}
+	}
+	return append(append(append(out, '"'), text...), '"')
 }

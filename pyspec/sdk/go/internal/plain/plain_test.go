@@ -20,6 +20,7 @@ type outer struct {
 func TestValuesBecomeJSON(t *testing.T) {
 	for want, value := range map[string]any{
 		`[[],{},null]`:                                   []any{[]int(nil), map[string]int(nil), (*int)(nil)},
+		`["\\","é\ufffd"]`:                               []string{`\`, "é\xff"},
 		`["a","b","c"]`:                                  map[string]struct{}{"c": {}, "a": {}, "b": {}},
 		`{"1":true,"2":false}`:                           map[uint8]bool{2: false, 1: true},
 		`[[1,2],-3,0.5,"\"\n"]`:                          []any{[]byte{1, 2}, -3, 0.5, "\"\n"},
