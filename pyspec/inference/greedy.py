@@ -265,7 +265,9 @@ class Greedy:
         share = self._tries // len(crashes)
         searches = [(self._best_first, share), (self._level_by_level, share)]
         if change.crash:
-            searches.insert(0, (self._best_first, self._tries // 16))
+            if self._tries and (restart := self._find_restart(self.position(change.node), target)):
+                return restart
+            searches[:0] = [(self._best_first, self._tries // 16), (self._end_and_restart, share)]
         own = self.owns[change.node]
         for (search, tries), crash in itertools.product(searches, crashes):
             start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
@@ -276,6 +278,28 @@ class Greedy:
             taken: Sequence[Taken] | None = search(start, change, target, tries)
             if taken is not None:
                 return taken
+        return None
+
+    def _find_restart(self, position: Position, target: Target) -> list[Taken] | None:
+        """Return a crash, or a `restart action` of the node, that leads from a position to the target."""
+        stepper = self._stepper
+        node = target.node
+        rules = [rule for actor, rule in stepper.restarting[node] if actor == node]
+        declared = ([move] for rule in rules for move in stepper.restarts(position, rule, node))
+        for moves in itertools.chain([reboot(stepper, position)], declared):
+            if moves and not target.distance(moves[-1].own, moves[-1].shared):
+                return [(node, move, None) for move in moves]
+        return None
+
+    def _end_and_restart(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
+        """Try a restart after each ending. Distances mislead here: a restart undoes most of what the ending did."""
+        if not start.must_crash:
+            return None
+        cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
+        for ending in list_endings(self._stepper, self.messages, cut)[: tries // SLICE]:
+            last = ending[-1][1]
+            if restart := self._find_restart(self._stepper.position(change.node, last.own, last.shared), target):
+                return [*ending, *restart]
         return None
 
     def _level_by_level(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:

@@ -99,3 +99,15 @@ def test_two_receivers_cannot_have_different_last_steps():
     steps = [*STORED, ("n0", None), ("n1", raft("follower", "xx"), 7)]
     other = {**raft("follower", "xy"), "voted_for": None}
     assert check(make_checker(values="xy"), *steps, ("n2", other, 7), effort=0) == "unknown"
+
+
+def test_a_commit_that_only_the_restart_shows():
+    """The reply moves `match_index` away from the view after the restart, and so does the commit before a crash."""
+
+    def shown(mode, length, commit, match):
+        return {**raft(mode, "x" * length, commit), "match_index": {"n1": match, "n2": 0}}
+
+    steps = [*VOTED, ("n0", shown("leader", 30, 0, 0), 4), ("n1", raft("follower", "x" * 29), 5)]
+    steps += [("n0", shown("leader", 30, 29, 29), 6), ("n1", raft("follower", "x" * 30), 5)]
+    steps += [("n0", None, 8), ("n0", shown("follower", 30, 30, 0))]
+    assert check(make_checker(values="x"), *steps, effort=0) == "accepted"
