@@ -93,7 +93,9 @@ model ci: Node = 2
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 @pytest.mark.sampled(4)
 def test_it_agrees_with_the_steps_of_every_specification(path: Path) -> None:
-    names = [a.name for a in library_spec(path).actions if a.kind != "fault"]
+    # A goal that asks about a handler makes each forgery a step, and HotStuff has too many certificates for that.
+    kinds = ("action",) if path.stem == "hotstuff" else ("action", "handler")
+    names = [a.name for a in library_spec(path).actions if a.kind in kinds]
     asked = "\n".join(f"reachable asked_{i}: enabled({name})" for i, name in enumerate(names))
     machine = Machine(instantiate(load_text(f"{path.read_text()}\n{asked}\n", str(path)), "ci"))
     actions = {runner.name for runner in machine.runners} & set(names)

@@ -43,7 +43,7 @@ def renamed(text, path, rng):
     imports = re.findall(r"^(?:import|refines|from|use)\b.*", text, re.MULTILINE)
     files = [one for one in ROOT.glob("specs/**/*.pspec") if one != path and any(one.stem in line for line in imports)]
     kept = set(re.findall(r"\w+", " ".join([*imports, path.stem, *(one.read_text() for one in files)])))
-    kept.add("free")  # also a word of `deadlock free`
+    kept |= {"free", "restart"}  # also words of `deadlock free` and `restart action`
     names = [name for name in dict.fromkeys(DECLARED.findall(text)) if name not in kept]
     new = {
         name: f"{name[0]}{rng.choice('qxz') * rng.randint(1, 9)}{at}"

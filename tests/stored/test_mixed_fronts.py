@@ -28,10 +28,19 @@ def mixed(folder: Path, protocol: str) -> Iterator[Rolling]:
             live.change(node, old=node == "n3")
         until(lambda: cluster.status(live.folder)["n1"].get("machine_version") == 1)
         cluster.order(live.folder, "n1", "FAULT", "ADMIN", "campaign")
-        until(lambda: live.leader() == "n1")
+        until(lambda: elect_the_first(live))
         yield live
     finally:
         live.stop()
+
+
+def elect_the_first(live: Rolling) -> bool:
+    """Whether n1 leads. If another node won, which happens when the nodes start slowly, start a new election."""
+    leader = live.leader()
+    if leader != "n1":
+        cluster.order(live.folder, leader, "FAULT", "ADMIN", "resign")
+        cluster.order(live.folder, "n1", "FAULT", "ADMIN", "campaign")
+    return leader == "n1"
 
 
 def upgrade_the_last(live: Rolling) -> None:
