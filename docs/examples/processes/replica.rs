@@ -1,155 +1,151 @@
 //! A replica of ../primary_backup/primary_backup.pspec. With --bug it promises the same epoch twice.
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::{env, fs, io};
+use std::time::Duration;
 
-/// The fields of a JSON line by name, at any depth; a field is a list of strings or numbers, as text.
-/// The standard library has no JSON parser, and this is enough for messages without escapes.
-struct Fields(BTreeMap<String, Vec<String>>);
+use pyspec::{Env, Node, Result};
+use serde::{Deserialize, Serialize};
 
-impl Fields {
-    fn parse(line: &str) -> Fields {
-        let (mut fields, mut name) = (BTreeMap::<String, Vec<String>>::new(), "");
-        let parts: Vec<&str> = line.split('"').collect(); // the odd ones are strings
-        for (i, part) in parts.iter().enumerate() {
-            if i % 2 == 1 && parts[i + 1].starts_with(':') {
-                name = part;
-            } else if i % 2 == 1 {
-                fields.entry(name.into()).or_default().push(part.to_string());
-            } else {
-                let numbers = part.split(|c| " :,[]{}".contains(c)).filter(|word| !word.is_empty());
-                fields.entry(name.into()).or_default().extend(numbers.map(String::from));
-            }
-        }
-        Fields(fields)
-    }
-    fn list(&self, name: &str) -> Vec<String> {
-        self.0[name].clone()
-    }
-    fn get<T: std::str::FromStr>(&self, name: &str) -> T {
-        self.0[name][0].parse().ok().expect(name)
-    }
+#[derive(Deserialize, Serialize)]
+enum Message {
+    Claim { epoch: u64 },
+    Promise { epoch: u64, log_epoch: u64, log: Vec<String> },
+    Replicate { epoch: u64, log: Vec<String> },
+    Ack { epoch: u64, length: usize },
 }
 
-#[derive(Default)]
+#[derive(Deserialize)]
+struct Append {
+    value: String,
+}
+
+#[derive(Default, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Mode {
+    #[default]
+    Backup,
+    Candidate,
+    Primary,
+}
+
+/// The fields that are not skipped are the variables of the specification.
+#[derive(Default, Serialize)]
 struct Replica {
-    bug: bool,
-    me: String,
-    nodes: Vec<String>,
-    path: String,
     epoch: u64,
     log_epoch: u64,
     log: Vec<String>,
-    mode: &'static str,
+    mode: Mode,
     promised: BTreeSet<String>,
     acked: BTreeMap<String, usize>,
     commit: usize,
-    next_deadline: f64,
-    deadline: f64,
+    #[serde(skip)]
+    deadline: Duration,
+    #[serde(skip)]
+    bug: bool,
 }
 
-impl Replica {
-    fn send(&self, dest: &str, kind: &str, fields: &str) {
-        println!(r#"{{"src":{:?},"dest":{dest:?},"body":{{"type":{kind:?},{fields}}}}}"#, self.me);
-    }
-    fn stable(&self) -> String {
-        format!(r#""epoch":{},"log_epoch":{},"log":{:?}"#, self.epoch, self.log_epoch, self.log)
-    }
-    fn broadcast(&self, kind: &str) {
-        self.nodes.iter().filter(|node| **node != self.me).for_each(|node| self.send(node, kind, &self.stable()));
-    }
-    fn save(&self) {
-        fs::write(&self.path, format!("{{{}}}", self.stable())).unwrap();
-    }
-    fn is_newer(&self, epoch: u64, log: &[String]) -> bool {
-        (epoch, log.len()) > (self.log_epoch, self.log.len())
-    }
-    fn read_clock(&mut self, m: &Fields) {
-        self.next_deadline = m.get::<f64>("now") + 0.3 + 0.3 * m.get::<f64>("random");
-    }
-    fn enter(&mut self, epoch: u64) {
-        (self.epoch, self.mode, self.deadline) = (epoch, "backup", self.next_deadline);
-        self.promised.clear();
-        self.acked = self.nodes.iter().map(|node| (node.clone(), 0)).collect();
+fn main() -> Result {
+    let bug = std::env::args().any(|argument| argument == "--bug");
+    pyspec::serve(|env| {
+        let (epoch, log_epoch, log) = env.disk().read_records("state")?.pop().unwrap_or_default();
+        let mut replica = Replica { log_epoch, log, bug, ..Replica::default() };
+        replica.enter(env, epoch);
+        Ok(replica)
+    })
+}
+
+impl Node for Replica {
+    type Message = Message;
+    type Request = Append;
+
+    fn tick(&mut self, env: &Env) -> Result {
+        if self.mode == Mode::Primary {
+            self.replicate(env);
+        } else if env.uptime() > self.deadline {
+            self.enter(env, self.epoch + 1);
+            self.mode = Mode::Candidate;
+            self.promised.insert(env.name().into());
+            self.save(env)?;
+            env.broadcast(Message::Claim { epoch: self.epoch });
+        }
+        Ok(())
     }
 
-    fn handle(&mut self, m: &Fields) {
-        let src: String = m.get("src");
-        match m.get::<String>("type").as_str() {
-            "init" => {
-                (self.me, self.nodes) = (m.get("node_id"), m.list("node_ids"));
-                self.path = m.get::<String>("folder") + "/replica.json";
-                if let Ok(saved) = fs::read_to_string(&self.path).map(|text| Fields::parse(&text)) {
-                    (self.epoch, self.log_epoch, self.log) = (saved.get("epoch"), saved.get("log_epoch"), saved.list("log"));
+    fn request(&mut self, env: &Env, _id: u64, request: Append) -> Result {
+        if self.mode == Mode::Primary {
+            self.log.push(request.value);
+            self.save(env)?;
+            self.replicate(env);
+        }
+        Ok(())
+    }
+
+    fn receive(&mut self, env: &Env, from: &str, message: Message) -> Result {
+        match message {
+            Message::Claim { epoch } if epoch > self.epoch || (self.bug && epoch == self.epoch) => {
+                self.enter(env, epoch);
+                self.save(env)?;
+                env.send(from, Message::Promise { epoch, log_epoch: self.log_epoch, log: self.log.clone() });
+            }
+            Message::Promise { epoch, log_epoch, log } if self.mode == Mode::Candidate && epoch == self.epoch => {
+                self.adopt_if_newer(log_epoch, log);
+                self.promised.insert(from.into());
+                if 2 * self.promised.len() > env.nodes().len() {
+                    self.mode = Mode::Primary;
+                    self.log_epoch = epoch;
                 }
-                self.read_clock(m);
-                self.enter(self.epoch);
-                self.send(&src, "init_ok", &format!(r#""in_reply_to":{}"#, m.get::<u64>("msg_id")));
+                self.save(env)?;
             }
-            "view" => {
-                let promised = Vec::from_iter(&self.promised);
-                let (stable, mode, acked, commit) = (self.stable(), self.mode, &self.acked, self.commit);
-                let view = format!(r#"{stable},"mode":{mode:?},"promised":{promised:?},"acked":{acked:?},"commit":{commit}"#);
-                self.send(&src, "view_ok", &format!(r#""view":{{{view}}}"#));
-            }
-            "tick" => {
-                self.read_clock(m);
-                if self.mode == "primary" {
-                    self.broadcast("replicate");
-                } else if m.get::<f64>("now") > self.deadline {
-                    self.enter(self.epoch + 1);
-                    self.mode = "candidate";
-                    self.promised.insert(self.me.clone());
-                    self.save();
-                    self.broadcast("claim");
+            Message::Replicate { epoch, log } if epoch >= self.epoch => {
+                let length = log.len();
+                self.enter(env, epoch);
+                if self.adopt_if_newer(epoch, log) {
+                    self.save(env)?;
                 }
+                env.send(from, Message::Ack { epoch, length });
             }
-            "append" if self.mode == "primary" => {
-                self.log.push(m.get("value"));
-                self.save();
-                self.broadcast("replicate");
-            }
-            "claim" if m.get::<u64>("epoch") > self.epoch || (self.bug && m.get::<u64>("epoch") == self.epoch) => {
-                self.enter(m.get("epoch"));
-                self.save();
-                self.send(&src, "promise", &self.stable());
-            }
-            "promise" if self.mode == "candidate" && m.get::<u64>("epoch") == self.epoch => {
-                let (log_epoch, log) = (m.get("log_epoch"), m.list("log"));
-                if self.is_newer(log_epoch, &log) {
-                    (self.log_epoch, self.log) = (log_epoch, log);
-                }
-                self.promised.insert(src);
-                if 2 * self.promised.len() > self.nodes.len() {
-                    (self.mode, self.log_epoch) = ("primary", self.epoch);
-                }
-                self.save();
-            }
-            "replicate" if m.get::<u64>("epoch") >= self.epoch => {
-                let (epoch, log) = (m.get("epoch"), m.list("log"));
-                let ack = format!(r#""epoch":{epoch},"length":{}"#, log.len());
-                self.enter(epoch);
-                if self.is_newer(epoch, &log) {
-                    (self.log_epoch, self.log) = (epoch, log);
-                }
-                self.save();
-                self.send(&src, "ack", &ack);
-            }
-            "ack" if self.mode == "primary" && m.get::<u64>("epoch") == self.epoch => {
-                let length: usize = m.get("length");
-                self.acked.entry(src).and_modify(|acked| *acked = length.max(*acked));
-                let copies = self.acked.iter().filter(|(node, acked)| **node == self.me || **acked >= length).count();
-                if 2 * copies > self.nodes.len() {
+            Message::Ack { epoch, length } if self.mode == Mode::Primary && epoch == self.epoch => {
+                self.acked.insert(from.into(), self.acked[from].max(length));
+                let copies = 1 + env.peers().filter(|peer| self.acked[*peer] >= length).count();
+                if 2 * copies > env.nodes().len() {
                     self.commit = self.commit.max(length);
                 }
             }
             _ => {}
         }
+        Ok(())
+    }
+
+    fn view(&self) -> impl Serialize {
+        self
     }
 }
 
-fn main() {
-    let mut replica = Replica { bug: env::args().any(|argument| argument == "--bug"), ..Default::default() };
-    for line in io::stdin().lines() {
-        replica.handle(&Fields::parse(&line.unwrap()));
+impl Replica {
+    fn enter(&mut self, env: &Env, epoch: u64) {
+        self.epoch = epoch;
+        self.mode = Mode::Backup;
+        self.promised.clear();
+        self.acked = env.nodes().iter().map(|node| (node.clone(), 0)).collect();
+        self.deadline = env.uptime() + Duration::from_millis(env.random_range(300..600));
+    }
+
+    fn adopt_if_newer(&mut self, epoch: u64, log: Vec<String>) -> bool {
+        let is_newer = (epoch, log.len()) > (self.log_epoch, self.log.len());
+        if is_newer {
+            self.log_epoch = epoch;
+            self.log = log;
+        }
+        is_newer
+    }
+
+    fn replicate(&self, env: &Env) {
+        env.broadcast(Message::Replicate { epoch: self.epoch, log: self.log.clone() });
+    }
+
+    fn save(&self, env: &Env) -> Result {
+        env.disk().append_record("state", (self.epoch, self.log_epoch, &self.log))?;
+        env.disk().sync("state")?;
+        Ok(())
     }
 }

@@ -1,4 +1,4 @@
-"""The examples in docs/examples/processes pass, and fail with their planted bugs."""
+"""The examples in docs/examples/processes pass, and fail with their planted bugs. Rust's is in test_rust.py."""
 
 from __future__ import annotations
 
@@ -18,10 +18,9 @@ EXAMPLES = Path(__file__).parents[3] / "docs/examples/processes"
 BUILDS = {
     "node": None,
     "go": ["sh", "-c", 'go build -C "$0" -o "$PWD/replica"', EXAMPLES],
-    "rustc": ["rustc", "--edition", "2021", "-o", "replica", EXAMPLES / "replica.rs"],
 }
 #: what the report says about each planted bug
-FINDINGS = {"node": "obeys_old_primary", "go": "after its restart", "rustc": "when e > epoch"}
+FINDINGS = {"node": "obeys_old_primary", "go": "after its restart"}
 
 
 @pytest.fixture(scope="module")

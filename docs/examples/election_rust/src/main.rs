@@ -33,7 +33,7 @@ impl Node for Simulated {
         if env.random_range(0..5) == 0 {
             if let Some(ask) = self.0.stand(env.nodes().len()) {
                 save(env, self.0.term)?;
-                env.peers().for_each(|peer| env.send(peer, ask));
+                env.broadcast(ask);
             }
         }
         Ok(())

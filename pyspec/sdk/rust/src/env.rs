@@ -1,7 +1,7 @@
 //! A node's access to the simulation: names, messages, the clock and random numbers.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
@@ -74,6 +74,21 @@ impl Env {
         self.nodes().iter().map(String::as_str).filter(|name| *name != self.name())
     }
 
+    /// The number of this node, for libraries that number their nodes: its position in [`Env::nodes`], from 1.
+    pub fn id(&self) -> u64 {
+        self.nodes().iter().take_while(|name| *name != self.name()).count() as u64 + 1
+    }
+
+    /// The numbers of all nodes.
+    pub fn ids(&self) -> RangeInclusive<u64> {
+        1..=self.nodes().len() as u64
+    }
+
+    /// The name of the node with this number. No node has the number 0, which often stands for none.
+    pub fn name_of(&self, id: u64) -> Option<&str> {
+        self.ids().zip(self.nodes()).find(|(other, _)| *other == id).map(|(_, name)| name.as_str())
+    }
+
     /// The node's role in the specification, if it has one.
     pub fn role(&self) -> Option<&str> {
         self.start.role.as_deref()
@@ -97,6 +112,14 @@ impl Env {
     pub fn send(&self, to: &str, message: impl Serialize) {
         let body = encode_body(message);
         self.effects.lock().push(Effect::Send { to: to.into(), body });
+    }
+
+    /// Sends a message to each of the other nodes, and panics as [`Env::send`] does.
+    #[track_caller]
+    pub fn broadcast(&self, message: impl Serialize) {
+        for peer in self.peers() {
+            self.send(peer, &message);
+        }
     }
 
     /// Answers the request with this `id`, in any step and from any node.
@@ -132,6 +155,12 @@ impl Env {
         let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         mixed ^ (mixed >> 31)
+    }
+
+    /// Returns `true` with this probability.
+    pub fn random_bool(&self, probability: f64) -> bool {
+        let fraction = (self.random() >> 11) as f64 / (1u64 << 53) as f64; // an f64 holds 53 bits exactly
+        fraction < probability
     }
 
     /// A random number in the range.
