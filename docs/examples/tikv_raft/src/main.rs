@@ -11,18 +11,18 @@ struct Server(RawNode<MemStorage>, Env);
 fn main() -> Result {
     pyspec::serve(|env| {
         let store = MemStorage::new_with_conf_state((env.ids(), []));
-        for (state, entries) in env.disk().read_records::<(Vec<u8>, Vec<Vec<u8>>)>("wal")? {
-            store.wl().set_hardstate(HardState::parse_from_bytes(&state)?);
+        for (term, vote, entries) in env.disk().read_records::<(u64, u64, Vec<Vec<u8>>)>("wal")? {
+            store.wl().set_hardstate(HardState { term, vote, ..HardState::default() });
             for entry in entries {
                 store.wl().append(&[Entry::parse_from_bytes(&entry)?])?;
             }
         }
-        // Each start draws the options, so that the runs cover their combinations.
+        // Each start draws some options, so that the runs cover their combinations.
         let config = Config {
             election_tick: 3,
             heartbeat_tick: 1,
             pre_vote: env.random_bool(0.5),
-            check_quorum: env.random_bool(0.5),
+            check_quorum: true, // not drawn: a node without it may never rejoin those that have it
             max_size_per_msg: env.random_range(0..32),
             ..Config::new(env.id())
         };
@@ -65,9 +65,8 @@ fn advance(
         let mut ready = node.ready();
         send(env, ready.take_messages())?;
         if ready.hs().is_some() || !ready.entries().is_empty() {
-            let entries: Vec<_> =
-                ready.entries().iter().map(Entry::write_to_bytes).collect::<std::result::Result<_, _>>()?;
-            env.disk().append_record("wal", (node.raft.hard_state().write_to_bytes()?, entries))?;
+            let entries: Vec<_> = ready.entries().iter().map(|entry| entry.write_to_bytes().unwrap()).collect();
+            env.disk().append_record("wal", (node.raft.term, node.raft.vote, entries))?;
             node.store().wl().append(ready.entries())?;
         }
         if ready.must_sync() {
