@@ -11,6 +11,7 @@ from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.desugar.clocks import TIME_GOES_ON
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.lang.queries.vacuous import list_vacuous
@@ -204,6 +205,8 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
         if actions:
             yield f"{word} fairness of {', '.join(actions)}"
     for name in dict.fromkeys(name for prop in liveness for name in prop.premises or ()):
+        if name == TIME_GOES_ON:  # listed above
+            continue
         users = dict.fromkeys(written(prop.name) for prop in liveness if name in (prop.premises or ()))
         yield f"assumption {written(name)}, in {', '.join(users)}"
 

@@ -8,11 +8,12 @@ that some run gets past it. So any engine can decide a scenario, and only the ga
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.scenarios import BodyPlace
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.desugar.fairness import FairSpec
 
@@ -23,33 +24,37 @@ _CONDITION = "scenario condition"
 _AT = core.StateVar(INT, POSITION)
 
 
-def add_unwritten_steps(spec: core.Spec, lines: Sequence[core.ScenarioLine]) -> list[core.ScenarioLine]:
-    """Allows forging, and the passing of time, before each step.
+def list_unwritten_steps(spec: core.Spec, lines: Sequence[core.ScenarioLine]) -> tuple[core.StepPattern, ...]:
+    """The steps that a scenario with these lines need not list: forging, and the passing of time.
 
     Whether forging is a step or counts as done depends on the properties. A scenario must mean the same either way.
+    A scenario that lists one tick counts them all. The same goes for the other steps that only time takes.
     """
     named = {pattern.action for line in lines if line.kind == "step" for pattern in line.patterns}
-    unwritten = tuple(core.StepPattern(action.name) for action in spec.actions if is_unwritten(action, named))
+    timed = (action for action in spec.actions if action.timing in ("tick", "elapse", "expiry"))
+    actions = (*filter(is_forging, spec.actions), *(action for action in timed if action.name not in named))
+    return tuple(core.StepPattern(action.name) for action in actions)
+
+
+def is_forging(action: core.Action) -> bool:
+    """Whether an action is a fault `forge_M`."""
+    return action.kind == "fault" and action.name.endswith(f"forge_{action.message}")
+
+
+def add_unwritten_steps(
+    lines: Sequence[core.ScenarioLine], unwritten: tuple[core.StepPattern, ...]
+) -> list[core.ScenarioLine]:
+    """Allows any number of these steps before each step and each condition, and in each gap."""
     if not unwritten:
         return list(lines)
     widened: list[core.ScenarioLine] = []
     for line in lines:
-        if line.kind == "step" and not (widened and widened[-1].kind == "gap"):
-            widened.append(core.ScenarioLine("gap", unwritten, span=line.span))
         if line.kind == "gap":
             line = replace(line, patterns=tuple(dict.fromkeys((*line.patterns, *unwritten))))
+        elif not widened or widened[-1].kind != "gap":
+            widened.append(core.ScenarioLine("gap", unwritten, span=line.span, is_written=False))
         widened.append(line)
     return widened
-
-
-def is_unwritten(action: core.Action, named: Container[str] = ()) -> bool:
-    """Whether the steps of an action may happen unlisted, in a scenario whose step lines have the `named` actions.
-
-    A scenario that lists one tick counts them all. The same goes for the other steps that only time takes.
-    """
-    if action.timing in ("tick", "elapse", "expiry"):
-        return action.name not in named
-    return action.kind == "fault" and action.name.endswith(f"forge_{action.message}")
 
 
 def build_product(
@@ -114,20 +119,40 @@ def _list_moves(lines: Sequence[core.ScenarioLine], at: int, actions: dict[str, 
             else p
             for index, p in enumerate(action.params)
         )
-        steps = (core.When(is_here), *_insert_tests(action.body, pattern), move)
+        body = _insert_tests(action.body, pattern.tests)
+        if line.kind == "step":
+            # A step that the model leaves out because it shows nothing new can still happen, and a line may ask for it.
+            body = tuple(stmt for stmt in body if not (isinstance(stmt, core.When) and stmt.purpose == "new"))
+        steps = (core.When(is_here), *body, move)
         yield replace(action, name=f"{action.name}{_SEPARATOR}{at} {number}", params=params, body=steps, fair=None)
 
 
-def _insert_tests(body: core.Block, pattern: core.StepPattern) -> Iterator[core.Stmt]:
-    for passed in range(len(body) + 1):
-        yield from (core.When(test, span=test.span) for after, test in pattern.tests if after == passed)
-        yield from body[passed : passed + 1]
+def _insert_tests(block: core.Block, tests: Sequence[tuple[BodyPlace, core.Expr]]) -> core.Block:
+    guarded: list[core.Stmt] = []
+    for at in range(len(block) + 1):
+        guarded += (core.When(test, span=test.span, purpose="argument") for place, test in tests if place == (at,))
+        if inner := [(place[1:], test) for place, test in tests if place[0] == at and place[1:]]:
+            guarded.append(_insert_in_branches(block[at], inner))
+        else:
+            guarded += block[at : at + 1]
+    return tuple(guarded)
+
+
+def _insert_in_branches(statement: core.Stmt, tests: Sequence[tuple[BodyPlace, core.Expr]]) -> core.Stmt:
+    def insert(number: int, branch: core.Block) -> core.Block:
+        return _insert_tests(branch, [(place[1:], test) for place, test in tests if place[0] == number])
+
+    if isinstance(statement, core.If):
+        return replace(statement, then=insert(0, statement.then), other=insert(1, statement.other))
+    assert isinstance(statement, core.Either)
+    return replace(statement, branches=tuple(insert(*numbered) for numbered in enumerate(statement.branches)))
 
 
 def _limit_gaps(setting: core.Setting, lines: Sequence[core.ScenarioLine]) -> core.Setting:
-    """A limit applies only in gaps. The other lines are finitely many steps, which the author has asked for."""
+    """A limit applies only in written gaps. The other lines, time and forging lead to finitely many states."""
     if setting.kind != "limit" or setting.value is None:
         return setting
-    elsewhere = [core.Op(BOOL, "ne", (_AT, _number(at))) for at, line in enumerate(lines) if line.kind == "gap"]
+    gaps = (at for at, line in enumerate(lines) if line.kind == "gap" and line.is_written)
+    elsewhere = [core.Op(BOOL, "ne", (_AT, _number(at))) for at in gaps]
     is_outside_gaps = core.Op(BOOL, "and", (core.Lit(BOOL, True), core.Lit(BOOL, True), *elsewhere))
     return replace(setting, value=core.Op(BOOL, "or", (is_outside_gaps, setting.value), span=setting.value.span))

@@ -15,8 +15,17 @@ from typing import Literal
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.check import search as python_engine
 from pyspec.check.options import SearchOptions
-from pyspec.check.scenario_product import POSITION, add_unwritten_steps, build_product, name_goal, read_action_name
+from pyspec.check.scenario_product import (
+    POSITION,
+    add_unwritten_steps,
+    build_product,
+    is_forging,
+    list_unwritten_steps,
+    name_goal,
+    read_action_name,
+)
 from pyspec.check.scenario_reasons import explain_block
+from pyspec.check.scenario_vacuity import explain_unfit, find_vacuity
 from pyspec.check.widening import DefaultCapacities, Widening
 from pyspec.lang import core
 from pyspec.model.data.state import State
@@ -34,7 +43,8 @@ class ScenarioRun:
     """What the search for a scenario found.
 
     `trace` is a run of the specification that fits the scenario, or else one that gets furthest. `reason` then says
-    which line comes next and why it cannot, or why the search is undecided.
+    which line comes next and why it cannot, or why the search is undecided. `vacuity` says why an impossible
+    scenario would be so whatever the protocol did, or why one of its gaps has fewer steps than it lists.
     """
 
     outcome: Literal["possible", "impossible", "undecided", "error"]
@@ -44,6 +54,7 @@ class ScenarioRun:
     reason: tuple[str, ...] = ()
     error: Diagnostic | None = None
     stopped_by: str | None = None
+    vacuity: str | None = None
 
 
 def find_scenario(spec: core.Spec, name: str) -> core.Scenario:
@@ -83,9 +94,15 @@ def run_scenario(
     """Searches for a run that fits a scenario, with these flaws switched on. Raises SpecError."""
     searcher = _ScenarioSearcher(spec, choose_scenario_model(spec, scenario), flaws, search)
     stages = _split_at_gaps(scenario.lines)
-    if len(stages) > 1 and (run := searcher.search_in_stages(stages)) is not None:
+    unwritten = list_unwritten_steps(spec, scenario.lines)
+    # A saved run lists all its forgeries. To follow it is far cheaper than to try all others on the way.
+    forging = {action.name for action in spec.actions if is_forging(action)}
+    lists_forging = any(p.action in forging for line in scenario.lines if line.kind == "step" for p in line.patterns)
+    if lists_forging and (run := searcher.search_in_stages(stages, ())) is not None:
         return run
-    return searcher.search_whole(list_deciding_lines(scenario))
+    if len(stages) > 1 and (run := searcher.search_in_stages(stages, unwritten)) is not None:
+        return run
+    return searcher.search_whole(list_deciding_lines(scenario), unwritten)
 
 
 def list_deciding_lines(scenario: core.Scenario) -> list[core.ScenarioLine]:
@@ -115,11 +132,13 @@ class _ScenarioSearcher:
         self._capacities: DefaultCapacities = {}
         self._states = 0
 
-    def search_in_stages(self, stages: Sequence[Sequence[core.ScenarioLine]]) -> ScenarioRun | None:
+    def search_in_stages(
+        self, stages: Sequence[Sequence[core.ScenarioLine]], unwritten: tuple[core.StepPattern, ...]
+    ) -> ScenarioRun | None:
         """The run that takes a shortest way through each gap in turn; None if that leads to a dead end."""
         steps: list[Step] = []
         for stage in stages:
-            lines = add_unwritten_steps(self._spec, stage)
+            lines = add_unwritten_steps(stage, unwritten)
             result = self._search_product(lines, steps[-1].state if steps else None)
             witness = result.properties[-1].trace
             if result.stopped_by and witness is None:
@@ -129,9 +148,11 @@ class _ScenarioSearcher:
             steps += witness.steps[1:] if steps else witness.steps
         return ScenarioRun("possible", self._project(steps), self._states)
 
-    def search_whole(self, written: Sequence[core.ScenarioLine]) -> ScenarioRun:
+    def search_whole(
+        self, written: Sequence[core.ScenarioLine], unwritten: tuple[core.StepPattern, ...]
+    ) -> ScenarioRun:
         """Decides the scenario, unless a budget or the model's limit cuts the search."""
-        lines = add_unwritten_steps(self._spec, written)
+        lines = add_unwritten_steps(written, unwritten)
         result = self._search_product(lines, None)
         witnesses = {prop.name: prop.trace for prop in result.properties}
         if witness := witnesses[name_goal(len(lines) - 1)]:
@@ -147,9 +168,16 @@ class _ScenarioSearcher:
         if result.stopped_by or result.limited:
             reason = () if result.stopped_by else ("a gap goes beyond the model's limit",)
             return ScenarioRun("undecided", trace, result.distinct, blocked, reason, stopped_by=result.stopped_by)
-        after_gap = ahead[0].kind == "gap" and ahead[0].span != blocked.span
-        reasons = explain_block(self._spec, self._model, blocked, trace, after_gap) if trace else ()
-        return ScenarioRun("impossible", trace, result.distinct, blocked, reasons)
+        if trace is None:
+            why = "the model has no initial state"
+            return ScenarioRun("impossible", None, result.distinct, blocked, (why,), vacuity=why)
+        if unfit := explain_unfit(self._spec, self._plain.instance, blocked):
+            reasons: tuple[str, ...] = (unfit,)
+        else:
+            gap = ahead[0] if ahead[0].kind == "gap" else None
+            reasons = explain_block(self._spec, self._model, blocked, trace, gap)
+        vacuity = find_vacuity(self._spec, self._plain.instance, written)
+        return ScenarioRun("impossible", trace, result.distinct, blocked, reasons, vacuity=vacuity)
 
     def _search_product(self, lines: Sequence[core.ScenarioLine], start: State | None) -> CheckResult:
         product, model = build_product(self._spec, self._model, lines)
@@ -169,10 +197,11 @@ class _ScenarioSearcher:
         return None if state is None else Trace((Step(None, (), state),), instance=instance)
 
     def _project(self, steps: Sequence[Step]) -> Trace:
-        """The run of the specification itself: without the position, and without the steps that test conditions."""
+        """The run of the specification itself: without the position, the tests of conditions, and idle ticks."""
         instance = self._plain.widen(self._capacities)
         machine = Machine(instance, only=())
-        projected = []
+        is_optional = {action.name: action.timing == "tick" or is_forging(action) for action in self._spec.actions}
+        projected: list[Step] = []
         for step in steps:
             name = step.action and read_action_name(step.action)[0]
             if step.action is not None and name is None:
@@ -180,6 +209,8 @@ class _ScenarioSearcher:
             values = step.state and step.state.values()
             # The product drops the budgets that its own actions do not spend.
             state = values and machine.state({v.name: values.get(v.name, 0) for v in instance.spec.vars})
+            if name is not None and is_optional[name] and state == projected[-1].state:
+                continue
             projected.append(Step(name, step.args, state or None))
         return Trace(tuple(projected), instance=instance)
 

@@ -115,6 +115,45 @@ def test_time_goes_on(tmp_path: Path, steps: str, rings: str, engine: str) -> No
     assert verdicts == {"ends": "holds", "rings": rings, "stands": "violated"}
 
 
+_POLLING = "timer poll: 0..1\n    action start:\n        when not poll.running\n        set poll"
+#: Two overdue messages, of which always one can be received, but neither all the time.
+_DODGING = """timer post: 1 = 1
+    action toggle: open = not open
+    on timeout post: send Ping
+    on Ping:
+        when open
+    on Ping:
+        when not open"""
+
+
+@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("steps", [_POLLING, _DODGING], ids=["polling", "dodging"])
+def test_a_loop_in_which_no_time_passes_is_no_counterexample(tmp_path: Path, steps: str, engine: str) -> None:
+    text = _WAITING.replace("STEPS", steps) + "liveness never: eventually all n in Node: n.done and not n.done\n"
+    _, verdicts = search(save(tmp_path, text), engine)
+    assert verdicts == {"ends": "holds", "rings": "violated", "stands": "violated", "never": "violated"}
+
+
+def test_time_goes_on_while_nothing_waits_for_it(tmp_path: Path) -> None:
+    text = _WAITING.replace("STEPS", _POLLING) + "liveness polls: always eventually all n in Node: n.poll.running\n"
+    assert search(save(tmp_path, text))[1]["polls"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_timed", "hint"),
+    [
+        ("", False, "write `fair on timeout long`"),
+        ("action again:\n        when long.remaining == 0\n        set long", True, "`strongly fair on timeout long`"),
+    ],
+)
+def test_a_hint_about_a_timeout_can_be_followed(tmp_path: Path, steps: str, is_timed: bool, hint: str) -> None:
+    text = _WAITING.replace("STEPS", steps)
+    result = run.check(save(tmp_path, text), only="ends", consts={"TIMED": is_timed}, engine="python", cache=False)
+    assert hint in result.text and "Byzantine" not in result.text
+    followed = text.replace("on timeout long", hint.split("`")[1])
+    assert search(save(tmp_path, followed), TIMED=is_timed)[1]["ends"] == "holds"
+
+
 def test_without_ticks_a_timeout_need_not_happen(tmp_path: Path) -> None:
     text = _WAITING.replace("STEPS", "")
     assert search(save(tmp_path, text), TIMED=False)[1]["ends"] == "violated"

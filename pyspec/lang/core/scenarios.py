@@ -10,12 +10,28 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.expressions import Expr
 
 
+#: A place in the body of an action. For each enclosing `if` or `either`, its index and that of the branch; and last,
+#: the number of statements before the place in its own block.
+BodyPlace = tuple[int, ...]
+
+
+@tree_node
+class StepArgument:
+    """A value that a step of a scenario asks for, and the sets from which the action takes it."""
+
+    name: str
+    value: Expr
+    domains: tuple[Expr, ...]
+
+
 @tree_node
 class StepPattern:
-    """The steps of one action that pass some tests. A test comes after so many statements of the action's body."""
+    """The steps of one action that pass some tests. `span` is that of the written step, if there is one."""
 
     action: str
-    tests: tuple[tuple[int, Expr], ...] = ()
+    tests: tuple[tuple[BodyPlace, Expr], ...] = ()
+    arguments: tuple[StepArgument, ...] = field(default=(), compare=False, repr=False)
+    span: Span = field(default=NOWHERE, compare=False, repr=False)
 
 
 @tree_node
@@ -26,3 +42,4 @@ class ScenarioLine:
     patterns: tuple[StepPattern, ...] = ()
     condition: Expr | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    is_written: bool = True  # false for a gap in which only time passes and messages are forged

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import field
+from typing import Literal
 
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
@@ -18,12 +19,21 @@ class Stmt:
 
 Block = tuple[Stmt, ...]
 
+#: What a generated guard requires. A guard "new" only leaves out steps that would show nothing new: a tick that
+#: changes nothing, or one more copy of a forged message.
+GuardPurpose = Literal[
+    "up", "down", "correct", "paused", "not paused", "budget given", "budget left", "queued",
+    "running", "due", "ticking", "nothing urgent", "new", "argument",
+]  # fmt: skip
+
 
 @tree_node
 class When(Stmt):
     """A guard: a false condition abandons this run of the action. Allowed anywhere in a body."""
 
     cond: Expr
+    #: None for the user's own guards. No engine reads it.
+    purpose: GuardPurpose | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

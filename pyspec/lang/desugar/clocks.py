@@ -20,9 +20,10 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.completes import Completion
 from pyspec.lang.desugar.delays import build_older, build_overdue, declare_delay
-from pyspec.lang.desugar.enabled import refuse_in_actions
+from pyspec.lang.desugar.enabled import build_taken, refuse_in_actions
 from pyspec.lang.desugar.fairness import Fairness, Member
 from pyspec.lang.desugar.lower import Delay, Lowered, op
 from pyspec.lang.desugar.timers import ALWAYS, list_counting_guards, require_while_ticking
@@ -34,6 +35,8 @@ from pyspec.lang.typing.written_types import constant_env
 
 #: The function that says whether an urgent step is enabled. No user can write its name.
 URGENT = "urgent step()"
+#: The name of the assumption that time goes on. No user can write it either.
+TIME_GOES_ON = "time goes on"
 _TIMEOUTS = ("timeout", "expiry")
 _ZERO = c.Lit(INT, 0)
 _ONE = c.Lit(INT, 1)
@@ -112,9 +115,10 @@ def add_tick(out: Lowered) -> None:
         update, change = _count_down(var, role, node, rates.get(role.sort, slow), span)
         updates.append(update)
         changes.append(change)
-    guards = [] if out.ticking == ALWAYS else [out.ticking]
-    guards += [_join("or", changes, span), op("not", BOOL, span, c.Call(BOOL, URGENT, (), span=span))]
-    body = (*(c.When(guard, span=span) for guard in guards), *choices, *updates)
+    guards = [] if out.ticking == ALWAYS else [c.When(out.ticking, span=span, purpose="ticking")]
+    guards.append(c.When(_join("or", changes, span), span=span, purpose="new"))
+    is_calm = op("not", BOOL, span, c.Call(BOOL, URGENT, (), span=span))
+    body = (*guards, c.When(is_calm, span=span, purpose="nothing urgent"), *choices, *updates)
     name = "clocks.tick" if any(action.name == "tick" for action in out.actions) else "tick"
     out.actions.append(c.Action(name, (), body, doc="A unit of real time passes.", span=span, timing="tick"))
 
@@ -151,7 +155,7 @@ def define_urgency(out: Lowered) -> None:
         return
     span = out.rates[0].span
     for handler, delay in _list_bounded_handlers(out):
-        _define(_name_overdue(handler), handler.params, build_overdue(handler, delay), out)
+        _define(name_overdue(handler), handler.params, build_overdue(handler, delay), out)
     body: c.Expr = c.Lit(BOOL, False)
     if not out.found:  # else a function that a handler calls may be missing
         refuse_in_actions(out)
@@ -160,7 +164,7 @@ def define_urgency(out: Lowered) -> None:
     out.functions.append(c.Function(URGENT, (), BOOL, body, doc, span=span))
 
 
-def _name_overdue(handler: c.Action) -> str:
+def name_overdue(handler: c.Action) -> str:
     """The function that says whether the message of a handler is overdue. It has the handler's parameters."""
     return f"overdue {handler.name}()"
 
@@ -176,9 +180,9 @@ def build_urgency(
     for action in actions:
         if action.timing in _TIMEOUTS:
             cases.append(reduce(_quantify, reversed(action.params), completion.completes(action.body)))
-        elif _name_overdue(action) in known:
+        elif name_overdue(action) in known:
             values = tuple(c.Local(param.type, param.name, span=span) for param in action.params)
-            is_late = c.When(c.Call(BOOL, _name_overdue(action), values, span=span), span=span)
+            is_late = c.When(c.Call(BOOL, name_overdue(action), values, span=span), span=span)
             params = [_narrow_to_sent(param, pools.get(param.type)) for param in action.params]
             cases.append(reduce(_quantify, reversed(params), completion.completes((is_late, *action.body))))
     return _join("or", cases, span)
@@ -211,7 +215,42 @@ def list_time_fairness(out: Lowered) -> Iterator[Fairness]:
     yield Fairness(False, members, "tick or a due timeout", span, condition, of_time=True)
     for handler, _ in _list_bounded_handlers(out):
         member = Member(handler.name, tuple(c.Local(param.type, param.name) for param in handler.params))
-        yield Fairness(False, (member,), f"{handler.name} when overdue", span, _name_overdue(handler), of_time=True)
+        yield Fairness(False, (member,), f"{handler.name} when overdue", span, name_overdue(handler), of_time=True)
+
+
+def assume_time_goes_on(out: Lowered) -> None:
+    """Assume that ticks never end, or that again and again nothing waits for one: an idle tick is then possible.
+
+    That excludes exactly the runs in which time stops. Every finite run can still go on, and fairly: other steps take
+    no time, so they fit between any two ticks. The assumption makes a property a general formula, and is left out
+    where `list_time_fairness` says the same.
+    """
+    tick = next((action for action in out.actions if action.timing == "tick"), None)
+    if tick is None or out.ticking is None or not _may_stay_urgent(out):
+        return
+    span = tick.span
+    changes = next(stmt.cond for stmt in tick.body if isinstance(stmt, c.When) and stmt.purpose == "new")
+    is_awaited = _join("and", [out.ticking, _join("or", [changes, c.Call(BOOL, URGENT, (), span=span)], span)], span)
+    awaited = c.Call(BOOL, _define("tick awaited()", (), is_awaited, out), (), span=span)
+    out.time_assumption[TIME_GOES_ON] = op("weakly_fair", BOOL, span, build_taken(tick, out.names), awaited)
+
+
+def _may_stay_urgent(out: Lowered) -> bool:
+    """Whether a run without ticks may always have an urgent step, although it satisfies `list_time_fairness`.
+
+    It must make timers due again and again, or switch the receipt of an overdue message on and off. Faults can do both,
+    but crashes and pauses have budgets, and the loss of an overdue message leaves one fewer.
+    """
+    if any(delay.condition is not None for delay in out.delays):
+        return True
+    for stmt in descendants(tuple(handler.body for handler, _ in _list_bounded_handlers(out))):
+        if isinstance(stmt, c.Any) or (isinstance(stmt, c.When) and stmt.purpose is None):
+            return True
+    bodies = tuple(action.body for action in out.actions if action.kind != "fault" and action.timing is None)
+    timers = {var.name for _, var in _list_counted(out)}
+    values = (stmt.value for stmt in descendants(bodies) if isinstance(stmt, c.Assign) and stmt.var in timers)
+    durations = (value.args[0] for value in values if isinstance(value, c.Op))  # `cancel` stores a literal
+    return any(not isinstance(duration, c.Lit) or duration.value == 0 for duration in durations)
 
 
 def _define(name: str, params: Sequence[c.Param], body: c.Expr, out: Lowered) -> str:

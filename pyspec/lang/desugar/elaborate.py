@@ -15,7 +15,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
-from pyspec.lang.desugar.clocks import add_tick, declare_time, define_urgency, list_time_fairness
+from pyspec.lang.desugar.clocks import add_tick, assume_time_goes_on, declare_time, define_urgency, list_time_fairness
 from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
@@ -43,7 +43,7 @@ from pyspec.lang.desugar.timers import add_timer_steps, lower_timeout
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
-from pyspec.lang.typing.declare import declare
+from pyspec.lang.typing.declare import Refined, declare
 from pyspec.lang.typing.forgeries import check_signatures
 from pyspec.lang.typing.functions import constant_calls, idle_primes
 from pyspec.lang.typing.names import Message, Names
@@ -212,6 +212,8 @@ def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lower
     for name in functions:
         out.attempt(partial(lower_function, name, out))
     out.attempt(partial(define_urgency, out))
+    if any(isinstance(d, s.LivenessDecl | Refined) for d in decls):
+        assume_time_goes_on(out)
     temporal = [d for d in decls if isinstance(d, s.PropertyDecl) and is_assumption(d, out)]
     for assumption in temporal:
         out.attempt(partial(lower_assumption, assumption, decls, out, out.assumptions))

@@ -111,6 +111,12 @@ def _test(word: str, span: Span, call: s.CallExpr, node: c.Expr | None, env: Env
     return made(BOOL, full, tuple(given[name] for name in names), span=span)
 
 
+def build_taken(action: c.Action, names: Names) -> c.Expr:
+    """`taken` of an action, with any arguments."""
+    call = s.CallExpr(s.Name(action.name), (), span=action.span)
+    return _test("taken", action.span, call, None, Env(names), action)
+
+
 def _fields(env: Env) -> tuple[str, ...]:
     return (*env.role.fields, *env.role.functions, *env.role.procedures) if env.role is not None else ()
 

@@ -41,7 +41,7 @@ def budget(name: str, out: Lowered, span: Span) -> str:
 def _spend(full: str, span: Span) -> c.Block:
     left = c.StateVar(INT, full, span=span)
     return (
-        c.When(op("gt", BOOL, span, left, _int(0, span)), span=span),
+        c.When(op("gt", BOOL, span, left, _int(0, span)), span=span, purpose="budget left"),
         c.Assign(full, (), op("sub", INT, span, left, _int(1, span)), span=span),
     )
 
@@ -50,11 +50,12 @@ def required(name: str, role: str | None, out: Lowered, span: Span) -> c.Block:
     """Statements that spend from the role's budget if set, else from the common one. Without either, they block."""
     common = budget(name, out, span)
     if role is None:
-        return (c.When(_is_given(common, span), span=span), *_spend(common, span))
+        return (c.When(_is_given(common, span), span=span, purpose="budget given"), *_spend(common, span))
     own = budget(f"{role}.{name}", out, span)
     # This guard is constant, so an instance without either budget drops the action.
     either = op("or", BOOL, span, _is_given(own, span), _is_given(common, span))
-    return (c.When(either, span=span), c.If(_is_given(own, span), _spend(own, span), _spend(common, span), span=span))
+    is_allowed = c.When(either, span=span, purpose="budget given")
+    return (is_allowed, c.If(_is_given(own, span), _spend(own, span), _spend(common, span), span=span))
 
 
 def optional(name: str, out: Lowered, span: Span) -> c.Block:
@@ -132,13 +133,13 @@ def crashes(role: Role, out: Lowered) -> None:
     up: tuple[c.Stmt, ...] = ()
     if role.decl.byzantine:
         faulty = c.StateVar(t.Set(role.sort), f"{role.name}.byzantine", span=span)
-        guards = (c.When(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty)), span=span),)
+        guards = (c.When(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty)), span=span, purpose="correct"),)
     if role.separate_restart:
         holder = c.StateVar(t.Map(role.sort, BOOL), f"{role.name}.up", span=span)
         alive = op("map.at", BOOL, span, holder, node)
-        guards = (*guards, c.When(alive, span=span))
+        guards = (*guards, c.When(alive, span=span, purpose="up"))
         up = (c.Assign(f"{role.name}.up", (c.IndexStep(node),), c.Lit(BOOL, False, span=span), span=span),)
-        down = c.When(op("not", BOOL, span, alive), span=span)
+        down = c.When(op("not", BOOL, span, alive), span=span, purpose="down")
         back = c.Assign(f"{role.name}.up", (c.IndexStep(node),), c.Lit(BOOL, True, span=span), span=span)
         out.actions.append(_fault("restart", params, (down, back), role, out, span))
     body = (*required("crashes", role.name, out, span), *guards, *lost, *cut, *up)

@@ -64,7 +64,7 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
         if message.network == "bag" and _can_see_second_copy(message, out):
             free = op("lt", BOOL, span, op("bag.count", INT, span, pool, msg), c.Lit(INT, 2, span=span))
     payload = tuple(parts[name] for name, _ in message.payload)
-    body = (c.When(free, span=span), store(message, payload, parts["from"], parts.get("to"), span))
+    body = (c.When(free, span=span, purpose="new"), store(message, payload, parts["from"], parts.get("to"), span))
     params = (c.Param("msg", record, forged(message, senders, Env(out.names), span)),)
     return c.Action(fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span)
 

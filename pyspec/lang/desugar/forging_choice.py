@@ -13,7 +13,7 @@ from dataclasses import replace
 from pyspec.lang import core as c
 from pyspec.lang.core.polarity import NONE, Polarity, Signs
 from pyspec.lang.core.temporal import is_temporal
-from pyspec.lang.core.walk import descendants
+from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
 from pyspec.lang.desugar.fairness import Fairness
 from pyspec.lang.desugar.forged_reads import ForgedReads
@@ -55,6 +55,7 @@ def choose_forged_by_steps(
             # `silence.py` takes forged messages out of these, which skips what is evaluated only after one.
             withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
             errors.add_formula(formula, withheld)
+    chosen |= _find_held_in_flight(out, claims, choice.reads)
     # The steps of a proof are added only after this: what they may hide is listed as assumed, and costs no states.
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
     for prop in out.properties:
@@ -65,6 +66,27 @@ def choose_forged_by_steps(
         message.awaited = name not in chosen and name in awaited
         message.assumed_in_bounds = name not in chosen and errors.risks.get(name, TOTAL) != TOTAL
     return [message for name, message in messages.items() if name in chosen]
+
+
+def _find_held_in_flight(out: Lowered, claims: list[c.Property], reads: ForgedReads) -> set[str]:
+    """The placeholders of the types whose forged messages must really be in flight: to be lost, or to grow old.
+
+    A message that only counts as sent is never overdue. That is the same as forging it just before its receipt, unless
+    something else has seen it earlier.
+    """
+    functions = {function.name: function for function in out.functions}
+    seen = _select_names(NONE.union(*map(reads.signs, out.scenario_conditions)))
+    for action in out.actions:
+        domains = tuple(param.domain for param in action.params if action.kind != "handler")
+        seen |= variables_read((action.body, domains), functions)
+    claimed = variables_read(tuple(claims), functions)
+    ages = {delay.held.name: delay.ages.name for delay in out.delays}
+    held = set()
+    for name, message in forgeable(out).items():
+        faults = {f"{fault}_{message.record.name}" for fault in ("forge", "lose", "duplicate")}
+        if faults & out.scenario_steps or (message.var in ages and (name in seen or ages[message.var] in claimed)):
+            held.add(name)
+    return held
 
 
 def _find_distracting(out: Lowered, fairness: Iterable[Fairness]) -> set[str | None]:

@@ -51,6 +51,9 @@ class Lowered:
     ticking: c.Expr | None = None  # whether clocks tick, which is constant; None without a `clocks` line
     rates: tuple[c.Expr, c.Expr] | None = None  # the least and the most that a clock gains in a tick
     delays: list[Delay] = field(default_factory=list)
+    time_assumption: dict[str, c.Expr] = field(default_factory=dict)  # that time goes on, if fairness cannot say it
+    scenario_conditions: list[c.Expr] = field(default_factory=list)
+    scenario_steps: set[str] = field(default_factory=set)  # the names of actions, as scenarios write them
 
     def attempt(self, run: Callable[[], None]) -> None:
         """Run one step, and collect its errors instead of raising them."""
@@ -123,15 +126,15 @@ def node_guards(role: Role | None, env: Env, span: Span) -> list[c.Stmt]:
     out: list[c.Stmt] = []
     if role.separate_restart:
         up = c.StateVar(t.Map(role.sort, BOOL), f"{role.name}.up", span=span)
-        out.append(c.When(op("map.at", BOOL, span, up, env.self_expr), span=span))
+        out.append(c.When(op("map.at", BOOL, span, up, env.self_expr), span=span, purpose="up"))
     if role.decl.byzantine:
         faulty = c.StateVar(t.Set(role.sort), f"{role.name}.byzantine", span=span)
         honest = op("not", BOOL, span, op("set.in", BOOL, span, env.self_expr, faulty))
-        out.append(c.When(honest, span=span))
+        out.append(c.When(honest, span=span, purpose="correct"))
     for other in (other for other in env.names.roles.values() if other.sort == role.sort):
         if any(isinstance(item, s.PauseItem) for item in other.decl.items):
             paused = role_field(env, other.fields["paused"], env.self_expr, span)
-            out.append(c.When(op("not", BOOL, span, paused), span=span))
+            out.append(c.When(op("not", BOOL, span, paused), span=span, purpose="not paused"))
     return out
 
 
@@ -293,12 +296,12 @@ def _receive_from_queue(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[
     stmts = node_guards(role, env, span)
     queue, key = channel_at(message, sender, to, span)
     length = op("seq.len", INT, span, queue)
-    stmts.append(c.When(op("gt", BOOL, span, length, c.Lit(INT, 0, span=span)), span=span))
+    stmts.append(c.When(op("gt", BOOL, span, length, c.Lit(INT, 0, span=span)), span=span, purpose="queued"))
     head = env.fresh("head")
     stmts.append(c.Let(head, op("seq.first", message.channel, span, queue), span=span))
     msg = c.Local(message.channel, head, span=span)
     # All types share the queue, so a message of another type at its head blocks this handler.
-    stmts.append(c.When(c.IsCase(BOOL, msg, d.message.name, span=span), span=span))
+    stmts.append(c.When(c.IsCase(BOOL, msg, d.message.name, span=span), span=span, purpose="queued"))
     rest = op("seq.slice", queue.type, span, queue, c.Lit(INT, 1, span=span), length)
     stmts.append(c.Assign(message.var, (c.IndexStep(key),), rest, span=span))
     values: dict[str, c.Expr] = {

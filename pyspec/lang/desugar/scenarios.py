@@ -21,6 +21,7 @@ from pyspec.lang.desugar.scenario_steps import lower_step
 from pyspec.lang.desugar.settings import element_names, overrides_of
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.messages import closest
+from pyspec.lang.typing.access import qualified
 from pyspec.lang.typing.infer import boolean
 from pyspec.lang.typing.names import Env, Names
 
@@ -31,12 +32,16 @@ _OF_ONE_STATE = ("invariant", "lemma", "reachable", "terminal")
 
 
 def lower_conditions(d: s.ScenarioDecl, decls: Sequence[s.Decl], out: Lowered) -> None:
-    """Add a goal for each condition of a scenario."""
+    """Add a goal for each condition of a scenario, and note the names of its steps."""
+    steps = (node.action for node in list_nodes(d.lines) if isinstance(node, s.ScenarioStep))
+    names = (qualified(step.func if isinstance(step, s.CallExpr) else step, Env(out.names)) for step in steps)
+    out.scenario_steps |= {name.removeprefix("byzantine.") for name in names if name}
     with _naming_elements(d, decls, out.names):
         for line in d.lines:
             if isinstance(line, s.ScenarioCondition):
                 cond = _type_condition(line.cond, out)
                 out.properties.append(c.Property("reachable", _name_goal(line), cond, span=line.span))
+                out.scenario_conditions.append(cond)
 
 
 def take_conditions(out: Lowered) -> dict[str, c.Expr]:

@@ -48,7 +48,7 @@ def lower_liveness(d: s.LivenessDecl, out: Lowered, assumptions: Mapping[str, c.
     if not is_temporal(body):
         raise error("E0430", "a liveness property needs a temporal operator", d.body.span, "write `eventually ...`")
     claim = c.Property("temporal", d.name, body, None, params, d.doc, span=d.span)
-    out.properties.append(put_under(claim, {name: assumptions[name] for name in used}))
+    out.properties.append(put_under(claim, {name: assumptions[name] for name in used} | out.time_assumption))
 
 
 def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Property:

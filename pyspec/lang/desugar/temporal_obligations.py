@@ -41,7 +41,7 @@ def claim_assumptions(
     span = abstract.decl.span
     differs = (op("ne", BOOL, span, value, c.Prime(value.type, value, span=span)) for value in mapping.values())
     changes = op("or", BOOL, span, FALSE, *differs)
-    own = {name: replace_taken(formula, out) for name, formula in out.assumptions.items()}
+    own = {name: replace_taken(formula, out) for name, formula in (out.assumptions | out.time_assumption).items()}
     claims = []
     for name, formula in below.assumptions.items():
         body = _change_steps(mapped(replace_taken(formula, below)), partial(_ignore_stuttering, changes))

@@ -45,10 +45,10 @@ def lower_timeout(d: s.TimeoutDecl, role: Role, out: Lowered, timing: str = "tim
     if d.params and timers[var].key is None:
         raise error("E0440", f"timer `{d.timer.name}` has no key", d.params[0].span)
     env, params, timer, path = _enter_timer(var, d.params[0].names[0] if d.params else None, role, out, span)
-    guards = [*node_guards(role, env, span), c.When(is_running(timer, span), span=span)]
+    guards = [*node_guards(role, env, span), c.When(is_running(timer, span), span=span, purpose="running")]
     if out.ticking is not None:
         is_due = op("eq", BOOL, span, read_remaining(timer, span), c.Lit(INT, 0, span=span))
-        guards.append(c.When(require_while_ticking(is_due, out), span=span))
+        guards.append(c.When(require_while_ticking(is_due, out), span=span, purpose="due"))
     doc, written = suite_doc(d.body)
     body = expand_statements(block(written, env), lambda stmt: _refuse_zero(stmt, out))
     stmts = (*guards, c.Assign(var, path, c.Lit(TIME, None, span=span), span=span), *body)
@@ -158,7 +158,7 @@ def _add_pause(role: Role, out: Lowered, span: Span) -> None:
     allowed, *spend = required("pauses", role.name, out, span)
     stop = c.Assign(var, (c.IndexStep(node),), c.Lit(BOOL, True, span=span), span=span)
     pause = (allowed, *spend, *node_guards(role, env, span), stop)
-    is_paused = c.When(role_field(env, var, node, span), span=span)
+    is_paused = c.When(role_field(env, var, node, span), span=span, purpose="paused")
     resume = (allowed, is_paused, replace(stop, value=c.Lit(BOOL, False, span=span)))
     for name, body, fair in (("pause", pause, None), ("resume", resume, "weak")):
         unique = choose_name(name, role, out, span)

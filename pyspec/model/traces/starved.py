@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core
-from pyspec.lang.desugar.fairness import fairness_of
+from pyspec.lang.desugar.fairness import Fairness, Member, fairness_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
@@ -59,6 +59,10 @@ def advice(
 def _written(action: core.Action) -> str:
     """The start of an action's declaration, such as `action send` or `on Vote`."""
     name = action.name.rpartition(".")[2]
+    if action.timing == "timeout":
+        return f"on timeout {name.removeprefix('timeout_')}"
+    if action.timing is not None:  # it has no declaration, so it needs a line `fair NAME`
+        return name
     if action.kind != "handler":
         return f"action {name}"
     message, _, number = name.removeprefix("on_").rpartition("_")
@@ -72,12 +76,17 @@ def _around(machine: Machine, trace: TraceData) -> list[State]:
 def _needs_byzantine(machine: Machine, action: core.Action, args: Args, state: State) -> bool:
     """Whether a step is fair, but only a Byzantine node enables it."""
     scope = Scope(locals=dict(zip((p.name for p in action.params), args, strict=True)))
-    fair = [(one.condition, m) for one in fairness_of(machine.instance.spec) for m in one.members]
-    own = [(condition, member) for condition, member in fair if member.action == action.name]
+    own = _list_declared_fairness(machine, action)
     return bool(own) and not any(
-        condition is None or machine.call(condition, state, tuple(evaluate(v, scope) for v in member.values))
-        for condition, member in own
+        fair.condition is None or machine.call(fair.condition, state, tuple(evaluate(v, scope) for v in member.values))
+        for fair, member in own
     )
+
+
+def _list_declared_fairness(machine: Machine, action: core.Action) -> list[tuple[Fairness, Member]]:
+    """The conditions on an action, without those that only let time go on."""
+    declared = (fair for fair in fairness_of(machine.instance.spec) if not fair.of_time)
+    return [(fair, member) for fair in declared for member in fair.members if member.action == action.name]
 
 
 def _only_aided(machine: Machine, around: list[State]) -> tuple[str, ...]:
@@ -121,8 +130,9 @@ def _waiting(machine: Machine, around: list[State]) -> list[_Waiting]:
     for step, places in possible.items():
         action = places[0][0]
         always = len({state for _, state, _ in places}) == len(states)
-        useful = action.fair is None or (action.fair == "weak" and not always)
-        if step not in taken and action.kind != "fault" and useful:
+        declared = [fair for fair, _ in _list_declared_fairness(machine, action)]
+        useful = not declared or not (always or any(fair.strong for fair in declared))
+        if step not in taken and action.kind != "fault" and action.timing != "tick" and useful:
             found += [_Waiting(action, always, after) for _, _, after in places]
     return sorted(found, key=lambda one: not one.always)
 

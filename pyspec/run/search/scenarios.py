@@ -77,9 +77,17 @@ class _Decision:
 
     claim: core.ScenarioClaim
     run: ScenarioRun
+    #: Whether a run fits under another claim of the scenario. That shows that its lines can fit.
+    is_witnessed: bool
+
+    @property
+    def is_vacuous(self) -> bool:
+        return self.run.vacuity is not None and not self.claim.possible and not self.is_witnessed
 
     @property
     def verdict(self) -> Verdict:
+        if self.is_vacuous:
+            return "unknown"
         if self.run.outcome == "undecided":
             return "incomplete" if self.run.stopped_by else "unknown"
         return "holds" if self.run.outcome == ("possible" if self.claim.possible else "impossible") else "violated"
@@ -90,6 +98,8 @@ class _Decision:
         flaws = f" with {', '.join(self.claim.flaws)}" if self.claim.flaws else ""
         if run.outcome == "possible":
             return f"possible{flaws}, in {plural(len(run.trace or ()), 'step')}"
+        if self.is_vacuous:
+            return f"impossible{flaws}, but {run.vacuity}"
         if run.outcome == "impossible" and run.blocked is not None:
             return f"impossible{flaws}, from line {run.blocked.span.line} on"
         if run.error is not None:
@@ -108,11 +118,13 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         if stopped_by == "interrupt":
             skipped.append(SkippedClaim(f"scenario {scenario.name}", BUDGETS[stopped_by]))
             continue
-        decisions = [_Decision(claim, run_scenario(spec, scenario, claim.flaws, search)) for claim in scenario.claims]
+        runs = [run_scenario(spec, scenario, claim.flaws, search) for claim in scenario.claims]
+        is_witnessed = any(run.outcome == "possible" for run in runs)
+        decisions = [_Decision(claim, run, is_witnessed) for claim, run in zip(scenario.claims, runs, strict=True)]
         properties.append(_report(scenario, decisions))
         stopped_by = next(filter(None, (stopped_by, *(decision.run.stopped_by for decision in decisions))), None)
         for decision in decisions:
-            if decision.run.outcome == "undecided":
+            if decision.run.outcome == "undecided" or decision.is_vacuous:
                 skipped.append(SkippedClaim(scenario.name, decision.summary))
             else:
                 checked.append(_describe_extent(scenario, decision))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
-from pyspec.check.scenario_product import POSITION, add_unwritten_steps, build_product
+from pyspec.check.scenario_product import POSITION, add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.check.scenarios import choose_scenario_model, list_deciding_lines
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL, INT
@@ -39,7 +39,7 @@ def build_claim_spec(
     spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, name: str
 ) -> tuple[core.Spec, core.Model]:
     """The specification of this name, and its model."""
-    lines = add_unwritten_steps(spec, list_deciding_lines(scenario))
+    lines = add_unwritten_steps(list_deciding_lines(scenario), list_unwritten_steps(spec, scenario.lines))
     product, model = build_product(spec, choose_scenario_model(spec, scenario), lines)
     unfinished = core.Op(BOOL, "lt", (core.StateVar(INT, POSITION), core.Lit(INT, len(lines))))
     invariant = core.Property("invariant", name_invariant(scenario), unfinished, doc="No run gets past the last line.")
