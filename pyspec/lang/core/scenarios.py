@@ -9,7 +9,6 @@ from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang.core.expressions import Expr
 
-
 #: A place in the body of an action. For each enclosing `if` or `either`, its index and that of the branch; and last,
 #: the number of statements before the place in its own block.
 BodyPlace = tuple[int, ...]
