@@ -108,8 +108,8 @@ def _list_moves(lines: Sequence[core.ScenarioLine], at: int, actions: dict[str, 
     )
     move = core.Assign(POSITION, (), _number(at if line.kind == "gap" else at + 1))
     if line.condition is not None:
-        body = (core.When(is_here), core.When(line.condition, span=line.span), move)
-        yield core.Action(f"{_CONDITION}{_SEPARATOR}{at}", (), body, span=line.span)
+        test = (core.When(is_here), core.When(line.condition, span=line.span), move)
+        yield core.Action(f"{_CONDITION}{_SEPARATOR}{at}", (), test, span=line.span)
     for number, pattern in enumerate(line.patterns):
         action = actions[pattern.action]
         # Elsewhere the parameters range over nothing, so a line costs nothing while the run is not at it.

@@ -182,6 +182,13 @@ def test_a_line_that_can_never_fit_is_no_pass(check, text, lines, reason):
     assert reason in result.text
 
 
+@pytest.mark.parametrize("fault", ["crash", "pause"])
+def test_a_fault_that_the_protocol_lacks_is_refused_with_its_budget(check, fault):
+    result = check("protocol p\nrole Node:\n    stable x: bool = false\nmodel ci: Node = {a}\n", "", f"a.{fault}")
+    assert result.exit_code == 2
+    assert "a budget such as" in result.text
+
+
 def test_a_line_may_need_the_flaw(check):
     assert check(CHOOSING, "is impossible unless eager", "rush").exit_code == 0
 

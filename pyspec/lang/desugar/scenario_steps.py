@@ -22,6 +22,12 @@ from pyspec.lang.typing.infer import check, infer
 from pyspec.lang.typing.names import Env, Names
 from pyspec.lang.typing.written_types import constant_env
 
+#: What a fault needs before a scenario can name it.
+_ABSENT_FAULTS = {
+    "crash": "a crash needs a field that is not `stable`, or `restart later`; and a budget such as `crashes <= 1`",
+    "pause": "a pause needs the line `may pause` in the role, and a budget such as `pauses <= 1`",
+}
+
 
 @dataclass(frozen=True)
 class _Site:
@@ -54,6 +60,7 @@ def _find(func: s.Expr, known: list[c.Action], env: Env) -> tuple[tuple[c.Action
     hint = closest(written, map(declared_name, known)) or "a line of a scenario is a step, `...` or `when CONDITION`"
     if written.removeprefix("forge_") in env.names.messages:
         hint = f"the receipt of a message is written on_{written.removeprefix('forge_')}"
+    hint = _ABSENT_FAULTS.get(written, hint)
     raise error("E0424", f"there is no action `{written}`", func.span, hint)
 
 
