@@ -5,11 +5,15 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+import pyspec
 from pyspec import run
+from pyspec.codecheck.processes import Command
+from pyspec.codecheck.search import Plan, Trial, attempt, prepared, search
 from tests.repository import ROOT
 
 pytestmark = [pytest.mark.processes, pytest.mark.skipif(shutil.which("go") is None, reason="go is not installed")]
@@ -85,6 +89,64 @@ def test_newly_generated_runs_are_replayed(election: Path) -> None:
 def test_replay_fails(election: Path, file: str, old: str, new: str, report: str) -> None:
     replace(election / file, old, new)
     assert re.search(report, go(election, "test", ".", passes=False))
+
+
+def test_the_module_comes_from_a_git_url(election: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    repository = tmp_path / "served/pyspec"
+    shutil.copytree(MODULE, repository / MODULE.relative_to(ROOT))
+    author = ["-c", "user.name=test", "-c", "user.email=test@example.invalid"]
+    for command in (["init", "-b", "main"], ["add", "."], [*author, "commit", "-m", "Add the module"]):
+        subprocess.run(["git", *command], cwd=repository, capture_output=True, check=True)
+    # Git rewrites the URL to that folder, and Go may try no other scheme.
+    environment = {
+        "GIT_CONFIG_COUNT": "1",
+        "GIT_CONFIG_KEY_0": f"url.{repository.parent.as_uri()}/.insteadOf",
+        "GIT_CONFIG_VALUE_0": "https://git.invalid/team/",
+        "GIT_ALLOW_PROTOCOL": "https:file",
+        "GOPROXY": "off",
+        "GOPRIVATE": "git.invalid",
+        "GOMODCACHE": str(tmp_path / "modules"),
+        "GOFLAGS": "-modcacherw",
+    }
+    for name, value in environment.items():
+        monkeypatch.setenv(name, value)
+    (election / "go.mod").write_text("module election\n\ngo 1.23\n", encoding="utf-8")
+    source = "git.invalid/team/pyspec.git/pyspec/sdk/go@main"
+    go(election, "mod", "edit", "-require=pyspec@v0.0.0", f"-replace=pyspec={source}")
+    go(election, "mod", "tidy")
+    assert re.search(r"sdk/go v0\.0\.0-\d{14}-[0-9a-f]{12}", (election / "go.mod").read_text(encoding="utf-8"))
+    go(election, "test", "./...")
+
+
+@pytest.mark.parametrize("flags", [[], pytest.param(["--bug"], marks=pytest.mark.slow)], ids=["correct", "bug"])
+def test_reuse_changes_no_run(flags: list[str], tmp_path: Path) -> None:
+    go(EXAMPLES / "processes", "build", "-o", str(tmp_path / "replica"), ".")
+
+    def list_trials(reuse: bool) -> list[Trial]:
+        @pyspec.implements(str(EXAMPLES / "primary_backup/primary_backup.pspec"), Value=["x", "y"])
+        class Replica:
+            start = Command(tmp_path / "replica", *flags, reuse=reuse)
+
+            def view(self, node):
+                return node.view
+
+            def client(self, node, random):
+                node.request({"value": random.choice("xy")})
+
+        trials = []
+
+        def carry_out(plan: Plan) -> Trial:
+            trials.append(attempt(Replica, plan))
+            return trials[-1]
+
+        runs = 200 if flags else 6
+        search(prepared(Replica), lambda plan: partial(carry_out, plan), 0, [0.5], lambda done: done.runs < runs)
+        return trials
+
+    reused = list_trials(True)
+    assert reused == list_trials(False)
+    assert any(event.action in ("kill", "power_loss") for trial in reused for event in trial.schedule.events)
+    assert (reused[-1].failure is not None) == bool(flags)
 
 
 def test_a_node_passes_only_if_it_syncs(election: Path) -> None:
