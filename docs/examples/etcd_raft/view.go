@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
 )
 
 // The specification has no pre-votes: a server that asks for them still counts as a follower.
@@ -33,11 +34,19 @@ func (n *node) View() any {
 	for _, e := range stored {
 		log = append(log, entry{e.GetTerm(), cmp.Or(strings.Trim(string(e.Data), `"`), "noop")}) // the data is a JSON string
 	}
+	// The leader's own match is left out: the specification raises it only when a commit needs it.
+	match := map[string]uint64{}
+	n.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+		if id != status.ID {
+			match[n.env.Nodes[id-1]] = progress.Match
+		}
+	})
 	return map[string]any{
-		"term":      status.GetTerm(),
-		"voted_for": vote,
-		"mode":      modes[status.RaftState],
-		"log":       log,
-		"commit":    status.GetCommit(),
+		"match_index": match,
+		"term":        status.GetTerm(),
+		"voted_for":   vote,
+		"mode":        modes[status.RaftState],
+		"log":         log,
+		"commit":      status.GetCommit(),
 	}
 }
