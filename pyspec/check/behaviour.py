@@ -29,12 +29,22 @@ _OUT_OF_TIME = "the search reached --max-seconds"
 
 
 @dataclass(frozen=True)
+class FailedRun:
+    """A run of one version to a state in which its evaluation fails."""
+
+    side: Side
+    error: EvaluationError
+    trace: Trace
+
+
+@dataclass(frozen=True)
 class ExtraRun:
     """Whether one version has a run that the other lacks. The verdict is "found", "none" or "unknown"."""
 
     verdict: str
     trace: Trace | None = None  # the shortest such run; with "unknown", one that could not be confirmed
     reason: str = ""  # why the verdict is "unknown"
+    failures: tuple[FailedRun, ...] = ()  # that left it "unknown" although no budget was spent
 
 
 @dataclass(frozen=True)
@@ -49,6 +59,11 @@ class Behaviour:
     #: For each version, the steps of its fairness conditions by name. Known only if both have the same state graph.
     fair_steps: tuple[Mapping[str, Hashable], Mapping[str, Hashable]] = field(default_factory=lambda: ({}, {}))
     unseen: tuple[str, ...] = ()  # the monitors of the old version with a lost update that no run shows
+
+    @property
+    def has_equal_runs(self) -> bool:
+        """Whether it is certain that neither version has a run of its own."""
+        return self.added.verdict == self.removed.verdict == "none"
 
 
 def compare(
@@ -111,7 +126,10 @@ def _extra_run(version: _Version, other: _Version, budget: Budget) -> ExtraRun:
     if found.certain:
         return ExtraRun("found", trace)
     reason = "; ".join(_doubts(found, version, other))
-    return ExtraRun("unknown" if reason else "none", trace, reason)
+    if not reason:
+        return ExtraRun("none", trace)
+    failures = () if found.stopped_by else (*version.list_failures(), *other.list_failures())
+    return ExtraRun("unknown", trace, reason, failures)
 
 
 def _doubts(found: Inclusion, version: _Version, other: _Version) -> Iterator[str]:
@@ -143,6 +161,8 @@ class _Version:
         self._numbers: dict[State, int] = {}
         self._successors: dict[int, tuple[int, ...]] = {}
         self._cut_off: set[int] = set()
+        self._parents: dict[int, int] = {}
+        self._failed_state = 0
         self._initial = [self._number(state) for state in self._machine.initial()]
 
     def __len__(self) -> int:
@@ -185,7 +205,9 @@ class _Version:
 
     def successors(self, state: int) -> Sequence[int]:
         if state not in self._successors:
+            known = len(self._states)
             self._successors[state] = tuple(dict.fromkeys(self._number(after) for _, _, after in self._steps(state)))
+            self._parents.update(dict.fromkeys(range(known, len(self._states)), state))
         return self._successors[state]
 
     def is_cut_off(self, state: int) -> bool:
@@ -198,6 +220,15 @@ class _Version:
         for before, after in itertools.pairwise(path):
             steps.append(next(step_of(*step) for step in self._steps(before) if step[2] == self._states[after]))
         return Trace(tuple(steps), instance=self._machine.instance)
+
+    def list_failures(self) -> list[FailedRun]:
+        """The run to the first evaluation error, if there was one."""
+        if self.error is None:
+            return []
+        path = [self._failed_state]
+        while path[-1] in self._parents:
+            path.append(self._parents[path[-1]])
+        return [FailedRun(self.name, self.error, self.trace(path[::-1]))]
 
     def _number(self, state: State) -> int:
         number = self._numbers.setdefault(state, len(self._states))
@@ -231,5 +262,7 @@ class _Version:
         return within
 
     def _failed(self, number: int, problem: EvaluationError) -> None:
-        self.error = self.error or problem
+        if self.error is None:
+            self.error = problem
+            self._failed_state = number
         self._cut_off.add(number)

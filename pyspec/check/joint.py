@@ -27,22 +27,30 @@ class Joint:
     sides: tuple[int, ...]
 
 
-def join_versions(old: Instance, new: Instance) -> Joint | None:
-    """The joint instance; None if the versions differ in their types, initial states or limits.
+class CannotJoin(Exception):
+    """The versions differ in more than their actions and functions. The message says in what."""
+
+
+def join_versions(old: Instance, new: Instance) -> Joint:
+    """The joint instance. Raises CannotJoin if the versions differ in their types, initial states or limits.
 
     An action or function that both write alike is there once. The new version's other functions get new names.
     """
     if old.spec.origin is not None or new.spec.origin is not None:  # equal types may stand for other TLA+ values
-        return None
+        raise CannotJoin("a version is a TLA+ model")
+    old, new = _order_sorts(old, new), _order_sorts(new, old)
     before = {function.name: strip_names(function) for function in old.spec.functions}
     functions = {function.name: function for function in new.spec.functions}
     rewritten = {name for name, function in functions.items() if before.get(name) != strip_names(function)}
     own = {name for name in functions if name in rewritten or rewritten & functions_called(functions[name], functions)}
     # Generated code knows a named type by its name, so one name must not stand for two types.
-    if any(old.spec.types.get(name, of) != of for name, of in new.spec.types.items()):
-        return None
-    if _describe_frame(old, ()) != _describe_frame(new, own):
-        return None
+    for name, of in new.spec.types.items():
+        if old.spec.types.get(name, of) != of:
+            raise CannotJoin(f"the type {name} differs")
+    old_frame, new_frame = _describe_frame(old, ()), _describe_frame(new, own)
+    for difference in old_frame | new_frame:
+        if old_frame.get(difference) != new_frame.get(difference):
+            raise CannotJoin(difference)
     after = [replace(_rename(action, own), name=action.name + _SUFFIX) for action in new.spec.actions]
     old_forms, new_forms = (
         [strip_names(replace(action, name="", fair=None)) for action in actions]
@@ -67,12 +75,43 @@ def join_versions(old: Instance, new: Instance) -> Joint | None:
     return Joint(replace(old, spec=spec, model=model, view=None, symmetric=symmetric), sides)
 
 
-def _describe_frame(instance: Instance, own: Container[str]) -> object:
-    """What must be equal. A call of a function that differs makes it unequal, since that has another name."""
-    spec = instance.spec
-    starts = tuple((var.name, var.type, var.init, var.choices) for var in spec.vars)
-    frame = (tuple(sorted(starts, key=lambda start: start[0])), spec.init_where, instance.limits)
-    return strip_names(_rename(frame, own))
+def _describe_frame(instance: Instance, own: Container[str]) -> dict[str, object]:
+    """What must be equal, by the words for a difference. A function that differs has another name, and so is one."""
+    variables = sorted(instance.spec.vars, key=lambda var: var.name)
+    starts = tuple((var.init, var.choices) for var in variables)
+    frame = {
+        "the variables have other names": tuple(var.name for var in variables),
+        **{f"the type of {var.name} differs": var.type for var in variables},
+        "the initial states are written differently": (starts, instance.spec.init_where),
+        "the `limit` is written differently": instance.limits,
+    }
+    return {difference: strip_names(_rename(part, own)) for difference, part in frame.items()}
+
+
+def _order_sorts(instance: Instance, other: Instance) -> Instance:
+    """The instance in which each sort is ordered that the other has as an ordered one, with the same elements.
+
+    That changes no step. The elements of every sort have positions, and `ordered` only lets a specification compare
+    them. The other version is not symmetric in such a sort, so the joint instance is not either.
+    """
+    ordered = {of for of in other.spec.types.values() if isinstance(of, ty.Sort) and of.ordered}
+    unordered = {replace(sort, ordered=False): sort for sort in ordered}
+    if unordered.keys().isdisjoint(instance.spec.types.values()):
+        return instance
+
+    def order(node: Any) -> Any:
+        if isinstance(node, ty.Sort):
+            return unordered.get(node, node)
+        if type(node) is tuple:
+            return tuple(map(order, node))
+        if type(node) is dict:
+            return {name: order(part) for name, part in node.items()}
+        if not dataclasses.is_dataclass(node) or isinstance(node, type):
+            return node
+        names = (field.name for field in dataclasses.fields(node) if field.compare)
+        return replace(node, **{name: order(getattr(node, name)) for name in names})
+
+    return replace(instance, spec=order(instance.spec), limits=order(instance.limits))
 
 
 def _rename(node: Any, own: Container[str]) -> Any:

@@ -46,8 +46,15 @@ _Scope = tuple[str, ...]
 
 def have_same_core(old: core.Spec, new: core.Spec) -> bool:
     """Whether two specifications are the same. A translation is not: its core lacks parts of the original."""
-    if old.origin is not None or new.origin is not None:
-        return False
+    return old.origin is None and new.origin is None and _are_alike(old, new)
+
+
+def have_same_translation(old: core.Spec, new: core.Spec) -> bool:
+    """Whether two translations have the same core, whatever their originals are called."""
+    return _are_alike(*(dataclasses.replace(spec, name="", origin=None) for spec in (old, new)))
+
+
+def _are_alike(old: core.Spec, new: core.Spec) -> bool:
     try:
         return strip_names(old) == strip_names(new)
     except RecursionError:

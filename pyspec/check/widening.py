@@ -68,21 +68,16 @@ class Widening:
         capacities = dict(start or {})
         instance = self.widen(capacities)
         result = search(instance, capacities, 0.0)
-        while result.error is not None and (kinds := self._find_full(result.error, instance, capacities)):
-            error = result.error
-            place, size, _ = _read_overflow(error)
-            if (roomy := self._try_widening(capacities | {kind: MAX_CAPACITY[kind] for kind in kinds})) is None:
-                break
-            size = max(size, _find_largest(roomy, instance, place, result.error_trace))
-            if size > (most := min(MAX_CAPACITY[kind] for kind in kinds)):
-                note = f"{place} seems to grow without end: a run takes it beyond {most} elements"
+        while (error := result.error) and (needed := self._find_need(error, result.error_trace, instance, capacities)):
+            if most := _find_exceeded(needed):
+                note = f"{_read_overflow(error)[0]} seems to grow without end: a run takes it beyond {most} elements"
                 result = replace(result, notes=(*result.notes, note))
                 break
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
                 verdict = overall([prop.verdict for prop in result.properties], failed=False, stopped=True)
                 result = replace(result, error=None, error_trace=None, verdict=verdict)
                 break
-            wider = capacities | dict.fromkeys(kinds, 1 << (size - 1).bit_length())
+            wider = capacities | needed
             instance = self.widen(wider)
             again = search(instance, wider, result.seconds)
             if again.error is not None and again.error.message == error.message:
@@ -95,6 +90,27 @@ class Widening:
         lines = " and ".join(f"`capacity {kind} = {capacity}`" for kind, capacity in capacities.items())
         note = f"a default capacity was too small, so the search was repeated; {lines} in the model saves that"
         return replace(result, widened=tuple(capacities.items()), notes=(*result.notes, note))
+
+    def find_room(self, error: Diagnostic, trace: Trace, capacities: DefaultCapacities) -> DefaultCapacities:
+        """The default capacities that must replace these to avoid an error; empty if none can."""
+        needed = self._find_need(error, trace, self.widen(capacities), capacities)
+        return {} if _find_exceeded(needed) else needed
+
+    def keep_harmless(self, capacities: DefaultCapacities) -> DefaultCapacities:
+        """Those of the capacities with which the instance enumerates the same values, and so is the same model."""
+        return {kind: capacity for kind, capacity in capacities.items() if self._try_widening({kind: capacity})}
+
+    def _find_need(
+        self, error: Diagnostic, trace: Trace | None, instance: Instance, capacities: DefaultCapacities
+    ) -> dict[str, int]:
+        """The default capacities that an error asks for, as powers of two, even if they are beyond the largest."""
+        kinds = self._find_full(error, instance, capacities)
+        roomy = self._try_widening({**capacities, **{kind: MAX_CAPACITY[kind] for kind in kinds}}) if kinds else None
+        if roomy is None:
+            return {}
+        place, size, _ = _read_overflow(error)
+        size = max(size, _find_largest(roomy, instance, place, trace))
+        return dict.fromkeys(kinds, 1 << (size - 1).bit_length())
 
     def _is_default(self, kind: str) -> bool:
         is_set = any((setting.kind, setting.name) == ("capacity", kind) for setting in self.instance.model.settings)
@@ -121,6 +137,11 @@ class Widening:
         except SpecError:  # too many values to enumerate
             return None
         return wider if _list_enumerated(wider) == _list_enumerated(self.instance) else None
+
+
+def _find_exceeded(capacities: DefaultCapacities) -> int:
+    """The least of the largest capacities that these exceed, or else 0."""
+    return min((MAX_CAPACITY[kind] for kind in capacities if capacities[kind] > MAX_CAPACITY[kind]), default=0)
 
 
 def _read_overflow(error: Diagnostic) -> tuple[str, int, int]:

@@ -267,7 +267,7 @@ def test_tla_models(tmp_path: Path, liveness: str, replacements: tuple[str, ...]
 @pytest.mark.parametrize(("bound", "code"), [("7", 0), ("8", 1)])
 def test_an_action_constraint_is_compared_as_it_is_written(tmp_path: Path, bound: str, code: int) -> None:
     module = edit(MODULE, "ASSUME Positive == N > 0", "ASSUME N > 0", "Init ==", "Slow == x' < 7\nInit ==")
-    texts = (module, edit(module, "x' < 7", f"x'  < {bound}"))
+    texts = (module, edit(module, "x' < 7", f"x'  < {bound}\nUnused == 1"))
     result = compare(tmp_path, *({"M.tla": text, "M.cfg": CONFIG + "ACTION_CONSTRAINT Slow"} for text in texts))
     assert (result.exit_code, "Changed: ACTION_CONSTRAINT Slow" in result.text) == (code, bool(code))
     assert result.shared == ("x", "r")

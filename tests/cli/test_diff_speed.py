@@ -13,7 +13,7 @@ from pyspec.check.projection import Projection
 from pyspec.check.same_core import have_same_core
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.native.search.comparison import compare_natively
+from pyspec.native.search.comparison import Fallback, compare_natively
 from tests.library import library_spec
 
 LOCK = """protocol lock
@@ -107,20 +107,21 @@ def test_the_engines_agree(replacements: tuple[str, ...], model: str, verdicts: 
     old, new = instances(*replacements, model=model)
     native = compare_natively(old, new, SearchOptions())
     reference = compare(old, new, Projection(old, new))
-    assert native is not None and native.limited == reference.limited and summarize(native) == summarize(reference)
+    assert isinstance(native, Behaviour)
+    assert native.limited == reference.limited and summarize(native) == summarize(reference)
     assert (native.added.verdict, native.removed.verdict) == verdicts
 
 
 @pytest.mark.compiler
 def test_a_budget_decides_nothing() -> None:
     native = compare_natively(*instances("= 2", "= 3"), SearchOptions(max_states=3))
-    assert native is not None and native.added.verdict == native.removed.verdict == "unknown"
+    assert isinstance(native, Behaviour) and native.added.verdict == native.removed.verdict == "unknown"
 
 
 @pytest.mark.compiler
 @pytest.mark.parametrize("replacements", [("0..3", "0..4"), ("{n: 0", "{n: 1"), ("turns[p] + 1", "turns[p] + 4")])
 def test_other_types_initial_states_and_errors_are_left_to_the_interpreter(replacements: tuple[str, ...]) -> None:
-    assert compare_natively(*instances(*replacements), SearchOptions()) is None
+    assert isinstance(compare_natively(*instances(*replacements), SearchOptions()), Fallback)
 
 
 @pytest.mark.slow
@@ -133,4 +134,4 @@ def test_the_engines_agree_on_the_flaws_of_the_library(name: str) -> None:
         new = instantiate(spec, flaws=(flaw.name,))
         native = compare_natively(old, new, SearchOptions())
         reference = compare(old, new, Projection(old, new))
-        assert native is not None and summarize(native) == summarize(reference), flaw.name
+        assert isinstance(native, Behaviour) and summarize(native) == summarize(reference), flaw.name

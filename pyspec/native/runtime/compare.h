@@ -16,6 +16,7 @@ typedef struct { U fp, at, n, sides; } Offer; /* a successor: its words are at t
 typedef struct {
     Tap tap; /* first, so that cx->tap leads here */
     U states, limited, fault, found[2]; /* found: one more than the position of the first state with a step of one side */
+    U expanded; /* one more than the position of the last state that was expanded */
     U most_bytes, next, mask, *slot;
     Words log, offers, offered; /* log: records as in log.h */
     uint8_t sides[AT_LEAST_1(N_ACTIONS)];
@@ -101,6 +102,7 @@ static void compare_follow(Comparison *c, Cx *cx, const Offer *offer, U parent) 
 
 static void compare_state(Comparison *c, Cx *cx) {
     U at = c->next;
+    c->expanded = at + 1;
     cx->cn = (unsigned)(c->log.word[at] & 0xffff);
     c->next += cx->cn + 1;
     memset(cx->padded + cx->cn, 0, (W_MAX + 1 - cx->cn) * sizeof(U));
@@ -145,13 +147,13 @@ API Comparison *compare_open(Search *g, const uint8_t *sides, U most_bytes) {
     return c;
 }
 
-/* Expands up to `most` states, and returns whether there is more to do. to: states, limited, fault, found. */
+/* Expands up to `most` states, and returns whether there is more to do. to: states, limited, fault, found, expanded. */
 API int compare_some(Search *g, Comparison *c, U most, U most_states, U *to) {
     int more;
     c->tap.offered = compare_offer; /* on each call, since the library may have been replaced by an optimized one */
     while ((more = c->next < c->log.n && !c->fault && !(c->found[0] && c->found[1])) && most-- && c->states < most_states)
         compare_state(c, g->cx);
-    U all[] = {c->states, c->limited, c->fault, c->found[0], c->found[1]};
+    U all[] = {c->states, c->limited, c->fault, c->found[0], c->found[1], c->expanded};
     memcpy(to, all, sizeof all);
     return more;
 }

@@ -12,14 +12,16 @@ from __future__ import annotations
 
 import ctypes as c
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import islice
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.resources import machine_memory, memory_limit
-from pyspec.check.behaviour import Behaviour, ExtraRun
-from pyspec.check.joint import BOTH, NEW, OLD, Joint, join_versions
+from pyspec.check.behaviour import Behaviour, ExtraRun, FailedRun
+from pyspec.check.joint import BOTH, NEW, OLD, CannotJoin, Joint, join_versions
 from pyspec.check.monitors import LostUpdate, find_unseen
 from pyspec.check.options import SearchOptions
+from pyspec.check.projection import Side
 from pyspec.check.search import Budget
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -38,22 +40,33 @@ SLICE = 2_000  # states between two looks at the clock
 WITNESSES = 2_000  # the states in which the updates of monitors are tried
 C_MEMORY, C_ERROR = 1, 2
 Packed = tuple[int, ...]
+_FAILS = "evaluation fails in generated code"
+
+
+@dataclass(frozen=True)
+class Fallback:
+    """Why the interpreter must compare the versions, and the evaluation errors if those are the reason."""
+
+    reason: str
+    failures: tuple[FailedRun, ...] = ()
 
 
 def compare_natively(
     old: Instance, new: Instance, options: SearchOptions, lost_updates: Sequence[LostUpdate] = ()
-) -> Behaviour | None:
-    """The comparison of versions that hide no variable from each other; None if the interpreter must make it."""
-    joint = join_versions(old, new)
-    if joint is None:
-        return None
+) -> Behaviour | Fallback:
+    """The comparison of versions that hide no variable from each other, or why the interpreter must make it."""
+    try:
+        joint = join_versions(old, new)
+    except CannotJoin as difference:
+        return Fallback(str(difference))
     budget = Budget(options.max_states, options.max_seconds)
     try:
         with time_limit(options.max_seconds):
             made = generate(joint.instance, options.symmetry)
             code = code_of(f"#define COMPARED\n{made.source}", joint.instance, None)
-    except (CannotEmit, CannotBuild, RecursionError, OSError):
-        return None
+    except (CannotEmit, CannotBuild, RecursionError, OSError) as problem:
+        first_line = str(problem).partition("\n")[0]
+        return Fallback(f"the versions cannot be compiled ({first_line})")
     except OutOfTime:
         unknown = ExtraRun("unknown", reason="the search reached --max-seconds")
         return Behaviour(unknown, unknown)
@@ -61,9 +74,13 @@ def compare_natively(
         comparison = _Comparison(joint, search, options.memory or (memory_limit() or machine_memory()) // 2)
         try:
             behaviour = comparison.run(code, budget, old, new)
-            if behaviour and lost_updates and behaviour.added.verdict == behaviour.removed.verdict == "none":
+            if isinstance(behaviour, Behaviour) and behaviour.has_equal_runs and lost_updates:
                 # An update that has an effect in some states has one. For the others, all states are needed.
-                return None if find_unseen(old, comparison.list_first_states(old), lost_updates) else behaviour
+                unseen = find_unseen(old, comparison.list_first_states(old), lost_updates)
+                if unseen:
+                    return Fallback(
+                        f"a rewritten update of {unseen[0]} has no effect in the first {WITNESSES:,} states"
+                    )
             return behaviour
         finally:
             search.lib.compare_close(comparison.handle)
@@ -78,9 +95,9 @@ class _Comparison:
         if not self.handle:
             raise MemoryError("no memory for the comparison")
 
-    def run(self, code: Code, budget: Budget, old: Instance, new: Instance) -> Behaviour | None:
+    def run(self, code: Code, budget: Budget, old: Instance, new: Instance) -> Behaviour | Fallback:
         search = self._search
-        status = (U64 * 5)()
+        status = (U64 * 6)()
         most = U64(budget.max_states or NO_PARENT)
         stopped = None
         code.begin()
@@ -89,16 +106,20 @@ class _Comparison:
             if not stopped and code.lasts():
                 code.optimize()
                 search.lib = code.library.handle
-        states, limited, fault, only_old, only_new = status
-        if fault == C_ERROR or not states:
-            return None
+        states, limited, fault, only_old, only_new, expanded = status
+        if fault == C_ERROR and expanded:
+            return self._explain_error(expanded - 1, {"old": old, "new": new})
+        if fault == C_ERROR:
+            return Fallback("the initial states cannot be evaluated")
+        if not states:
+            return Fallback("the search reached --memory" if fault else "there is no initial state")
         option = "--memory" if fault == C_MEMORY else stopped and f"--max-{'seconds' if stopped == 'time' else stopped}"
         without = ExtraRun("unknown", reason=f"the search reached {option}") if option else ExtraRun("none")
         try:
             added = self._confirm(only_new - 1, NEW, new, old) if only_new else without
             removed = self._confirm(only_old - 1, OLD, old, new) if only_old else without
         except EvaluationError:  # in another state of an orbit than the one that was searched
-            return None
+            return Fallback(_FAILS)
         return Behaviour(added, removed, bool(limited), (states, states))
 
     def _read(self, at: int) -> tuple[Packed, int] | None:
@@ -132,8 +153,8 @@ class _Comparison:
                 return step.words
         raise EngineDisagreement("a step that the comparison found cannot be repeated")
 
-    def _confirm(self, at: int, side: int, version: Instance, other: Instance) -> ExtraRun:
-        """The run to a position and one step on. The interpreter must find it in one version, and not in the other."""
+    def _find_run(self, at: int) -> list[Packed]:
+        """A run of both versions to the orbit of the state at a position."""
         chain = []
         while at != NO_PARENT and (record := self._read(at)):
             words, at = record
@@ -141,6 +162,31 @@ class _Comparison:
         run = [chain.pop()]
         for representative in reversed(chain):
             run.append(self._find_step(run[-1], BOTH, representative))
+        return run
+
+    def _explain_error(self, at: int, versions: dict[Side, Instance]) -> Fallback:
+        """The errors that the interpreter has in the state at a position."""
+        run = self._find_run(at)
+        failures = []
+        for side, version in versions.items():
+            machine = Machine(version, only=())
+            states = [self._decode(machine, words) for words in run]
+            try:
+                trace = replay(machine, states)
+            except EvaluationError:  # in another state of an orbit than the one that was searched
+                continue
+            try:
+                if machine.within_limits(states[-1]):
+                    list(machine.successors(states[-1]))
+            except EvaluationError as problem:
+                failures.append(FailedRun(side, problem, trace))
+        if not failures:
+            return Fallback(_FAILS)
+        return Fallback(f"evaluation fails in the {failures[0].side} version: {failures[0].error}", tuple(failures))
+
+    def _confirm(self, at: int, side: int, version: Instance, other: Instance) -> ExtraRun:
+        """The run to a position and one step on. The interpreter must find it in one version, and not in the other."""
+        run = self._find_run(at)
         run.append(self._find_step(run[-1], side, None))
         machine = Machine(other, only=())
         before, last = (self._decode(machine, words) for words in run[-2:])

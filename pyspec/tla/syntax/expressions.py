@@ -139,7 +139,7 @@ class Builder:
             return self._node(_PLAIN[raw.type], raw, children(raw))
         if raw.type in _SETS or raw.type.startswith("identifier") or raw.type.endswith("_op_symbol"):
             return Node("call", self.span(raw), name=_name(raw))
-        return Node("unsupported", self.span(raw), name=raw.type.replace("_", " "))
+        return Node("unsupported", self.span(raw), name=raw.type.replace("_", " "), value=text_of(raw))
 
     def _node(self, kind: str, raw: Raw, parts: list[Raw], name: str = "") -> Node:
         return Node(kind, self.span(raw), tuple(map(self.expression, parts)), name)
@@ -152,7 +152,7 @@ class Builder:
         elif raw.type == "boolean":
             value = text == "TRUE"
         elif len(text) > 64:
-            return Node("unsupported", self.span(raw), name="a number of this size")
+            return Node("unsupported", self.span(raw), name="a number of this size", value=text)
         else:
             value = int(text[2:], _BASES[raw.type]) if raw.type in _BASES else int(text)
         return Node("literal", self.span(raw), value=value)

@@ -21,7 +21,7 @@ class Node:
     """An expression.
 
     `kind` is "literal", "call" (of the operator `name`), or the name of a construct. The name of an operator symbol
-    begins with a backslash, so that it differs from every identifier.
+    begins with a backslash, so that it differs from every identifier. The `value` of an "unsupported" node is its text.
     """
 
     kind: str

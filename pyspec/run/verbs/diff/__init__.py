@@ -136,29 +136,44 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
     with refusing_after(new.request.max_seconds):
         before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
         with phase("comparing the definitions"):
-            definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
+            definitions = None
+            if unchanged or not _are_same_modules(old, new):
+                definitions = DefinitionComparison((old.spec, before, old.request), (new.spec, after, new.request))
             is_same = unchanged or have_same_core(old.spec, new.spec)
     projection = Projection(before, after)
     notes = list(_changed_sorts(before, after))
-    if is_same:
+    engine = engine_reason = None
+    if is_same or definitions is None:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})
         same = "the versions are the same up to comments, docstrings and local names"
         why = "the specification and its imports are unchanged" if unchanged else same
         notes.append(f"{why}, so nothing was searched")
-        scope = diff_scope.of_unchanged(new.request.path) if unchanged else diff_scope.of_same_core(new.spec)
+        if unchanged:
+            scope = diff_scope.of_unchanged(new.request.path)
+        elif definitions is None:
+            scope = diff_scope.of_same_modules(old.request.path, new.request.path)
+        else:
+            scope = diff_scope.of_same_core(new.spec)
     else:
         searches = (_search(old), _search(new))
         verdicts = (_verdicts(old, searches[0]), _verdicts(new, searches[1]))
-        # Both get the same room, so that their variables keep the same types.
-        capacities = dict(sorted(pair for search in searches for pair in search.get("widened", {}).items()))
-        if capacities:
-            before = Widening(old.spec, before, dict(old.request.consts)).widen(capacities)
-            after = Widening(new.spec, after, dict(new.request.consts)).widen(capacities)
-            projection = Projection(before, after)
-        behaviour = compare_runs(before, after, projection, definitions, new.request, searches)
+        runs = compare_runs(
+            Widening(old.spec, before, dict(old.request.consts)),
+            Widening(new.spec, after, dict(new.request.consts)),
+            definitions,
+            new.request,
+            searches,
+        )
+        behaviour = runs.behaviour
+        projection = runs.projection
+        engine_reason = runs.fallback
+        engine = "python" if engine_reason else "native"
+        if engine_reason and new.request.engine != "python":
+            notes.append(f"the interpreter compared the runs, because {engine_reason}")
         scope = diff_scope.of_comparison(projection, behaviour, definitions, *verdicts)
     changes = _changes(*verdicts)
+    redefined = definitions.list_changes(behaviour, changes["changed"]) if definitions else []
     if behaviour.limited:
         notes.append("runs were compared up to the `limit` of the model")
     return {
@@ -167,12 +182,27 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
         "shared": list(projection.shared),
         "left_out": [{"name": name, "reason": reason} for name, reason in projection.left_out.items()],
         "notes": notes,
+        "engine": engine,
+        "engine_reason": engine_reason,
         "newly_possible": _of_run(behaviour.added),
         "no_longer_possible": _of_run(behaviour.removed),
         **changes,
-        "definitions": [_of_definition(change) for change in definitions.list_changes(behaviour, changes["changed"])],
+        "definitions": [_of_definition(change) for change in redefined],
         **scope.to_json(),
     }
+
+
+def _are_same_modules(old: _Version, new: _Version) -> bool:
+    """Whether the versions are TLA+ models that differ only in comments, layout and local names."""
+    if old.spec.origin is None or new.spec.origin is None:
+        return False
+    from pyspec.check.same_core import have_same_translation
+    from pyspec.tla.same_model import have_same_text
+
+    # Neither test is enough. A translation lacks parts of the original, and the text does not show that a local name
+    # gives a computed string, such as "a" \o "b", its place in TLC's order.
+    files = (tla.model(version.request.path) for version in (old, new))
+    return have_same_translation(old.spec, new.spec) and have_same_text(*files)
 
 
 def _changed_sorts(old: Instance, new: Instance) -> Iterator[str]:

@@ -35,6 +35,12 @@ def of_same_core(spec: Spec) -> VerdictScope:
     return VerdictScope((CheckedClaim("the same definitions", "exhaustive", extent),), (), tuple(list_unimported(spec)))
 
 
+def of_same_modules(old: str, new: str) -> VerdictScope:
+    """The lists for TLA+ models that differ only in what has no meaning."""
+    checked = CheckedClaim("the same definitions", "exhaustive", "the module, all that it uses, and the configuration")
+    return VerdictScope((checked,), (), (*_list_untranslated(old, "the old"), *_list_untranslated(new, "the new")))
+
+
 def of_comparison(
     projection: Projection, behaviour: Behaviour, definitions: DefinitionComparison, old: Verdicts, new: Verdicts
 ) -> VerdictScope:
