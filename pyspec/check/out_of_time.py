@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextvars import ContextVar
+from dataclasses import replace
 from typing import Literal
 
 from pyspec.base.deadline import OutOfTime, time_limit
@@ -12,28 +14,49 @@ from pyspec.check.options import SearchOptions
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult
 
+#: The states, generated states and depth of each search that has ended within the current `search_in_time`.
+_reached: ContextVar[list[tuple[int, int, int]] | None] = ContextVar("reached", default=None)
+
+
+def record_counts(distinct: int, generated: int, depth: int) -> None:
+    """Keeps the counts of a search that met no evaluation error, in case time runs out before it has a result."""
+    if (reached := _reached.get()) is not None:
+        reached.append((distinct, generated, depth))
+
+
+def keep_counts(earlier: CheckResult, repeated: CheckResult) -> CheckResult:
+    """The result of a repeated search, with the earlier counts if time ran out before it got as far."""
+    if repeated.stopped_by != "time" or repeated.verdict == "violated" or repeated.distinct >= earlier.distinct:
+        return repeated
+    return replace(repeated, distinct=earlier.distinct, generated=earlier.generated, depth=earlier.depth)
+
 
 def search_in_time(
     instance: Instance, options: SearchOptions, engine: Literal["native", "python"], search: Callable[[], CheckResult]
 ) -> CheckResult:
     """Returns the result of `search`. If that overruns `options.max_seconds`, every property is incomplete."""
     began = time.monotonic()
+    reached = [(0, 0, 0)]
+    token = _reached.set(reached)
     try:
         with time_limit(options.max_seconds):
             return search()
     except OutOfTime as late:
+        distinct, generated, depth = max(reached)
         claims = claims_of(instance.spec, options.only)
         return CheckResult(
             protocol=instance.spec.name,
             model=instance.model.name,
             engine=engine,
             verdict="incomplete",
-            distinct=0,
-            generated=0,
-            depth=0,
+            distinct=distinct,
+            generated=generated,
+            depth=depth,
             seconds=time.monotonic() - began,
             properties=tuple(PropertyResult(p.name, p.kind, "incomplete", "bounded", None, p.span) for p in claims),
             stopped_by="time",
             flaws=instance.flaws,
             notes=(late.describe(),),
         )
+    finally:
+        _reached.reset(token)

@@ -13,10 +13,11 @@ from __future__ import annotations
 import heapq
 import itertools
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.check.out_of_time import keep_counts
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
@@ -35,7 +36,7 @@ DefaultCapacities = Mapping[str, int]
 #: Searches an instance, given the capacities that were widened for it and the seconds that earlier searches took.
 WideningSearch = Callable[[Instance, DefaultCapacities, float], CheckResult]
 
-#: A collection that outgrows these is taken to grow without end.
+#: No default is widened beyond these, since a collection that outgrows them probably grows without end.
 MAX_CAPACITY = {kind: 16 * capacity for kind, capacity in DEFAULT_CAPACITY.items()}
 #: The steps that `_find_largest` tries without finding a larger collection: a fraction of a second.
 PATIENCE = 3_000
@@ -63,6 +64,11 @@ class Widening:
         model = replace(self.instance.model, settings=(*self.instance.model.settings, *settings))
         return instantiate(self.spec, model, self.overrides, self.instance.flaws)
 
+    def make_roomy(self) -> Instance:
+        """The instance with the largest default capacities, for each kind of collection that can be widened."""
+        kinds = [] if self.spec.origin else [kind for kind in MAX_CAPACITY if self._try_widening(_largest([kind]))]
+        return self.widen(_largest(kinds))
+
     def search(self, search: WideningSearch, start: DefaultCapacities | None = None) -> CheckResult:
         """The result of a search that exceeds no default capacity, or of one whose collection grows without end."""
         capacities = dict(start or {})
@@ -71,11 +77,15 @@ class Widening:
         while result.error is not None and (kinds := self._find_full(result.error, instance, capacities)):
             error = result.error
             place, size, _ = _read_overflow(error)
-            if (roomy := self._try_widening(capacities | {kind: MAX_CAPACITY[kind] for kind in kinds})) is None:
+            if (roomy := self._try_widening(capacities | _largest(kinds))) is None:
+                note = f"the capacity of {place} is not widened: that default also decides which values are tried"
+                result = replace(result, notes=(*result.notes, f"{note}, as for a parameter of such a type"))
                 break
             size = max(size, _find_largest(roomy, instance, place, result.error_trace))
             if size > (most := min(MAX_CAPACITY[kind] for kind in kinds)):
-                note = f"{place} seems to grow without end: a run takes it beyond {most} elements"
+                note = f"{place} may grow without end: a run takes it beyond {most} elements, where widening stops"
+                if any(var.name == place for var in instance.spec.vars):
+                    note += f"; if it is bounded, write `capacity {place} = ...` in the model"
                 result = replace(result, notes=(*result.notes, note))
                 break
             if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
@@ -84,7 +94,7 @@ class Widening:
                 break
             wider = capacities | dict.fromkeys(kinds, 1 << (size - 1).bit_length())
             instance = self.widen(wider)
-            again = search(instance, wider, result.seconds)
+            again = keep_counts(result, search(instance, wider, result.seconds))
             if again.error is not None and again.error.message == error.message:
                 break  # the author wrote this capacity, and it only equals the default
             capacities = wider
@@ -111,8 +121,15 @@ class Widening:
             return [kind for kind in kinds if f"`capacity {kind} " in (error.hint or "")]
         full = set(_list_kinds(instance.var(place).type, capacity))
         # A capacity that the author wrote stays as it is in a wider instance.
-        widened = ((kind, self._try_widening({**capacities, kind: 2 * capacity})) for kind in kinds if kind in full)
-        return [kind for kind, wider in widened if wider and wider.var(place).type != instance.var(place).type]
+        suspects = (kind for kind in kinds if kind in full)
+        return [kind for kind in suspects if self._widens(place, instance, {**capacities, kind: capacity + 1})]
+
+    def _widens(self, place: str, instance: Instance, capacities: DefaultCapacities) -> bool:
+        """Whether these capacities would give a variable another type than it has in the instance."""
+        try:
+            return self.widen(capacities).var(place).type != instance.var(place).type
+        except SpecError:  # too many values to enumerate; `search` says so, and widens nothing
+            return True
 
     def _try_widening(self, capacities: DefaultCapacities) -> Instance | None:
         """The wider instance; None if it would enumerate other values, and so be another model."""
@@ -121,6 +138,10 @@ class Widening:
         except SpecError:  # too many values to enumerate
             return None
         return wider if _list_enumerated(wider) == _list_enumerated(self.instance) else None
+
+
+def _largest(kinds: Iterable[str]) -> dict[str, int]:
+    return {kind: MAX_CAPACITY[kind] for kind in kinds}
 
 
 def _read_overflow(error: Diagnostic) -> tuple[str, int, int]:

@@ -5,6 +5,8 @@ from typing import Any
 
 import pytest
 
+from pyspec.base import deadline
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult
@@ -79,3 +81,29 @@ def test_a_search_is_saved_though_its_shared_library_cannot_save(tmp_path) -> No
     shared = engine.compile_model(searched, False, True), 0
     engine.check(searched, shared=shared, checkpoint=str(tmp_path), max_states=100, draft=True)
     assert (tmp_path / "checkpoint").exists()
+
+
+def run_out_of_time(*_: object, **__: object) -> None:
+    raise OutOfTime
+
+
+def test_the_counts_are_kept_if_time_runs_out_after_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    options: dict[str, Any] = {"threads": 1, "draft": True, "max_states": 500, "only": ("bounded",)}
+    stopped = engine.check(instance(), **options)
+    monkeypatch.setattr(engine, "outcome", run_out_of_time)
+    late = engine.check(instance(), **options)
+    assert (late.verdict, late.stopped_by) == ("incomplete", "time")
+    assert (late.distinct, late.generated, late.depth) == (stopped.distinct, stopped.generated, stopped.depth)
+
+
+def test_the_time_limit_does_not_interrupt_freeing_a_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    pauses = []
+    free = Search.__exit__
+
+    def watch_freeing(search: Search, *raised: Any) -> None:
+        pauses.append(deadline._current.get()._pauses)
+        free(search, *raised)
+
+    monkeypatch.setattr(Search, "__exit__", watch_freeing)
+    engine.check(instance(), threads=1, draft=True, max_states=500, max_seconds=1000, only=("bounded",))
+    assert pauses == [1]

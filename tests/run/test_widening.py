@@ -9,6 +9,14 @@ import pytest
 
 import pyspec
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
+from pyspec.check import search
+from pyspec.check.options import USUAL
+from pyspec.check.out_of_time import search_in_time
+from pyspec.check.widening import Widening
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.traces.result import CheckResult
 
 LOG = """protocol log
 var log: {kind} = []
@@ -94,7 +102,7 @@ model ci: Node = 1
 def test_growth_without_end_is_reported_without_a_second_search(tmp_path: Path, text: str) -> None:
     report = check(tmp_path, text)
     assert (report["exit_code"], report["errors"][0]["code"], "widened" in report) == (1, "E0608", False)
-    assert "seems to grow without end" in report["notes"][0] and report["errors"][0]["hint"].startswith("bound ")
+    assert "may grow without end" in report["notes"][0] and report["errors"][0]["hint"].startswith("bound ")
 
 
 def test_a_limit_ends_the_growth(tmp_path: Path) -> None:
@@ -141,3 +149,28 @@ def test_a_saved_search_resumes_with_its_capacities(tmp_path: Path) -> None:
     resumed = check(tmp_path, FINITE["seq"], "native", resume=str(saved))
     assert (resumed["exit_code"], resumed["distinct"], resumed["warnings"]) == (0, 21, [])
     assert not list(saved.iterdir())
+
+
+def test_a_repetition_that_runs_out_of_time_keeps_the_counts() -> None:
+    spec = load_text(FINITE["seq"])
+
+    def run_out_of_time() -> CheckResult:
+        raise OutOfTime
+
+    def search_once(instance: Instance, capacities: Any, spent: float) -> CheckResult:
+        return search_in_time(instance, USUAL, "python", run_out_of_time) if capacities else search.check(instance)
+
+    result = Widening(spec, instantiate(spec), {}).search(search_once)
+    assert (result.verdict, result.error) == ("incomplete", None)
+    assert result.distinct == search.check(instantiate(spec)).distinct
+
+
+def test_a_default_that_decides_what_is_tried_says_why_it_stays(tmp_path: Path) -> None:
+    text = FINITE["seq"].replace("model ci", "var p: seq[0..0] = []\naction pick(x: seq[0..0]): p = x\nmodel ci")
+    assert "also decides which values are tried" in check(tmp_path, text)["notes"][0]
+
+
+def test_a_large_bounded_collection_is_not_called_endless(tmp_path: Path) -> None:
+    text = FINITE["seq"].replace("20", "200")
+    assert "if it is bounded, write `capacity log = ...`" in check(tmp_path, text)["notes"][0]
+    assert check(tmp_path, text.replace("model ci", "model ci: capacity log = 200"))["exit_code"] == 0

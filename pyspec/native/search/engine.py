@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import time
 from collections.abc import Sequence
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -15,7 +16,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.resources import processors
 from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
-from pyspec.check.out_of_time import search_in_time
+from pyspec.check.out_of_time import record_counts, search_in_time
 from pyspec.check.partial_graph import Decide, Pauses, Violations
 from pyspec.check.prefixes import with_prefixes
 from pyspec.check.renaming import REPEATED, UnconfirmedError
@@ -208,7 +209,7 @@ def _search(
     if not asked.symmetry:
         compiled = replace(compiled, made=replace(compiled.made, symmetry=()))
     made, code = compiled.made, compiled.code
-    with folder_for(asked.checkpoint, bool(asked.resume), question_of(asked, made)) as folder:
+    with ExitStack() as ending, folder_for(asked.checkpoint, bool(asked.resume), question_of(asked, made)) as folder:
         options = c_options(asked, made, folder, variant)
         with Search(compiled.library.handle, made, options) as search:
             lively = liveness.wanted(instance, asked.only)
@@ -218,15 +219,19 @@ def _search(
                 code.begin()
                 search.start()
                 cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide)
+                state = search.progress()
+                if not search.finding(len(made.properties) + 1):
+                    record_counts(state.distinct, state.generated, state.depth)
             stopped = search.abandoned or search.progress().stop != 0
             raise_failure(search.progress())
             if not stopped and not cycles and lively and code.lasts(again=liveness.SEARCHES):
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
+            # Sampling, freeing a large table and deleting its log may outlast the time limit, and must keep the result.
+            ending.enter_context(uninterrupted())
             if asked.explain and result.stopped_by and not search.abandoned:
-                with uninterrupted():  # the time limit may be what ended the search
-                    result = replace(result, sample=take_sample(search))
+                result = replace(result, sample=take_sample(search))
             state = search.progress()
             code.end()
         if asked.checkpoint and not stopped:
