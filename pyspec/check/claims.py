@@ -11,12 +11,14 @@ from pyspec.check.beyond import ended_at_violation
 from pyspec.check.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.lang.queries.vacuous import list_vacuous
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
+from pyspec.model.traces.vacuity import NO_STATE_WITHIN
 
 #: Kinds of declarations that are no claims: they restrict constants, excuse deadlocks or help the prover.
 NOT_CLAIMS = frozenset({"assume", "hint", "terminal"})
@@ -57,17 +59,24 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             continue
         if prop.kind == "reachable" and prop.verdict == "violated" and (bounds := _name_bounds(result)):
             skipped.append(SkippedClaim(f"{prop.name} beyond {bounds}", "it may be reached there", excused=True))
-        if prop.verdict in ("holds", "violated") or prop.evidence == "sampled":
+        # A sample tests a claim about all states, but says nothing about a goal that it did not reach.
+        if prop.verdict in ("holds", "violated") or (prop.evidence == "sampled" and prop.kind != "reachable"):
             checked.append(_checked(prop, instance, evidence, extent))
-        if prop.verdict not in ("holds", "violated"):
+        else:
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
         if prop.stranded:
             states = f"{prop.name} in {plural(prop.stranded, 'state')}"
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
     if result.distinct:
-        checked.append(CheckedClaim(EVALUATION, evidence, extent))
-    if result.guided:  # also if every property is decided: an assertion may fail in a state that was not visited
-        skipped.append(SkippedClaim("the states that were not visited", GUIDED_MISSES))
+        shown = "; only what the view shows" if result.viewed else ""
+        checked.append(CheckedClaim(EVALUATION, evidence, extent + shown))
+    elif result.limited:
+        skipped.append(SkippedClaim("every step", NO_STATE_WITHIN))
+    if result.viewed:
+        skipped.append(_skip_hidden(instance))
+    # Also if every property is decided: an assertion may fail in a state that was not visited.
+    if evidence == "sampled":
+        skipped.append(SkippedClaim("the states that were not visited", _why_missed(result)))
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
@@ -171,9 +180,31 @@ def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, exten
     return CheckedClaim(prop.name, "exhaustive", _with_sizes("all values of the parameters", instance))
 
 
+def list_hidden(instance: Instance) -> list[str]:
+    """The variables of which the model's view shows nothing."""
+    if instance.view is None:
+        return []
+    shown = variables_read(instance.view, {function.name: function for function in instance.spec.functions})
+    return [var.name for var in instance.spec.vars if var.name not in shown]
+
+
+def _skip_hidden(instance: Instance) -> SkippedClaim:
+    """Only one of the states with the same view is expanded, so a hidden counter never gets to its overflow."""
+    origin = instance.spec.origin
+    hidden = list_hidden(instance)
+    names = [origin.name(name) for name in hidden if name in origin.variables] if origin else hidden
+    examples = f", such as {', '.join(names[:MOST_NAMES])}" if names else ""
+    claim = f"{EVALUATION} of what the view hides{examples}"
+    return SkippedClaim(claim, "an overflow or other error there may be missed", excused=True)
+
+
+def _why_missed(result: CheckResult) -> str:
+    return GUIDED_MISSES if result.guided else "a bit-state search may miss states"
+
+
 def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
     if prop.evidence == "sampled":
-        return GUIDED_MISSES if result.guided else "a bit-state search may miss states"
+        return _why_missed(result)
     if prop.verdict == "unknown":
         return prop.evidence
     if result.stopped_by:

@@ -173,3 +173,12 @@ def test_the_trials_share_the_budget(most):
     budgets = list(plan_trials(most))
     assert sum(budgets) == most
     assert all(0 < budget <= LARGEST for budget in budgets)
+
+
+@pytest.mark.parametrize("options", [{}, {"guided": False, "bitstate": True, "memory": 1 << 26}])
+def test_no_claim_is_both_checked_and_skipped(tmp_path, options):
+    text = "protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 2\n    n += 1\n"
+    result = check(tmp_path, text + "reachable top: n == 3\ninvariant low: n < 3\n", **options)
+    assert [claim.claim for claim in result.scope.checked] == ["low", "evaluation"]
+    assert [claim.claim for claim in result.scope.skipped] == ["top", "the states that were not visited"]
+    assert result.exit_code == 3

@@ -13,6 +13,7 @@ from pyspec.lang.core import types as ty
 from pyspec.model.traces.result import CheckResult, PropertyResult, overall
 
 BOOL = ty.Bool()
+NO_STATE_WITHIN = "every initial state is beyond the limit"
 
 
 @dataclass(frozen=True)
@@ -46,7 +47,7 @@ def unless_empty(result: CheckResult) -> CheckResult:
     def revise(prop: PropertyResult) -> PropertyResult:
         if prop.verdict != "holds" or prop.kind in ("law", "initially", "reachable"):
             return prop
-        return dataclasses.replace(prop, verdict="unknown", evidence="every initial state is beyond the limit")
+        return dataclasses.replace(prop, verdict="unknown", evidence=NO_STATE_WITHIN)
 
     properties = tuple(map(revise, result.properties))
     verdict = overall([result.verdict, "unknown"], failed=False, stopped=False)
