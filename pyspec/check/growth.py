@@ -5,29 +5,19 @@ Everything here is a guess that ends in a hint or a warning. No verdict depends 
 
 from __future__ import annotations
 
-import random
 import re
-import time
 from collections import Counter
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.data.domains import bound
-from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
-from pyspec.model.data.values import Map
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.trace import Trace
 
 _FULL = re.compile(r"([\w.]+) would hold \d+ elements, its capacity is (\d+)")
 _OVER = re.compile(r"(-?\d+) is outside (-?\d+)\.\.(-?\d+), the range of ([\w.]+)")
 _FEW = 3  # the bound that a hint suggests
-_MANY = 100  # a value that reaches this on a random walk is taken to be unbounded
-_TRIES = 3_000  # attempts at a step in that walk
-_SECONDS = 1.0  # and its time limit, so that a warning does not delay the search
 
 
 def bounded(error: Diagnostic, trace: Trace | None) -> Diagnostic:
@@ -89,53 +79,12 @@ def _of_network(trace: Trace, instance: Instance) -> str | None:
     )
 
 
-def endless(instance: Instance) -> list[str]:
-    """Warnings for unbounded integers that grow on a random walk, and so may keep a search from finishing."""
-    names = [var.name for var in instance.spec.vars if _is_wide(var.type)]
-    if not names or instance.limits:
-        return []
-    try:
-        state, steps = _walk_randomly(Machine(instance))
-    except (EvaluationError, SpecError):
-        return []
-    warnings = []
-    for name in names:
-        value = state.values()[name]
-        most = max(
-            (number for number in (value.values() if isinstance(value, Map) else [value]) if isinstance(number, int)),
-            default=0,
-        )
-        own = _own(name, instance, "{} < 10")
-        if own and most >= _MANY:
-            warnings.append(
-                f"{name} is {most:,} after {steps:,} random steps: if it is unbounded, the search never ends; "
-                f"write `limit {own}` in the model"
-            )
-    return warnings
-
-
-def _is_wide(of: ty.Type) -> bool:
-    """Whether a variable, or a role's field, is an integer with the default 32-bit range."""
-    of = of.value if isinstance(of, ty.Map) else of
-    return isinstance(of, ty.Int) or (isinstance(of, ty.Range) and bound(of.hi) - bound(of.lo) >= 2**31)
-
-
-def _walk_randomly(machine: Machine) -> tuple[State, int]:
-    """Take a random walk, and return its last state and its length."""
-    choose = random.Random(0)
-    state = machine.initial()[0]
-    steps = 0
-    until = time.perf_counter() + _SECONDS
-    for _ in range(_TRIES):
-        runner = choose.choice(machine.runners)
-        arguments = machine.arguments(runner, state)
-        runs = machine.runs(runner, state, choose.choice(arguments)) if arguments else []
-        if runs:
-            state = choose.choice(runs)
-            steps = steps + 1
-        if time.perf_counter() > until:
-            break
-    return state, steps
+def find_overflow(message: str) -> tuple[str, bool] | None:
+    """The place that a range or capacity error names, and whether a number fell below its range."""
+    if over := _OVER.fullmatch(message):
+        return over[4], int(over[1]) < int(over[2])
+    full = _FULL.fullmatch(message)
+    return (full[1], False) if full else None
 
 
 def _head(action: core.Action) -> str:

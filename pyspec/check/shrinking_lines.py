@@ -1,22 +1,22 @@
-"""Writes the lines that make a model smaller: a `limit`, a `view`, and lower constants."""
+"""Chooses the lines that make a model smaller: a `limit`, a `view`, and lower constants."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import statistics
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.explosion import Contribution
+from pyspec.check.gauges import Gauge, list_gauges, read_initial_sizes
 from pyspec.check.growth import pick_unused_name
+from pyspec.check.unbounded import Climb
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import sorts_in, type_parts
 from pyspec.lang.core.walk import descendants, descendants_through_calls, variables_written
 from pyspec.model.data.domains import cardinality, describe
-from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.values import Map
 from pyspec.model.instances.given import Override
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
@@ -25,69 +25,75 @@ from pyspec.model.traces.sample import StateSample
 #: Most bugs need three nodes to show, so a larger sort is lowered to that at most.
 USUAL_SIZE = 3
 MAX_SETTINGS = 4
+#: The number of steps in which the bounds of a limit are lowered.
+SHARES = 20
 
 
 @dataclass(frozen=True)
-class _Gauge:
-    """A number that grows with a variable: the text of a bound on it, and how to read it from a value."""
-
-    template: str
-    read: Callable[[Any], int]
-
-
-def write_limit(instance: Instance, sample: StateSample, var: core.Var) -> tuple[str, bool] | None:
-    """A `limit` on the size of a variable, and whether it excludes all of the sample of the last level.
+class SampledLimit:
+    """A bound for each of some gauges, and whether they exclude all of the sample of the last level.
 
     Every run to a state that was not visited passes that level. So the search ends if the limit excludes all of it.
     """
-    gauge = _find_gauge(instance, var)
-    if gauge is None or not sample.level:
+
+    bounds: dict[Gauge, int]
+    is_closing: bool
+
+
+def choose_limit(
+    spec: core.Spec,
+    instance: Instance,
+    sample: StateSample,
+    largest: Sequence[Contribution],
+    growing: Mapping[Gauge, Climb],
+) -> SampledLimit | None:
+    """A limit on all that is `growing`, and on as few of the `largest` variables as will end the search.
+
+    It admits every initial state, and a rise of each growing gauge. None if there is no such limit.
+    """
+    large = [gauge for part in largest for gauge in list_gauges(spec, instance, part.var) if gauge.kind != "falling"]
+    starts = read_initial_sizes(Machine(instance, only=()), [*growing, *large])
+    if any(gauge not in starts for gauge in growing):
         return None
-    sizes = sorted(gauge.read(state[var.name]) for state in sample.level)
-    # The least size in a sample is seldom the least of the level, unless many states have it.
-    is_common = sizes[len(sizes) // 10] == sizes[0]
-    closing = sizes[0] - (1 if is_common else 2)
-    floor = max(1, _read_initial(instance, var, gauge))
-    if closing >= floor:
-        return f"limit {gauge.template.format(closing)}", True
-    most = max(floor, sizes[len(sizes) // 2] - 1)
-    return (f"limit {gauge.template.format(most)}", False) if most < sizes[-1] else None
+    needed = {gauge: starts[gauge] + climb.stride for gauge, climb in growing.items()}
+    optional = {
+        gauge: max(1, starts[gauge])
+        for gauge in large
+        if gauge in starts
+        and gauge not in needed
+        and any(gauge.read(state[gauge.var]) > max(1, starts[gauge]) for state in sample.level)
+    }
+    choices = [needed, *({**needed, gauge: least} for gauge, least in optional.items()), needed | optional]
+    limit = None
+    for floors in filter(None, choices):
+        limit = _fit_bounds(sample, floors)
+        if limit.is_closing:
+            break
+    return limit
 
 
-def _read_initial(instance: Instance, var: core.Var, gauge: _Gauge) -> int:
-    """The size at the start. A limit below it would leave nothing to search."""
-    try:
-        return gauge.read(next(Machine(instance, only=()).each_initial()).values()[var.name])
-    except (EvaluationError, StopIteration):
-        return 0
+def _fit_bounds(sample: StateSample, floors: Mapping[Gauge, int]) -> SampledLimit:
+    """Lowers all bounds in proportion, from just below the median sizes, until they exclude the last level."""
+    rows = [[gauge.read(state[gauge.var]) for gauge in floors] for state in sample.level]
+    lowest = list(floors.values())
+    medians = map(statistics.median_high, zip(*rows, strict=True))
+    spans = [max(median - 1 - least, 0) for median, least in zip(medians, lowest, strict=True)]
 
+    def scale(share: int) -> list[int]:
+        return [least + span * share // SHARES for least, span in zip(lowest, spans, strict=True)]
 
-def _find_gauge(instance: Instance, var: core.Var) -> _Gauge | None:
-    if var.kind == "pool":  # in a bag network too, `network.M` is a set
-        return _Gauge(f"len({var.name}) <= {{}}", lambda pool: len(set(pool)))
-    place = var.name
-    of = var.type
-    prefix = ""
-    node = pick_unused_name(instance, None, ("s", "p", "node", "each_node"))
-    if var.kind == "channel" and isinstance(of, ty.Map) and isinstance(of.key, ty.Tuple):
-        message = next(message.type.name for message in instance.spec.messages if message.var == var.name)
-        peer = pick_unused_name(instance, None, ("t", "q", "peer", "each_peer"))
-        prefix = f"all {node} in {describe(of.key.items[0])}, {peer} in {describe(of.key.items[1])}: "
-        place = f"network.{message}[{node}, {peer}]"
-    elif var.kind not in ("var", "field"):
-        return None
-    elif isinstance(of, ty.Map) and isinstance(of.key, ty.Sort | ty.Enum | ty.Range):
-        prefix = f"all {node} in {describe(of.key)}: "
-        place = f"{node}.{var.name.rpartition('.')[2]}" if var.kind == "field" else f"{place}[{node}]"
-    of = of.value if prefix and isinstance(of, ty.Map) else of
-    if not isinstance(of, ty.Seq | ty.Set | ty.Bag | ty.Range | ty.Int):
-        return None
-    is_number = isinstance(of, ty.Range | ty.Int)
-    size: Callable[[Any], int] = int if is_number else len
-    return _Gauge(
-        f"{prefix}{place if is_number else f'len({place})'} <= {{}}",
-        lambda value: max(map(size, value.values()), default=0) if isinstance(value, Map) else size(value),
-    )
+    def count_within(bounds: Sequence[int], slack: int = 0) -> int:
+        return sum(all(size <= most + slack for size, most in zip(row, bounds, strict=True)) for row in rows)
+
+    for bounds in map(scale, range(SHARES, -1, -1)):
+        if not count_within(bounds):
+            # The least size in a sample is seldom the least of the level, unless many states have it.
+            margin = 0 if count_within(bounds, slack=1) > len(rows) // 10 else 1
+            if margin and bounds == lowest:
+                break
+            safe = [max(least, most - margin) for least, most in zip(lowest, bounds, strict=True)]
+            return SampledLimit(dict(zip(floors, safe, strict=True)), is_closing=True)
+    return SampledLimit(dict(zip(floors, scale(SHARES), strict=True)), is_closing=False)
 
 
 def write_view(instance: Instance, hidden: Sequence[str]) -> str | None:

@@ -6,8 +6,9 @@ import re
 
 import pytest
 
-from pyspec.check.growth import bounded, endless
+from pyspec.check.growth import bounded
 from pyspec.check.search import check
+from pyspec.check.unbounded import endless
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult
@@ -67,6 +68,11 @@ def advice(text: str) -> str:
     return bounded(result.error, result.error_trace).hint or ""
 
 
+def list_notes(text: str) -> list[str]:
+    spec = load_text(text)
+    return endless(spec, instantiate(spec))
+
+
 def with_lines(text: str, head: str, *lines: str, depth: int = 8) -> str:
     """Insert these lines at the start of the block that a line opens."""
     new = "\n".join(" " * depth + line for line in lines)
@@ -100,8 +106,15 @@ def test_a_single_overflow_is_not_reported_as_growth() -> None:
 
 def test_a_number_without_a_range() -> None:
     text = "protocol p\nvar n: int = 0\nvar m: int = 0\naction up: n += 1\naction other: m = 1 - m\nmodel ci\n"
-    (note,) = endless(instantiate(load_text(text)))
+    (note,) = list_notes(text)
     limit = re.search(r"`(limit .*?)`", note)
-    assert note.startswith("n is ") and limit is not None
+    assert "no bound on n:" in note and limit is not None
     text = text.replace("model ci", f"model ci: {limit[1]}")
-    assert searched(text).verdict == "holds" and endless(instantiate(load_text(text))) == []
+    assert searched(text).verdict == "holds" and list_notes(text) == []
+
+
+@pytest.mark.parametrize("start", ["= 1000", "in {0, 1000}"])
+def test_the_limit_of_the_note_admits_the_initial_states(start: str) -> None:
+    text = f"protocol p\nvar n: int {start}\naction up: n += 1\n"
+    (note,) = list_notes(text)
+    assert "`limit n <= 1010`" in note

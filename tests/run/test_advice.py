@@ -8,6 +8,9 @@ from typing import Any
 import pytest
 
 from pyspec import run
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+from pyspec.model.interpreter.machine import Machine
 
 HISTORY = """protocol p
 var on: bool = false
@@ -119,7 +122,7 @@ def test_a_tla_model_is_explained_in_its_own_names(tmp_path: Path) -> None:
     (tmp_path / "M.cfg").write_text("INIT Init\nNEXT Up\nCHECK_DEADLOCK FALSE\n")
     report: Any = run.check(tmp_path / "M.tla", engine="python", max_states=100).reports[0]
     assert report["growth"]["variables"] == [{"name": "X", "values": 100, "actions": ["Up"]}]
-    assert report["growth"]["suggestions"] == []
+    assert report["growth"]["suggestions"][0]["line"].startswith("Bounded == X <= ")
 
 
 @pytest.mark.compiler
@@ -133,3 +136,134 @@ def test_guided_search_is_suggested_last_and_only_for_the_native_engine(tmp_path
 
     assert list_lines("native")[-1] == "--guided"
     assert "--guided" not in list_lines("python")
+
+
+COUNTERS = {
+    "of a role": "role Node:\n    clock: int = 0\n    action tick: clock += 1\nmodel ci:\n    Node = 3\n",
+    "two, far from zero": """var now: int = 1000
+var lease: map[0..2, int] = {i: 1000 for i in 0..2}
+action tick: now += 1
+action renew(i: 0..2):
+    when lease[i] <= now
+    lease[i] = now + 3
+model ci:
+    symmetry on
+""",
+    "with a sort to lower": """sort P
+var pc: map[P, 0..5] = {p: 0 for p in P}
+var rounds: int = 0
+fair action go(p: P):
+    pc[p] = (pc[p] + 1) % 6
+    rounds += 1
+liveness back(p: P): always eventually pc[p] == 0
+model ci:
+    P = 3
+""",
+    "in a narrow int": """const W: int = 3
+var base: int = 0
+var sent: int = 0
+action transmit:
+    when sent < base + W
+    sent += 1
+action confirm:
+    when base < sent
+    base += 1
+model ci:
+    int in 0..100000
+""",
+    "falling, in a record": """record Account(debt: int, is_open: bool)
+var account: Account = Account(-50, true)
+action borrow: account.debt -= 7
+invariant owes: account.debt < 0
+model ci:
+    symmetry on
+""",
+    "from several starts": """var n: int in {0, 1500}
+action up: n += 1
+invariant natural: n >= 0
+model ci:
+    symmetry on
+""",
+    "beside a limit": """var a: int = 0
+var b: int = 0
+action up_a: a += 1
+action up_b: b += 1
+invariant natural: a + b >= 0
+model ci:
+    limit a <= 3
+""",
+    "unread, and overflowing": """var x: 0..3 = 0
+var sent: map[0..3, 0..60] = {i: 0 for i in 0..3}
+action go(i: 0..3):
+    x = i
+    sent[i] += 1
+invariant small: x <= 3
+model ci:
+    symmetry on
+""",
+}
+
+
+@pytest.mark.parametrize("name", COUNTERS)
+def test_the_first_line_bounds_every_counter_and_admits_the_initial_states(tmp_path: Path, name: str) -> None:
+    text = f"protocol p\n{COUNTERS[name]}"
+    growth = check(tmp_path, text)[0]["growth"]
+    first = growth["suggestions"][0]
+    assert first["kind"] == "limit" and growth["estimate"] is None
+    assert "budget" not in [item["kind"] for item in growth["suggestions"]]
+    limited = f"{text}    {first['line']}\n"
+    report, _ = check(tmp_path, limited, max_states=3000)
+    assert report["stopped_by"] is None and report["errors"] == []
+    assert all(action["fired"] for action in report["actions"])
+    machine = Machine(instantiate(load_text(limited)))
+    assert all(map(machine.within_limits, machine.initial()))
+
+
+def test_a_limit_covers_all_variables_that_share_the_growth(tmp_path: Path) -> None:
+    text = "protocol p\n"
+    for side in ("left", "right"):
+        text += f"var {side}: seq[bool, 30] = []\n"
+        text += f"action add_{side}(b: bool):\n    when len({side}) < 30\n    {side} += [b]\n"
+    line = check(tmp_path, text)[0]["growth"]["suggestions"][0]["line"]
+    assert check(tmp_path, f"{text}model ci: {line}\n")[0]["verdict"] == "holds"
+
+
+def test_a_limit_stays_valid_under_other_constants(tmp_path: Path) -> None:
+    text = "protocol p\nconst N: int = 4\nvar n: map[0..N-1, int] = {i: 0 for i in 0..N-1}\n"
+    text += "action up(i: 0..N-1): n[i] += 1\ninvariant natural: n[0] >= 0\n"
+    line = suggested(check(tmp_path, text)[0], "limit")
+    assert check(tmp_path, f"{text}model ci: {line}\n", consts={"N": 2})[0]["verdict"] == "holds"
+
+
+def test_a_view_says_what_it_costs_and_its_pass_skips_what_it_hides(tmp_path: Path) -> None:
+    text = f"protocol p\n{COUNTERS['unread, and overflowing']}"
+    view = next(item for item in check(tmp_path, text)[0]["growth"]["suggestions"] if item["kind"] == "view")
+    assert "overflow" in view["why"]
+    report, printed = check(tmp_path, f"{text}    {view['line']}\n")
+    assert report["verdict"] == "holds" and "checked: small, evaluation" not in printed
+    assert [(item["claim"], item["excused"]) for item in report["skipped"]] == [
+        ("evaluation of what the view hides, such as sent", True)
+    ]
+
+
+@pytest.mark.parametrize("claims", ["", "initially five: x == 5\n", "invariant natural: x >= 0\n"])
+def test_a_search_of_no_state_is_no_pass_and_says_why(tmp_path: Path, claims: str) -> None:
+    report, text = check(tmp_path, f"protocol p\nvar x: int = 5\naction up: x += 1\n{claims}model ci: limit x < 3\n")
+    assert report["verdict"] == "unknown" and "every step (every initial state is beyond the limit)" in text
+
+
+@pytest.mark.parametrize(("kind", "setting"), [("limit", "CONSTRAINT"), ("view", "VIEW")])
+def test_a_tla_model_gets_a_constraint_and_a_view(tmp_path: Path, kind: str, setting: str) -> None:
+    module = "---- MODULE M ----\nEXTENDS Naturals, Sequences\nVARIABLES Last, Audit\n"
+    module += "Init == Last = 0 /\\ Audit = [k \\in 0..1 |-> <<>>]\nSmall == Last < 3\n"
+    module += "Go == \\E k \\in 0..1, v \\in 0..2: Last' = v /\\ Audit' = [Audit EXCEPT ![k] = Append(@, v)]\n"
+
+    def check_module(definition: str, line: str) -> Any:
+        (tmp_path / "M.tla").write_text(f"{module}{definition}\n====\n")
+        (tmp_path / "M.cfg").write_text(f"INIT Init\nNEXT Go\nINVARIANT Small\n{line}\n")
+        return run.check(tmp_path / "M.tla", engine="python", max_states=1000, cache=False).reports[0]
+
+    advice = next(item for item in check_module("", "")["growth"]["suggestions"] if item["kind"] == kind)
+    line = f"{setting} {advice['line'].split()[0]}"
+    assert line in advice["why"]
+    assert check_module(advice["line"], line)["verdict"] == "holds"

@@ -12,6 +12,7 @@ MAX_NAMES = 3
 _VERBS = {
     "command": "run with",
     "model": "add to the model",
+    "module": "add to the module",
     "specification": "write",
     "remove": "remove",
     "rewrite": "rewrite",
@@ -47,6 +48,8 @@ def _describe(growth: GrowthReport) -> Iterator[str]:
     for variable in growth["variables"]:
         changed = f", changed by {_join(variable['actions'])}" if variable["actions"] else ""
         yield f"{variable['name']}: {count(variable['values'])} values{changed}"
+    if growth["growing"]:
+        yield f"a random walk finds no bound on {_join(growth['growing'])}: the search may overflow, or never end"
     if growth["unread"]:
         yield f"no guard reads {_join(growth['unread'])}"
 

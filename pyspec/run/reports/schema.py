@@ -119,7 +119,7 @@ class SuggestionReport(TypedDict):
     """A line that may let a search finish, and where it goes."""
 
     kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof", "guided"]
-    where: Literal["command", "model", "specification", "remove", "rewrite", "shell"]
+    where: Literal["command", "model", "module", "specification", "remove", "rewrite", "shell"]
     line: str
     why: str
 
@@ -134,6 +134,7 @@ class GrowthReport(TypedDict):
     sampled: int
     variables: list[VariableReport]
     unread: list[str]  # the variables with more than two values that no guard reads
+    growing: list[str]  # the variables that keep growing on a random walk
     suggestions: list[SuggestionReport]
 
 

@@ -5,12 +5,16 @@ from __future__ import annotations
 import itertools
 import math
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, cast
 
 from pyspec.base.words import count
 from pyspec.check.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
+from pyspec.check.gauges import Gauge, write_limit
 from pyspec.check.graph import LIVENESS
-from pyspec.check.shrinking_lines import lower_constants, write_limit, write_view
+from pyspec.check.shrinking_lines import SampledLimit, choose_limit, lower_constants, write_view
+from pyspec.check.unbounded import Climb, find_growing
+from pyspec.check.widening import Widening
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.symmetry import symmetric_sorts
@@ -19,6 +23,9 @@ from pyspec.model.traces.sample import StateSample
 from pyspec.run.reports.progress import Growth
 from pyspec.run.reports.schema import GrowthReport, SuggestionReport, VariableReport
 from pyspec.run.search.request import Request
+
+if TYPE_CHECKING:
+    from pyspec.tla.notation import Notation
 
 MAX_VARIABLES = 3
 MAX_SUGGESTIONS = 5
@@ -43,16 +50,17 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
     parts = list_contributions(instance, sample, {action.name: action.fired for action in result.actions})
     levels = _list_levels(sample)
     factor = _find_factor(sample)
-    is_slowing = len(levels) == 5 and factor is not None and factor <= MAX_FACTOR
+    # A default capacity would widen itself, so its overflow is no sign of growth.
+    growing = find_growing(spec, Widening(spec, instance, dict(request.consts)).make_roomy())
+    # The levels of an infinite model also grow ever more slowly, if they grow like a polynomial.
+    is_slowing = not growing and len(levels) == 5 and factor is not None and factor <= MAX_FACTOR
     estimate = Growth(list(sample.totals)).estimate() if is_slowing else None
     possible = count_possible_states(instance)
     if estimate is not None and not result.distinct < estimate <= min(MAX_EXTRAPOLATION * result.distinct, possible):
         estimate = None
-    suggestions = list(_suggest_budget(result, estimate))
-    if spec.origin is None:
-        suggestions = [*_suggest(request, spec, instance, result, sample, parts, suggestions)]
-    else:
+    if spec.origin is not None:
         parts = [part for part in parts if part.var.name in spec.origin.variables]
+    suggestions = list(_suggest(request, spec, instance, result, sample, parts, growing, estimate))
     return {
         "levels": levels,
         "factor": factor and round(factor, 2),
@@ -61,6 +69,7 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
         "sampled": len(sample.level) + len(sample.others),
         "variables": [_of_variable(part, spec) for part in parts[:MAX_VARIABLES]],
         "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps and part.values > 2],
+        "growing": _list_growing(growing, spec),
         "suggestions": [*suggestions[:MAX_SUGGESTIONS], *_suggest_guided(request, instance)],
     }
 
@@ -83,6 +92,10 @@ def _name(generated: str, spec: core.Spec) -> str:
     return generated if spec.origin is None else spec.origin.name(generated)
 
 
+def _list_growing(growing: Mapping[Gauge, Climb], spec: core.Spec) -> list[str]:
+    return list(dict.fromkeys(_name(gauge.var, spec) for gauge in growing))
+
+
 def _of_variable(part: Contribution, spec: core.Spec) -> VariableReport:
     actions = list(dict.fromkeys(_name(action, spec) for action in part.actions))
     return {"name": _name(part.var.name, spec), "values": part.values, "actions": actions}
@@ -95,32 +108,52 @@ def _suggest(
     result: CheckResult,
     sample: StateSample,
     parts: Sequence[Contribution],
-    budget: Sequence[SuggestionReport],
+    growing: Mapping[Gauge, Climb],
+    estimate: int | None,
 ) -> Iterator[SuggestionReport]:
-    """First what loses nothing, then what searches less, then what helps only some models."""
-    views = list(_suggest_view(instance, parts))
-    limits = sorted(_suggest_limits(instance, sample, parts), key=lambda limit: not limit[1])[:1]
-    has_one_cause = len(parts) == 1 or (len(parts) > 1 and parts[0].values >= DOMINANCE * parts[1].values)
+    """First what makes the model finite, then what loses nothing, what searches less, and what helps only some."""
+    largest = [part for part in parts[:MAX_VARIABLES] if DOMINANCE * part.values > parts[0].values]
+    limit = choose_limit(spec, instance, sample, largest, growing)
+    limits = list(_suggest_limit(spec, instance, limit, growing))
+    hidden = [part.var.name for part in parts if not part.is_observed and part.values > 2]
+    views = list(_suggest_view(spec, instance, hidden))
+    if growing:
+        # A view would hide an overflow that the full search reports, and turn that failure into a pass.
+        is_harmless = all(gauge.var in hidden and gauge.is_wide for gauge in growing)
+        first = views if views and is_harmless else limits
+        yield from first
+        views = [view for view in views if view not in first]
+        limits = [line for line in limits if line not in first]
+    has_one_cause = len(largest) == 1 and not growing
     is_view_first = has_one_cause and not parts[0].is_observed
-    is_limit_first = has_one_cause and any(is_closing for _, is_closing in limits)
+    is_limit_first = has_one_cause and limit is not None and limit.is_closing
+    is_untranslated = spec.origin is None  # the other lines are not written in TLA+
     symmetries = [*_suggest_symmetry(request, instance, result), *_suggest_rewriting(request, instance)]
-    yield from (symmetry for symmetry in symmetries if symmetry["where"] == "remove")
+    yield from (symmetry for symmetry in symmetries if is_untranslated and symmetry["where"] == "remove")
     if is_view_first:
         yield from views
-    yield from budget
+    yield from _suggest_budget(result, estimate)
     if is_limit_first:
-        yield limits[0][0]
+        yield from limits
+    if is_untranslated:
+        yield from _suggest_constants(request, spec, instance, sample, parts)
+        yield from (symmetry for symmetry in symmetries if symmetry["where"] != "remove")
+    if not is_limit_first:
+        yield from limits
+    if not is_view_first:
+        yield from views
+    if is_untranslated:
+        yield from _suggest_methods(request, instance, parts)
+
+
+def _suggest_constants(
+    request: Request, spec: core.Spec, instance: Instance, sample: StateSample, parts: Sequence[Contribution]
+) -> Iterator[SuggestionReport]:
     is_steep = (_find_factor(sample) or STEEP) >= STEEP
     if lowered := lower_constants(spec, instance, dict(request.consts), parts, is_steep=is_steep):
         options = " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in lowered.items())
         why = f"the largest variables depend on these{_warn_of_goals(instance)}"
         yield {"kind": "constants", "where": "command", "line": options, "why": why}
-    yield from (symmetry for symmetry in symmetries if symmetry["where"] != "remove")
-    if not is_limit_first:
-        yield from (limit for limit, _ in limits)
-    if not is_view_first:
-        yield from views
-    yield from _suggest_methods(request, instance, parts)
 
 
 def _warn_of_goals(instance: Instance) -> str:
@@ -184,22 +217,38 @@ def _find_symmetric(instance: Instance) -> tuple[str, ...]:
     return () if instance.view is not None else symmetric_sorts(instance.spec, sorts, instance.limits)[0]
 
 
-def _suggest_view(instance: Instance, parts: Sequence[Contribution]) -> Iterator[SuggestionReport]:
-    hidden = [part.var.name for part in parts if not part.is_observed and part.values > 2]
-    is_safety = not any(prop.kind in LIVENESS for prop in instance.spec.properties)  # liveness ignores a view
-    if hidden and is_safety and instance.view is None and (line := write_view(instance, hidden)):
-        yield {"kind": "view", "where": "model", "line": line, "why": f"no guard or property reads {', '.join(hidden)}"}
+def _suggest_view(spec: core.Spec, instance: Instance, hidden: Sequence[str]) -> Iterator[SuggestionReport]:
+    has_liveness = any(prop.kind in LIVENESS for prop in instance.spec.properties)  # which ignores a view
+    if not hidden or has_liveness or instance.view is not None:
+        return
+    names = ", ".join(_name(name, spec) for name in hidden)
+    why = f"no guard or property reads {names}; an overflow or other error there is then missed, and one thread is used"
+    if spec.origin is not None:
+        from pyspec.tla.shrinking import define_view
+
+        if defined := define_view(cast("Notation", spec.origin), hidden):
+            yield {"kind": "view", "where": "module", "line": defined[0], "why": f"{defined[1]}: {why}"}
+    elif line := write_view(instance, hidden):
+        yield {"kind": "view", "where": "model", "line": line, "why": why}
 
 
-def _suggest_limits(
-    instance: Instance, sample: StateSample, parts: Sequence[Contribution]
-) -> Iterator[tuple[SuggestionReport, bool]]:
-    for part in parts[:MAX_VARIABLES]:
-        if limit := write_limit(instance, sample, part.var):
-            line, is_closing = limit
-            why = f"{'all' if is_closing else 'many'} of the deepest states in the sample are beyond it"
-            why += _warn_of_goals(instance)
-            yield {"kind": "limit", "where": "model", "line": line, "why": why}, is_closing
+def _suggest_limit(
+    spec: core.Spec, instance: Instance, limit: SampledLimit | None, growing: Mapping[Gauge, Climb]
+) -> Iterator[SuggestionReport]:
+    if limit is None:
+        return
+    why = f"{'all' if limit.is_closing else 'many'} of the deepest states in the sample are beyond it"
+    why = f"it bounds what keeps growing, and {why}" if growing else why
+    why += _warn_of_goals(instance)
+    if any(prop.kind in LIVENESS for prop in instance.spec.properties):
+        why += "; liveness may then be unknown"
+    if spec.origin is None:
+        yield {"kind": "limit", "where": "model", "line": write_limit(limit.bounds), "why": why}
+        return
+    from pyspec.tla.shrinking import define_constraint
+
+    if defined := define_constraint(cast("Notation", spec.origin), limit.bounds):
+        yield {"kind": "limit", "where": "module", "line": defined[0], "why": f"{defined[1]}: {why}"}
 
 
 def _suggest_methods(request: Request, instance: Instance, parts: Sequence[Contribution]) -> Iterator[SuggestionReport]:

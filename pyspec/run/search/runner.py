@@ -265,12 +265,14 @@ def search(
 def _list_notes(
     request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
 ) -> list[str]:
-    from pyspec.check.growth import endless
+    from pyspec.check.unbounded import endless
 
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
     notes += result.notes
     notes += instance.notes if request.symmetry else []
-    notes += endless(instance) if result.stopped_by else []
+    if result.stopped_by and not (result.sample and result.sample.level):  # a sample gives better advice
+        with uninterrupted():  # the time limit may be what ended the search
+            notes += endless(spec, instance)
     if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
         notes += ["no reduction by symmetry: liveness is decided on the graph of all states"]
     if result.stopped_by and (folder := checkpoint_folder(request)) and (Path(folder) / "checkpoint").exists():
@@ -438,13 +440,17 @@ def execute(
     """
     if instance.spec.origin is None:
         return _execute(request, instance, progress, together)
-    spent: list[float] = []
+    from pyspec.check.out_of_time import keep_counts
+
+    rounds: list[CheckResult] = []
 
     def once(bounded: Instance) -> CheckResult:
-        left = request.max_seconds and max(request.max_seconds - sum(spent), 0.001)
+        spent = rounds[-1].seconds if rounds else 0.0
+        left = request.max_seconds and max(request.max_seconds - spent, 0.001)
         result = _execute(replace(request, max_seconds=left), bounded, progress, None)
-        spent.append(result.seconds)
-        return replace(result, seconds=sum(spent))
+        result = keep_counts(rounds[-1], result) if rounds else result
+        rounds.append(replace(result, seconds=spent + result.seconds))
+        return rounds[-1]
 
     result: CheckResult = instance.spec.origin.searched(instance, dict(request.consts), once)
     return result
