@@ -1,4 +1,4 @@
-"""Checks the JavaScript replica. For Go or Rust, build the program and name it instead: Command("./replica")."""
+"""Checks the JavaScript replica. For Go or Rust, build it and name "./replica" or "target/debug/replica" instead."""
 
 import pyspec
 from pyspec.codecheck.processes import Command

@@ -80,10 +80,8 @@ fn advance(
 
 fn send(env: &Env, messages: Vec<Message>) -> Result {
     for message in messages {
-        env.send(
-            env.name_of(message.to).ok_or("no such node")?,
-            (format!("{:?}", message.msg_type), message.write_to_bytes()?),
-        );
+        let to = env.name_of(message.to).ok_or("no such node")?;
+        env.send(to, (format!("{:?}", message.msg_type), message.write_to_bytes()?));
     }
     Ok(())
 }
