@@ -31,6 +31,8 @@ def test_raft() -> None:
         ("send_piece", "Append"),
         ("on Vote", "Reply"),  # a leader's own disk acknowledges, too
         ("advance_commit", "Reply"),
+        ("share_commit", "Committed"),
+        ("Committed", "on Committed"),
     }
 
 
