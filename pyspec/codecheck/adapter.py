@@ -205,7 +205,8 @@ def _roles(given: Declaration, spec: core.Spec | None) -> dict[Any, list[str]]:
         known = known if len(known) == 1 else []
     if given.roles is None:
         if spec and given.role is None and not known:
-            raise given.invalid(f"{spec.name} declares no role", "name the sort of the nodes with role=")
+            hint = "name the sort of the nodes with role=; with a node outside it, write roles={SORT: 3, 'Other': 1}"
+            raise given.invalid(f"{spec.name} declares no role", hint)
         if given.role is None and len(known) > 1:
             raise given.invalid(f"{len(known)} roles need nodes", f"write roles={dict.fromkeys(known, 1)}")
         role = known[0] if given.role is None and known else given.role

@@ -112,7 +112,9 @@ class Views:
             else:
                 pattern = self._decoder.decode(value, of)
         except _Mismatch as problem:
-            raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span) from None
+            is_whole_map = keyed and isinstance(value, Mapping) and node in value
+            hint = f"a node shows only its own entry of the map: the value for {node}" if is_whole_map else None
+            raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span, hint) from None
         key = (self._nodes[node] or self._keys[node][var.name]) if keyed else None
         if not (exact := is_exact(pattern)):
             self.partly_shown.add(var.name)

@@ -27,6 +27,7 @@ from tests.codecheck.latch import Latch, adapter
         ({"nodes": 2, "roles": {"Node": 2}}, "either roles="),
         ({"roles": ["Node"]}, "must be a dict"),
         ({"role": "Nod"}, "has no role Nod"),
+        ({"spec": "two_phase_commit"}, "with a node outside it, write roles="),
         ({"runs": 0}, "runs= must be"),
         ({"timescale": "fast"}, "timescale= must be"),
         ({"faults": ["crashes"]}, "did you mean 'crash'"),

@@ -229,6 +229,7 @@ def test_a_snapshot_does_not_follow_later_changes(raft):
         ({"log": "abc"}, "is not a list"),
         ({"votes": [...]}, "must be shown whole"),
         ({"match_index": 3}, "is not a dict"),
+        ({"mode": {"a": "follower"}}, "shows only its own entry"),
     ],
 )
 def test_a_view_that_does_not_fit_is_an_error(raft, view, message):
