@@ -23,6 +23,7 @@ func compareState(variables map[string]plain.Value, shown any, compared map[stri
 		return nil, errors.New("State must return a map or struct with at least one variable, or nothing is checked")
 	}
 	var differences []string
+	names := map[string]bool{}
 	for _, pair := range pairs {
 		name, _ := pair.Key.(string)
 		want, found := variables[name]
@@ -30,9 +31,15 @@ func compareState(variables map[string]plain.Value, shown any, compared map[stri
 			known := strings.Join(slices.Sorted(maps.Keys(variables)), ", ")
 			return nil, fmt.Errorf("State has %s, but the variables of the specification are: %s", show(pair.Key), known)
 		}
-		compared[name] = true
+		names[name] = true
 		differences = append(differences, diff(name, want, pair.Value)...)
 	}
+	// A variable that comes and goes would count as compared, although some of its values never are.
+	if len(compared) > 0 && !maps.Equal(names, compared) {
+		now, before := slices.Sorted(maps.Keys(names)), slices.Sorted(maps.Keys(compared))
+		return nil, fmt.Errorf("State must always return the same variables: it has %q, and before it had %q", now, before)
+	}
+	maps.Copy(compared, names)
 	return differences, nil
 }
 

@@ -87,6 +87,15 @@ func TestFailures(t *testing.T) {
 		`State has "owner"`:          showing(map[string]any{"owner": nil}),
 		`State has "Node"`:           showing(map[string]any{"Node": nodes{}}),
 
+		`always return the same variables`: func(l *lock, d *Driver) {
+			d.State = func() any {
+				if l.Holder == nil {
+					return l
+				}
+				return map[string]any{"Node": nodes{"a": {true}, "b": {true}}}
+			}
+		},
+
 		`Node.up["b"]: the specification has true, the code has false`:       showing(map[string]any{"Node": nodes{"a": {true}, "b": {false}}}),
 		`Node.up["b"]: the specification has true, the code has no such key`: showing(map[string]any{"Node": nodes{"a": {true}}}),
 	} {

@@ -134,6 +134,16 @@ fn a_panic_or_a_missing_variant_is_no_refusal() {
 }
 
 #[test]
+fn a_variable_may_not_come_and_go() {
+    let folder = save_constant(json!({"a": 1, "b": 2}));
+    fs::copy(folder.join("run.itf.json"), folder.join("second.itf.json")).unwrap();
+    let mut states = vec![json!({"a": 1}), json!({"a": 1, "b": 2})];
+    let outcome = try_replay(&folder, |_| Ok(Constant(states.pop().unwrap())));
+    fs::remove_dir_all(folder).unwrap();
+    assert_contains(&outcome.unwrap_err().to_string(), "always return the same variables");
+}
+
+#[test]
 fn a_replay_that_checks_nothing_fails() {
     assert_contains(&replay_counter(&[]).unwrap_err(), "no run has a step");
     assert_contains(&compare(json!({"a": 1}), json!({})), "at least one variable");

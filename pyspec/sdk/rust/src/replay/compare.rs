@@ -22,14 +22,22 @@ pub(crate) fn compare_state(
         }
     };
     let mut differences = Vec::new();
+    let mut names = BTreeSet::new();
     for (name, got) in shown {
         let Some(want) = variables.get(&name) else {
             let known = Vec::from_iter(variables.keys().map(String::as_str)).join(", ");
             return Err(format!("`state` has {name:?}, but the variables of the specification are: {known}"));
         };
         differences.extend(diff(&name, want, &got));
-        compared.insert(name);
+        names.insert(name);
     }
+    // A variable that comes and goes would count as compared, although some of its values never are.
+    if !compared.is_empty() && names != *compared {
+        return Err(format!(
+            "`state` must always return the same variables: it has {names:?}, and before it had {compared:?}"
+        ));
+    }
+    *compared = names;
     Ok(differences)
 }
 
