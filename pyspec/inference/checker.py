@@ -47,6 +47,8 @@ class Checker:
         self.flaws = tuple(flaws)
         sorts = {node: self._sort_of(role) for role, nodes in roles.items() for node in nodes}
         named = {sort: [node for node in sorts if sorts[node] == sort] for sort in sorts.values() if sort is not None}
+        for sort in named.keys() & (settings or {}).keys():
+            self._require_same_nodes(sort, (settings or {})[sort], named[sort])
         self._models = Models(self.spec, Instances(self.spec, {**(settings or {}), **named}, model, self.flaws), sorts)
         if not self._models.smallest.initial_states:
             raise error("E0832", f"{self.spec.name} has no initial state with these nodes and settings")
@@ -54,6 +56,14 @@ class Checker:
         self._showable = {
             node: {var.name for var, keyed in self._views.variables(node).values() if keyed} for node in sorts
         }
+
+    @staticmethod
+    def _require_same_nodes(sort: str, setting: object, nodes: list[str]) -> None:
+        """Raise SpecError if a setting contradicts the nodes, which are the elements of their sort."""
+        lists_them = isinstance(setting, list | tuple | set | frozenset) and set(map(str, setting)) == set(nodes)
+        if not lists_them and setting != len(nodes):
+            message = f"{sort}={setting!r} contradicts the nodes of that sort: {', '.join(nodes)}"
+            raise error("E0838", message, hint="leave it out; with roles=, give a node outside the sort another role")
 
     def _sort_of(self, role: str) -> str | None:
         """Return the sort of a role; None for a node whose variables are declared outside any role."""

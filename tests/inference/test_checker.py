@@ -244,6 +244,12 @@ def test_a_misspelt_role_is_an_error():
         Checker("raft", {"Servers": ["a"]})
 
 
+def test_a_setting_may_not_contradict_the_nodes():
+    Checker("two_phase_commit", {"RM": ["a", "b"], "Coordinator": ["tm"]}, {"RM": ["b", "a"]})
+    with pytest.raises(SpecError, match="contradicts the nodes of that sort: tm, a, b"):
+        Checker("two_phase_commit", {"RM": ["tm", "a", "b"]}, {"RM": ["a", "b"]})
+
+
 def test_a_cause_counts_as_a_step_that_sent(make):
     checker = make()
     steps = [(*client(1)[:2], ()), (*client(1)[:2], ()), server(1, 1, 1), server(2, 1, 1)]
