@@ -83,7 +83,7 @@ class Divergence(NamedTuple):
     def describe(self, labels: tuple[str, str]) -> str:
         """Returns the input and both outputs, on lines of their own."""
         outputs = [_decode(self.first.output), _decode(self.second.output)]
-        lines = [f"{self.first.node} got {_show(_decode(self.first.input))}"]
+        lines = [f"the answers first differed when {self.first.node} got {_show(_decode(self.first.input))}"]
         lines += [
             f"{label} it {'exited' if output is None else 'answered ' + _show(output)}"
             for label, output in zip(labels, outputs)

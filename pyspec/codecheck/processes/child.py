@@ -178,7 +178,7 @@ class Child:
 
     def silent(self, request: str, seconds: float) -> ProtocolError:
         """Return the error for a request that got no answer."""
-        hint = "end each message with a line break, and flush standard output"
+        hint = "it may hang; or it does not end each message with a line break and flush standard output"
         return ProtocolError(self.name, f"did not answer {request} within {seconds:g} seconds ({hint}){self.log()}")
 
     def log(self) -> str:

@@ -108,12 +108,14 @@ def lines_of(diagnostic: Diagnostic, lines: SourceLines) -> list[Line]:
     """One diagnostic as lines of styled text."""
     style = "red" if diagnostic.severity == "error" else "yellow"
     place = f"{diagnostic.span}: " if diagnostic.span.line else _file_only(diagnostic.span)
+    summary, *details = diagnostic.message.split("\n  ")
     head = Line.assemble(
         (plain(place), "bold"),
         (f"{diagnostic.severity} {diagnostic.code}: ", f"bold {style}"),
-        plain(diagnostic.message),
+        plain(summary),
     )
-    out = [head, *pointed(diagnostic.span, lines, style)]
+    # The mark keeps a user's text from starting a line, where a CI runner might read it as a command.
+    out = [head, *(Line(f"  > {plain(detail)}") for detail in details), *pointed(diagnostic.span, lines, style)]
     for message, span in diagnostic.notes:
         out.append(Line(f"  note: {plain(message)}" + (f" ({plain(str(span))})" if span.line else "")))
         out += pointed(span, lines, "blue")

@@ -18,6 +18,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.processes import Command, NodeExited
 from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.run.reports.diagnostics import rendered
 from pyspec.sim import Host, Simulation, SimulationError
 
 pytestmark = pytest.mark.processes
@@ -232,6 +233,8 @@ def test_nondeterminism_shows_both_answers() -> None:
     assert error.code == "E0875" and "`range` over a map" in error.hint
     assert 'got {"type": "tick"' in error.message and error.message.count(" it answered {") == 2
     assert 'the first difference is at effects[0].to: "n' in error.message
+    printed = [line.plain for line in rendered([error])]
+    assert sum(line.startswith("  > ") for line in printed) == 4
 
 
 def test_state_in_a_reused_process_is_named() -> None:
