@@ -206,11 +206,14 @@ class MessageHistory:
         ]
         moments.sort(key=lambda moment: -moment.observation)
         seen: set[Rec] = set()
-        for numbers, limit in ((self.numbers, self._tries // 2), ((), self._tries)):
+        # Programs queue messages, so one may be far older than its delivery. Answers cost much more to list, and must
+        # not use up the budget before the old moments have had a turn.
+        passes = ((self.numbers, 1, self._tries // 4), (self.numbers, 3, self._tries * 5 // 8), ((), 3, self._tries))
+        for numbers, depth, limit in passes:
             for moment in moments:
                 if self._work > limit:
                     break
-                for sent in self._list_possible(moment, receiver, 3, numbers):
+                for sent in self._list_possible(moment, receiver, depth, numbers):
                     if sent.message not in seen:
                         seen.add(sent.message)
                         yield sent

@@ -1,0 +1,38 @@
+"""A program may queue a message, and write it to a connection long after the state in which it made it."""
+
+import pytest
+
+from pyspec.inference import Checker, Observation
+
+#: Every moment allows one `Tell`, and many answers that explain nothing.
+QUEUE = """protocol queue
+network set
+message Tell(n: 0..99) from Node to Node
+message Ping(a: 0..9, b: 0..9) from Node to Node
+message Pong from Node to Node
+role Node:
+    count: 0..99 = 0
+    told: 0..99 = 0
+    action advance:
+        when count < 99
+        count += 1
+    action tell(peer in others): send Tell(count) to peer
+    action ping(peer in others, a in 0..9, b in 0..9):
+        when count == 0
+        send Ping(a, b) to peer
+    on Ping(a, b): reply Pong
+    on Pong: told = 0
+    on Tell(n): told = n
+"""
+
+
+@pytest.mark.parametrize(("told", "verdict"), [(2, "accepted"), (61, "unknown")])
+def test_the_fast_search_finds_what_the_sender_could_have_sent_long_ago(tmp_path, told, verdict):
+    (tmp_path / "queue.pspec").write_text(QUEUE)
+    checker = Checker(tmp_path / "queue.pspec", {"Node": ["a", "b"]})
+
+    def observe(node, count, told, *causes):
+        return Observation(node, checker.snapshot(node, {"count": count, "told": told}), "step", causes, True)
+
+    run = [observe("b", 0, 0), *(observe("a", count, 0, 0) for count in range(1, 61)), observe("b", 0, told, 60)]
+    assert checker.check(run, effort=0, tries=1000).verdict == verdict
