@@ -45,9 +45,14 @@ class Client:
 
     def __init__(self, port: int) -> None:
         self._socket = socket.create_connection((HOST, port), timeout=2)
-        self._answers, self._number = self._socket.makefile("rb"), 0
-        self._send(struct.pack(">iqiq", 0, 0, 4000, 0) + _buffer(bytes(16)) + b"\0")
-        self._receive()
+        self._answers = self._socket.makefile("rb")
+        self._number = 0
+        try:
+            self._send(struct.pack(">iqiq", 0, 0, 4000, 0) + _buffer(bytes(16)) + b"\0")
+            self._receive()
+        except OSError:  # a server without a leader accepts connections, and closes them
+            self.__exit__()
+            raise
 
     def __enter__(self) -> Client:
         return self
