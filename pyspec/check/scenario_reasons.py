@@ -1,6 +1,6 @@
 """Says why a line of a scenario cannot come next in a state: the condition or the guard that is false.
 
-A guard that desugaring has added is told in words, since its text would mean nothing to the reader.
+A guard that desugaring has added is explained in words, since its text would mean nothing to the reader.
 """
 
 from __future__ import annotations
@@ -17,10 +17,9 @@ from pyspec.lang.core.type_walk import messages_in
 from pyspec.lang.core.walk import expressions, variables_named
 from pyspec.lang.desugar.clocks import name_overdue
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.operators import elements
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Bag, Map, Rec, Value, ordered, show
-from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.evaluate import Scope, evaluate, evaluate_items
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.instances.runs import Ran, runs, scope_of
 from pyspec.model.interpreter.machine import Machine
@@ -209,7 +208,7 @@ def _list_arguments(instance: Instance, action: core.Action, values: dict[str, V
             yield args
             return
         scope = Scope(values, None, functions, {param.name: arg for param, arg in zip(action.params, args)})
-        for value in elements(evaluate(action.params[len(args)].domain, scope)):  # type: ignore[arg-type]
+        for value in evaluate_items(action.params[len(args)].domain, scope):
             yield from extend((*args, value))
 
     return extend(())

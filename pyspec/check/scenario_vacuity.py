@@ -12,10 +12,9 @@ from pyspec.lang.core.scenarios import StepArgument
 from pyspec.lang.core.walk import descendants, locals_in, variables_read
 from pyspec.model.data.domains import fits
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.operators import elements
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.concrete import Concretizer, is_lit
-from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.evaluate import Scope, evaluate, evaluate_items
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.printing import with_values
@@ -80,7 +79,7 @@ class _VacuityFinder:
             return _is_in_range(value, domain.of)
         if locals_in(domain) or variables_read(domain, self._functions):
             return True
-        return value in elements(evaluate(domain, Scope(functions=self._functions)))  # type: ignore[arg-type]
+        return value in evaluate_items(domain, Scope(functions=self._functions))
 
     def _explain_condition(self, condition: core.Expr) -> str | None:
         if is_lit(condition, False):

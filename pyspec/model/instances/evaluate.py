@@ -94,14 +94,15 @@ def _evaluate_let(expr: core.LetExpr, scope: Scope) -> Value:
     return evaluate(expr.body, scope)
 
 
-def _evaluate_items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
+def evaluate_items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
+    """Evaluate a set or a sequence. Return its elements: those of a set in canonical order."""
     collection = evaluate(expr, scope)
-    return ordered(collection) if isinstance(collection, frozenset) else collection  # type: ignore[return-value]
+    return ordered(collection) if isinstance(collection, frozenset) else cast("tuple[Value, ...]", collection)
 
 
 def _evaluate_quant(expr: core.Quant, scope: Scope) -> Value:
     decisive = expr.kind == "exists"
-    for item in _evaluate_items(expr.domain, scope):
+    for item in evaluate_items(expr.domain, scope):
         scope.locals[expr.var] = item
         if evaluate(expr.body, scope) == decisive:
             return decisive
@@ -113,7 +114,7 @@ def _evaluate_set_comp(expr: core.SetComp, scope: Scope) -> Value:
 
     def visit(depth: int) -> None:
         if depth < len(expr.gens):
-            for item in _evaluate_items(expr.gens[depth].domain, scope):
+            for item in evaluate_items(expr.gens[depth].domain, scope):
                 scope.locals[expr.gens[depth].var] = item
                 visit(depth + 1)
         elif expr.cond is None or evaluate(expr.cond, scope):
@@ -125,7 +126,7 @@ def _evaluate_set_comp(expr: core.SetComp, scope: Scope) -> Value:
 
 def _evaluate_seq_comp(expr: core.SeqComp, scope: Scope) -> Value:
     items = []
-    for item in _evaluate_items(expr.gen.domain, scope):
+    for item in evaluate_items(expr.gen.domain, scope):
         scope.locals[expr.gen.var] = item
         if expr.cond is None or evaluate(expr.cond, scope):
             items.append(evaluate(expr.body, scope))
@@ -146,12 +147,12 @@ def _evaluate_choose(expr: core.Choose, scope: Scope) -> Value:
         scope.locals[expr.var] = item
         return expr.cond is None or evaluate(expr.cond, scope) is True
 
-    return operators.choose(_evaluate_items(expr.domain, scope), test)
+    return operators.choose(evaluate_items(expr.domain, scope), test)
 
 
 def _evaluate_fold(expr: core.Fold, scope: Scope) -> Value:
     value = evaluate(expr.init, scope)
-    for item in _evaluate_items(expr.domain, scope):
+    for item in evaluate_items(expr.domain, scope):
         scope.locals[expr.acc] = value
         scope.locals[expr.var] = item
         value = evaluate(expr.body, scope)

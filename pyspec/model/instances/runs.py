@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.data.operators import elements, stored
+from pyspec.model.data.operators import stored
 from pyspec.model.data.values import Value
-from pyspec.model.instances.evaluate import Scope, evaluate
+from pyspec.model.instances.evaluate import Scope, evaluate, evaluate_items
 from pyspec.model.instances.instance import Instance
 
 
@@ -97,7 +97,7 @@ def _any(statement: core.Any, rest: core.Block, scope: Scope, depth: int) -> Fou
     left = []
     if statement.cond is None:
         yield Ran(statement, None, scope, depth)
-    for item in elements(evaluate(statement.domain, scope)):  # type: ignore[arg-type]
+    for item in evaluate_items(statement.domain, scope):
         inner = scope.bind(**{statement.var: item})
         holds = True
         if statement.cond is not None:
@@ -110,7 +110,7 @@ def _any(statement: core.Any, rest: core.Block, scope: Scope, depth: int) -> Fou
 
 def _for(statement: core.For, rest: core.Block, scope: Scope, depth: int) -> Found:
     yield from ()
-    items = elements(evaluate(statement.domain, scope))  # type: ignore[arg-type]
+    items = evaluate_items(statement.domain, scope)
     rounds = [(core.Let(statement.var, core.Lit(ty.Int(), item)), *statement.body) for item in items]
     return [((*(one for body in rounds for one in body), *rest), scope)]
 

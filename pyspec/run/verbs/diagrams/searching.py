@@ -33,8 +33,16 @@ def find_trace(
     from pyspec.model.instances.instance import choose_model, instantiate
     from pyspec.run.search.runner import Request, bounds
 
-    limits = {"max_states": wanted.max_states, "max_seconds": wanted.max_seconds}
-    request = Request(wanted.spec, model, wanted.consts, flaws, only=(prop,), bounds_of=bounds_of, **limits)  # type: ignore[arg-type]
+    request = Request(
+        wanted.spec,
+        model,
+        wanted.consts,
+        flaws,
+        only=(prop,),
+        bounds_of=bounds_of,
+        max_states=wanted.max_states,
+        max_seconds=wanted.max_seconds,
+    )
     report = _run(spec, request)
     found = next((p for p in report["properties"] if p["name"] == prop), None)
     if found is None or found["verdict"] != verdict or not found["trace"]:
