@@ -29,6 +29,17 @@ action down:
 invariant even: x % 2 == 0
 model ci
 """
+LIMITED = """protocol limited
+const MOST: int = 1
+var x: 0..2 = 0
+flaw unlimited violates low
+action up:
+    when x < MOST or (unlimited and x < 2)
+    x += 1
+invariant low: x <= MOST
+model ci
+model big: MOST = 2
+"""
 PING = """protocol ping
 network {network}
 message Ping(n: 0..1) from Node to Node
@@ -155,6 +166,21 @@ def test_a_pass_without_the_scenarios_says_so(check):
     result = check(COUNTER + write("s", "down"), only="even")
     assert result.ok
     assert "scenario s" in [skipped.claim for skipped in result.scope.skipped]
+
+
+@pytest.mark.parametrize("options", [{"consts": {"MOST": 2}}, {"flaws": "unlimited"}, {"model": "big"}])
+def test_a_named_scenario_is_no_pass_under_settings_that_it_ignores(check, options):
+    text = LIMITED + write("twice is impossible", "up", "up")
+    assert check(text, only="twice").ok
+    result = check(text, only="twice", **options)
+    assert result.exit_code == 3, result.text
+    assert "scenario twice" in [skipped.claim for skipped in result.scope.skipped]
+    assert "scenario twice" not in [checked.claim for checked in result.scope.checked]
+
+
+def test_a_named_scenario_is_checked_with_its_own_model_or_the_default_one(check):
+    text = LIMITED + write("twice in big", "up", "up")
+    assert [check(text, only="twice", model=model).exit_code for model in (None, "ci", "big")] == [0, 0, 0]
 
 
 def test_a_cached_failure_is_still_one(check):

@@ -30,23 +30,25 @@ INTERPRETED_STATES = 2_000
 def choose_scenarios(request: Request, spec: core.Spec) -> tuple[list[core.Scenario], list[SkippedClaim]]:
     """The scenarios that belong to a check, and the others with the reason.
 
-    The check of the default model has them all, and that of another model those that name it.
+    The check of the default model has them all, and that of another model those that name it. A scenario ignores the
+    request's settings, so one that is named together with others than its own is not checked, and that is no pass.
     """
     model = choose_model(spec, request.model).name
     is_default = model == choose_model(spec, None).name
     chosen = []
     skipped = []
     for scenario in spec.scenarios:
-        if request.only is not None:
-            reason = "" if scenario.name in request.only else "not named with --property"
+        is_named = scenario.name in (request.only or ())
+        if request.only is not None and not is_named:
+            reason = "not named with --property"
         elif request.consts or request.flaws:
             reason = "a scenario has its own settings and flaws"
-        elif request.guided or request.bitstate or request.ranks is not None:
+        elif not is_named and (request.guided or request.bitstate or request.ranks is not None):
             reason = "scenarios need a plain `pyspec check`"
         else:
             reason = "" if is_default or scenario.model == model else "checked with the default model"
         if reason:
-            skipped.append(SkippedClaim(f"scenario {scenario.name}", reason, excused=True))
+            skipped.append(SkippedClaim(f"scenario {scenario.name}", reason, excused=not is_named))
         else:
             chosen.append(scenario)
     return chosen, skipped
