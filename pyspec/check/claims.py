@@ -254,7 +254,7 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     yield from _list_unimported_faults(instance, budgets)
-    for fault in ("crashes", "byzantine"):
+    for fault in ("crashes", "byzantine", "pauses"):
         common = budgets.get(f"budget.{fault}", 0)
         own = [value for name, value in budgets.items() if re.fullmatch(rf"budget\..+\.{fault}", name)]
         if own and min(own) >= 0 and sum(own) < common:

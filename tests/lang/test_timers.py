@@ -339,3 +339,19 @@ def test_time_waits_for_the_handlers_of_a_mutant() -> None:
     (mutant,) = (one for one in mutants(spec) if one.span.line == 11 and "guard" in one.what)
     urgency = [next(f.body for f in one.functions if f.name == URGENT) for one in (spec, mutant.spec)]
     assert ["Node.open" in variables_read(body, {}) for body in urgency] == [True, False]
+
+
+_PAUSING = """protocol pausing
+role Node:
+    may pause
+    done: bool = false
+    action finish: done = true
+invariant awake: all n in Node: not n.paused
+model ci: Node = 1
+"""
+
+
+def test_a_budget_of_pauses_that_every_role_overrides_is_no_pass(tmp_path: Path) -> None:
+    text = _PAUSING.replace("Node = 1", "Node = 1, pauses <= 2, Node.pauses <= 0")
+    result = run.check(save(tmp_path, text), engine="python", cache=False)
+    assert result.exit_code == 3 and [claim.claim for claim in result.scope.skipped] == ["pauses = 2"]
