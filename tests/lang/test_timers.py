@@ -355,3 +355,9 @@ def test_a_budget_of_pauses_that_every_role_overrides_is_no_pass(tmp_path: Path)
     text = _PAUSING.replace("Node = 1", "Node = 1, pauses <= 2, Node.pauses <= 0")
     result = run.check(save(tmp_path, text), engine="python", cache=False)
     assert result.exit_code == 3 and [claim.claim for claim in result.scope.skipped] == ["pauses = 2"]
+
+
+@pytest.mark.solver
+def test_a_proof_shows_a_pause_that_no_model_allows(tmp_path: Path) -> None:
+    result = run.prove(save(tmp_path, _PAUSING), cache=False)
+    assert result.exit_code == 1 and "Node1.pause" in result.text, result.text
