@@ -17,6 +17,7 @@ from pyspec.check.mutant_steps import with_own_steps
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.walk import functions_called
+from pyspec.lang.desugar.certificates import CertificateRestrictor, lift_restrictions
 
 #: A description of the change, its span, and the replacement node (None to delete it).
 Variant = tuple[str, Span, Any]
@@ -40,8 +41,19 @@ class Mutant:
 def mutants(spec: c.Spec) -> Iterator[Mutant]:
     """Every mutant of a specification, in the order of its text."""
     spec, acting = _apart(spec)
+    original = _restrict(spec, acting)
     for mutant in _changed(spec, acting):
-        yield dataclasses.replace(mutant, spec=with_own_steps(spec, mutant.spec))
+        yield dataclasses.replace(mutant, spec=with_own_steps(original, _restrict(mutant.spec, acting)))
+
+
+def _restrict(spec: c.Spec, acting: dict[str, str]) -> c.Spec:
+    """Restrict the forged certificates that `_apart` has released, by the guards as they are now."""
+    if not any(message.signed for message in spec.messages):
+        return spec
+    restrictor = CertificateRestrictor(list(spec.functions))
+    actions = tuple(action if _is_generated(action) else restrictor.rewrite(action) for action in spec.actions)
+    functions = tuple(restrictor.rewrite(f) if f.name in acting else f for f in spec.functions)
+    return dataclasses.replace(spec, actions=actions, functions=functions)
 
 
 def _changed(spec: c.Spec, acting: dict[str, str]) -> Iterator[Mutant]:
@@ -68,21 +80,23 @@ def _is_generated(action: c.Action) -> bool:
 
 def unmutated(spec: c.Spec) -> c.Spec:
     """The specification in the form that its mutants have, but without a change."""
-    return _apart(spec)[0]
+    return _restrict(*_apart(spec))
 
 
 def _apart(spec: c.Spec) -> tuple[c.Spec, dict[str, str]]:
     """Give the actions their own copies of the functions they call, so that mutating one does not affect properties.
 
+    The actions and the copies read all forged certificates: a restriction would repeat a guard that a mutant has lost.
     Returns the new specification, and the original name of each copy.
     """
-    bodies = {function.name: function for function in spec.functions}
-    acting = tuple(action for action in spec.actions if not _is_generated(action))
+    bodies = {function.name: lift_restrictions(function) for function in spec.functions}
+    actions = tuple(a if _is_generated(a) else lift_restrictions(a) for a in spec.actions)
+    acting = tuple(action for action in actions if not _is_generated(action))
     called = {name: f"{name} (acting)" for name in sorted(functions_called(acting, bodies))}
     copies = tuple(
-        dataclasses.replace(_renamed(f, called), name=called[f.name]) for f in spec.functions if f.name in called
+        dataclasses.replace(_renamed(f, called), name=called[f.name]) for f in bodies.values() if f.name in called
     )
-    actions = tuple(a if _is_generated(a) else _renamed(a, called) for a in spec.actions)
+    actions = tuple(a if _is_generated(a) else _renamed(a, called) for a in actions)
     return dataclasses.replace(spec, functions=(*spec.functions, *copies), actions=actions), {
         copy: name for name, copy in called.items()
     }

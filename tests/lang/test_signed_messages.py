@@ -6,10 +6,13 @@ import pytest
 
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
+from pyspec.check import search
+from pyspec.check.mutants import mutants, unmutated
 from pyspec.lang import load_text
 from pyspec.lang.desugar import silence
 from pyspec.lang.queries.lints import lint
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.model.instances.instance import instantiate
 
 CERTIFICATES = """protocol cert
 quorum Quorum of Node: byzantine
@@ -277,3 +280,48 @@ def test_other_subsets_get_no_advice_on_certificates(tmp_path):
     text = MANY_VOTES.format(field="votes: bool", name="votes", guard="len(subsets(network.Vote)) > 0")
     (error,) = check(tmp_path, text).reports[0]["errors"]
     assert error["code"] == "E0608" and not error["hint"]
+
+
+GUARDED = """protocol guarded
+signed message Vote(value: 0..{last}) from Node
+message Certificate(value: 0..{last}, votes: set[Vote]) from Node
+def agree(v: int, votes: set[Vote]) -> bool: (all m in votes: m.value == v) and len(votes) < 3
+byzantine role Node:
+    decided: int? = none
+    action vote: send Vote(0)
+    {reader}
+        decided = v
+invariant valid: all a in correct(Node): a.decided in {{none, 0}}
+model ci: Node = 2, byzantine = 1, int in 0..{last}
+"""
+OWN_VOTE = "(exists m in votes: m.from == self)"
+HANDLER = f"on Certificate(v, votes):\n        when (all m in votes: m.value == v) and {OWN_VOTE}"
+ACTION = "action decide(v in 0..1):\n        when exists c in network.Certificate: agree(v, c.votes)"
+
+
+@pytest.mark.parametrize(
+    "reader",
+    [
+        HANDLER,
+        f"on Certificate(v, votes):\n        when agree(v, votes) and {OWN_VOTE}",
+        f"{ACTION} and (exists m in c.votes: m.from == self)",
+    ],
+)
+def test_a_mutant_gets_the_certificates_that_its_own_guard_accepts(reader):
+    spec = load_text(GUARDED.format(last=1, reader=reader))
+    line, what = (9, "dropped") if reader == HANDLER else (4, "`==`")
+    mutant = next(one for one in mutants(spec) if one.span.line == line and what in one.what)
+    verdicts = [search.check(instantiate(one)).verdict for one in (unmutated(spec), mutant.spec)]
+    assert verdicts == ["holds", "violated"]
+
+
+def test_the_restriction_of_certificates_is_not_mutated():
+    flips = [one.owner for one in mutants(load_text(GUARDED.format(last=1, reader=ACTION))) if "`==`" in one.what]
+    assert flips == ["agree"]
+
+
+@pytest.mark.compiler
+def test_too_many_votes_kill_no_mutant(tmp_path):
+    (tmp_path / "guarded.pspec").write_text(GUARDED.format(last=19, reader=HANDLER))
+    lines = run.mutate(tmp_path / "guarded.pspec", jobs=1).text.splitlines()
+    assert any("unfinished" in line and "one condition of the guard dropped" in line for line in lines), lines

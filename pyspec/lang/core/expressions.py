@@ -105,6 +105,8 @@ class SetComp(Expr):
     gens: tuple[Gen, ...]
     cond: Expr | None
     body: Expr
+    #: Whether it only leaves out the votes that a later guard rejects anyway (`desugar/certificates.py`).
+    repeats_guard: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

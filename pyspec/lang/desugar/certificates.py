@@ -21,16 +21,28 @@ from pyspec.lang.typing.infer import FORGED
 
 #: The values of local names, in terms of the generators of the forged message.
 _Values = Mapping[str, c.Expr]
+_NODES = (c.Expr, c.Stmt, c.Gen, c.IndexStep, c.Param, c.Action, c.Function, c.Property)
 
 
 def restrict_certificates(out: Lowered) -> None:
     """Restrict the forged messages in the parameters of actions, and in quantifiers."""
     if not any(message.decl.signed for message in out.names.messages.values()):
         return
-    restrictor = _Restrictor(out.functions)
+    restrictor = CertificateRestrictor(out.functions)
     out.actions = [restrictor.rewrite(action) for action in out.actions]
     out.functions = [restrictor.rewrite(function) for function in out.functions]
     out.properties = [restrictor.rewrite(prop) for prop in out.properties]
+
+
+def lift_restrictions(node: Any) -> Any:
+    """A node with all forged certificates again. Whoever changes a guard must do this first, and then restrict anew."""
+    if isinstance(node, tuple):
+        return tuple(map(lift_restrictions, node))
+    if isinstance(node, c.SetComp) and node.repeats_guard:
+        return lift_restrictions(node.gens[0].domain)
+    if not isinstance(node, _NODES):
+        return node
+    return replace(node, **{field.name: lift_restrictions(getattr(node, field.name)) for field in fields(node)})
 
 
 def find_subsets(domain: c.Expr) -> c.Op | None:
@@ -71,14 +83,17 @@ def _substitute(e: c.Expr, values: _Values) -> c.Expr:
     return rewritten(e, change)
 
 
-class _Restrictor:
+class CertificateRestrictor:
+    """Restricts forged certificates by guards, which may call the given functions."""
+
     def __init__(self, functions: list[c.Function]) -> None:
         self._unfolder = Unfolder(functions)
 
     def rewrite(self, node: Any) -> Any:
+        """A node in which each read of forged certificates is restricted."""
         if isinstance(node, tuple):
             return tuple(map(self.rewrite, node))
-        if not isinstance(node, c.Expr | c.Stmt | c.Gen | c.IndexStep | c.Param | c.Action | c.Function | c.Property):
+        if not isinstance(node, _NODES):
             return node
         node = replace(node, **{field.name: self.rewrite(getattr(node, field.name)) for field in fields(node)})
         if isinstance(node, c.Action) and node.params:
@@ -103,7 +118,8 @@ class _Restrictor:
                 (votes,) = subsets.args
                 for vote, test in self._list_tests(forged, at, self._list_guards(block, {name: forged.body})):
                     assert isinstance(votes.type, t.Set)
-                    votes = c.SetComp(votes.type, (c.Gen(vote, votes),), test, c.Local(votes.type.item, vote))
+                    passing = c.Local(votes.type.item, vote)
+                    votes = c.SetComp(votes.type, (c.Gen(vote, votes),), test, passing, repeats_guard=True)
                 gens[at] = replace(gen, domain=_replace_subsets(gen.domain, replace(subsets, args=(votes,))))
         return replace(domain, args=(*domain.args[:-1], replace(forged, gens=tuple(gens))))
 

@@ -26,6 +26,7 @@ Items = tuple[Value, ...]
 GREATEST = 2**63 - 1
 LEAST = -(2**63)
 MAX_SUBSETS_OF = 16  # the elements of the largest set whose subsets are listed
+TOO_MANY_SUBSETS = "has too many subsets to list"
 
 
 def _whole(value: int, text: str) -> int:
@@ -101,7 +102,7 @@ def elements(items: Iterable[Value]) -> Items:
 def subsets(items: Set) -> Set:
     """All subsets."""
     if len(items) > MAX_SUBSETS_OF:
-        raise TooManySubsets("capacity", f"a set of {len(items)} elements has too many subsets to list")
+        raise TooManySubsets("capacity", f"a set of {len(items)} elements {TOO_MANY_SUBSETS}")
     sizes = range(len(items) + 1)
     return frozenset(frozenset(part) for size in sizes for part in itertools.combinations(items, size))
 

@@ -215,6 +215,8 @@ def _together(plain: Plain, instances: list[Instance]) -> dict[int, tuple[Compil
 def _fate(
     request: Request, plain: Plain, mutant: Mutant, instance: Instance, shared: tuple[Compiled, int] | None
 ) -> _Searched:
+    from pyspec.model.data.operators import TOO_MANY_SUBSETS
+
     try:
         result = _search(request, instance, shared)
     except SpecError as wrong:
@@ -222,6 +224,9 @@ def _fate(
         return _Searched(_named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code))
     if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
         result = _deeper(instance) or result
+    if result.error and _killer(result) == result.error.code and result.error.message.endswith(TOO_MANY_SUBSETS):
+        # Without its guard a certificate has more votes than any engine can try. No property has objected to that.
+        return _Searched(_named(request, mutant, "unfinished", result.error.code))
     if result.verdict == "violated":
         return _Searched(_named(request, mutant, "killed", _killer(result)))
     if result.verdict != "holds":
