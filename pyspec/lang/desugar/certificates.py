@@ -35,7 +35,7 @@ def restrict_certificates(out: Lowered) -> None:
 
 
 def lift_restrictions(node: Any) -> Any:
-    """A node with all forged certificates again. Whoever changes a guard must do this first, and then restrict anew."""
+    """A node with all forged certificates. Whoever changes a guard must do this first, and restrict afterwards."""
     if isinstance(node, tuple):
         return tuple(map(lift_restrictions, node))
     if isinstance(node, c.SetComp) and node.repeats_guard:
