@@ -174,6 +174,13 @@ def test_a_timeout_cannot_stop_time(tmp_path: Path) -> None:
     assert result.exit_code == 1 and "must not set a timer to 0" in result.text
 
 
+@pytest.mark.parametrize(("declared", "statement"), [("3..2", "set short"), ("3", "set short to long.remaining..2")])
+def test_an_empty_range_of_durations_is_an_error(tmp_path: Path, declared: str, statement: str) -> None:
+    text = _WAITING.replace("STEPS", f"timer short: {declared}\n    action start: {statement}")
+    result = run.check(save(tmp_path, text), engine="python", cache=False)
+    assert result.exit_code == 1 and "the range of durations is empty" in result.text
+
+
 def test_ticks_do_not_hide_a_deadlock(tmp_path: Path) -> None:
     text = "protocol idle\nclocks tick\nrole Node:\n    timer once: 2 = 2\ndeadlock free\nmodel ci: Node = 1\n"
     assert search(save(tmp_path, text)) == (4, {"deadlock_free": "violated"})

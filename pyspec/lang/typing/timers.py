@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.typeops import INT
+from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.typing.assignments import place
 from pyspec.lang.typing.infer import check, infer, op
 from pyspec.lang.typing.names import Env, Role
@@ -37,8 +40,18 @@ def set_or_cancel(stmt: s.TimerStmt, env: Env) -> list[c.Stmt]:
     choice: list[c.Stmt] = []
     if isinstance(written, s.Binary) and written.op == "..":
         chosen = env.fresh("duration")
-        choice.append(c.Any(chosen, infer(written, scope), None, span=span))
+        durations = infer(written, scope)
+        choice += [*_refuse_empty(durations, span), c.Any(chosen, durations, None, span=span)]
         duration: c.Expr = c.Local(INT, chosen, span=span)
     else:
         duration = check(written, scope, INT, "the duration")
     return [*choice, c.Assign(name, path, op("some", TIME, span, duration), span=span)]
+
+
+def _refuse_empty(durations: c.Expr, span: Span) -> list[c.Stmt]:
+    """Assert that a range has a duration. A choice from none would disable the whole step, and hide its behaviour."""
+    assert isinstance(durations, c.Op)
+    least, most = durations.args
+    if isinstance(least, c.Lit) and isinstance(most, c.Lit) and cast(int, least.value) <= cast(int, most.value):
+        return []
+    return [c.Assert(op("le", BOOL, span, least, most), "the range of durations is empty", span=span)]
