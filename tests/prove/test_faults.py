@@ -56,3 +56,21 @@ def test_counterexamples_are_found_where_assumptions_settle_how_many_there_are(s
     wrong = load_text(one + "invariant never: not taken\n")
     result = prove(wrong, options=Options(seconds=2, cti_seconds=5, threads=1))
     assert {prop.name: prop.fate for prop in result.properties}["never"] == "refuted"
+
+
+def test_a_disconnect_that_no_model_allows_is_shown() -> None:
+    text = """protocol pinging
+network fifo
+message Ping from Node to Node
+role Node:
+    sent, heard: bool = false
+    action ping:
+        when not sent
+        sent = true
+        send Ping to others
+    on Ping: heard = true
+invariant arrives: all a, b in Node: a != b and a.sent implies b.heard or len(network.Ping[a, b]) > 0
+model ci: Node = 2
+"""
+    result = prove(load_text(text), options=Options(seconds=20, threads=1))
+    assert result.verdict == "refuted" and "disconnect" in str(result)

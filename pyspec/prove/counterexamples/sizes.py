@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -23,8 +24,9 @@ INTEGERS, MANY = 6, 100
 FEW = 2
 #: A model's capacities are widened to WIDE, since the protocol for any size has none. Sequences stay short.
 WIDE, NARROW = 16, ("seq",)
-#: The budgets of the faults of nodes, with their actions. A proof covers them, so an instance must allow one of each.
-_NODE_FAULTS = {"crashes": "crash", "pauses": "pause"}
+#: The budgets that are 0 by default, with the names of their actions. A proof covers these faults, so an instance must
+#: allow one of each.
+_FAULTS = {"crashes": r".*crash", "pauses": r".*pause", "disconnects": r"disconnect(_.*)?"}
 
 
 @dataclass(frozen=True)
@@ -52,7 +54,7 @@ def starting(spec: core.Spec, flaws: tuple[str, ...], least: int = 3) -> Sizes |
         return None
     sizes = [(sort, len(base.sort(sort).elements or ())) for sort in spec.sorts]
     faults = [action.name for action in spec.actions if action.kind == "fault"]
-    budgets = [(budget, 1) for budget, fault in _NODE_FAULTS.items() if any(name.endswith(fault) for name in faults)]
+    budgets = [(budget, 1) for budget, fault in _FAULTS.items() if any(re.fullmatch(fault, name) for name in faults)]
     own = Sizes((*sizes, *_constants(spec, base), *budgets))
     wanted = Sizes(tuple((n, max(least, v) if n in spec.sorts else v) for n, v in own.values))
     return fitted(spec, wanted, own, flaws)
@@ -169,7 +171,7 @@ def flipped(sizes: Sizes) -> list[Sizes]:
 
 def zero_constants(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
     """The variants of these sizes with one integer constant at 0, and then the one with all of them at 0."""
-    others = (*spec.sorts, *_NODE_FAULTS)
+    others = (*spec.sorts, *_FAULTS)
     numbers = [name for name, value in sizes.values if name not in others and type(value) is int and value != 0]
     variants = [sizes.but(name, 0) for name in numbers]
     if len(numbers) > 1:
@@ -216,7 +218,7 @@ def larger(sizes: Sizes, spec: core.Spec, flaws: tuple[str, ...]) -> list[Sizes]
     """These sizes with integer constants raised by one; then with sorts raised too, where the assumptions allow it."""
 
     def kept(name: str, value: int) -> bool:
-        return name in spec.sorts or name in _NODE_FAULTS or isinstance(value, bool)
+        return name in spec.sorts or name in _FAULTS or isinstance(value, bool)
 
     ints = Sizes(tuple((n, v if kept(n, v) else v + 1) for n, v in sizes.values), sizes.free)
     both = Sizes(tuple((n, min(v + 1, max(v, LARGEST)) if n in spec.sorts else v) for n, v in ints.values), sizes.free)
