@@ -17,25 +17,29 @@ from pyspec.prove.suggest import Suggestions
 def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
     """The suggestions whose text parses. They stay "inductive" only if the file with that text is proved."""
     lemmas = found.lemmas
-    if (whole := _pasted(source, spec, lemmas)) is None:
-        lemmas = tuple(one for one in lemmas if _pasted(source, spec, [one]) is not None)
-        whole = _pasted(source, spec, lemmas)
-    if found.status != "inductive" or whole is None:
+    if (pasted := _load_with_lemmas(source, spec, lemmas)) is None:
+        lemmas = tuple(one for one in lemmas if _load_with_lemmas(source, spec, [one]) is not None)
+        pasted = _load_with_lemmas(source, spec, lemmas)
+    if found.status != "inductive" or pasted is None:
         return replace(found, lemmas=lemmas, status="partial" if lemmas else "nothing")
-    asked = tuple(prop for prop in whole.properties if prop.kind not in ("refines", "law"))
-    proof = engine.prove(replace(whole, properties=asked), (), replace(options, cti_seconds=0.0))
-    left = [p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")]
-    if proof.satisfiable and not left:
+    asked = tuple(prop for prop in pasted.properties if prop.kind not in ("refines", "law"))
+    proof = engine.prove(replace(pasted, properties=asked), (), replace(options, cti_seconds=0.0))
+    # A step property without an encoding is not held against the lemmas: no lemma can get it proved.
+    unproved_names = [
+        p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")
+    ]
+    if proof.satisfiable and not unproved_names:
         later = replace(options, max_seconds=options.max_seconds - proof.seconds)
-        proof = discharge_capacities(replace(whole, properties=asked), None, proof, later)
+        proof = discharge_capacities(replace(pasted, properties=asked), None, proof, later)
         return replace(found, lemmas=lemmas, proof=proof)
-    unproved = ", ".join(left) or "whether there is an initial state"
+    unproved = ", ".join(unproved_names) or "whether there is an initial state"
     reason = f"still unproved with the lemmas as printed: {unproved}"
-    kept = tuple(one for one in lemmas if one.name not in left)
+    kept = tuple(one for one in lemmas if one.name not in unproved_names)
     return replace(found, status="partial" if kept else "nothing", lemmas=kept, proof=proof, reason=reason)
 
 
-def _pasted(source: Source, spec: core.Spec, lemmas: Iterable[core.Property]) -> core.Spec | None:
+def _load_with_lemmas(source: Source, spec: core.Spec, lemmas: Iterable[core.Property]) -> core.Spec | None:
+    """The specification with the text of these lemmas at its end; None if that has an error."""
     text = "\n".join((source.text, *(lemma_line(spec, one) for one in lemmas), ""))
     try:
         return load(Source(source.file, text))

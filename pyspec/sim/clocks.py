@@ -19,6 +19,7 @@ def _wall(process: Process) -> float:
 
 
 def _uptime(process: Process) -> float:
+    # A power loss counts as more than a kill once the program has read this clock: see incarnation.py.
     process.machine.has_read_uptime = True
     return process.read_clock()
 
@@ -32,10 +33,12 @@ def _nanoseconds(clock: Callable[..., float], *args: object) -> int:
 
 
 def _of_seconds(real: Callable[[float], object], process: Process, seconds: float | None = None) -> object:
+    """Calls a function such as `time.gmtime`, whose seconds default to now, with the virtual time as the default."""
     return real(_wall(process) if seconds is None else seconds)
 
 
 def _of_fields(real: Callable[..., str], arity: int, process: Process, *args: object) -> str:
+    """The same for a function whose last argument is a `struct_time`. `time.localtime` is itself patched."""
     return real(*args) if len(args) >= arity else real(*args, time.localtime())
 
 

@@ -1,4 +1,11 @@
-"""Checks the answers to Raft's clients, and the ReadIndex protocol."""
+"""Checks the answers to Raft's clients, and the ReadIndex protocol.
+
+A leader numbers its rounds of heartbeats, and replies carry that number. So as not to trust the leader's own records,
+`confirmed` keeps two kinds of facts about the messages:
+
+    ("ask", leader, term, asker, id)     the leader's round before it received this request for a read
+    ("round", term, leader, follower)    the latest round that the follower has sent a reply to
+"""
 
 from __future__ import annotations
 
@@ -36,9 +43,9 @@ def confirmed(spec: SpecCursor, step: Step) -> Iterator[str]:
         elif isinstance(effect, Send) and isinstance(message, messages.ReadAnswer):
             since = spec.facts.get(("ask", node, s.term, effect.to, message.id), 0)
             voters = s.members.voters
-            sure = [v for v in voters if v == node or spec.facts.get(("round", s.term, node, v), 0) > since]
-            if 2 * len(sure) <= len(voters):
-                yield f"{node} confirms a read of {effect.to}; of {voters} only {sure} acknowledged a later round"
+            acked = [v for v in voters if v == node or spec.facts.get(("round", s.term, node, v), 0) > since]
+            if 2 * len(acked) <= len(voters):
+                yield f"{node} confirms a read of {effect.to}; of {voters} only {acked} acknowledged a later round"
     yield from rounds(spec, step)
 
 
@@ -71,9 +78,9 @@ def kept_waiting(step: Step) -> Iterator[str]:
     heard = sender in s.progress and s.progress[sender] is not step.before.progress.get(sender)
     if s.role == LEADER and heard and sender != node:
         for read in s.reads:
-            sure = [v for v in s.members.voters if v == node or s.progress[v].round >= read.round]
-            if read.index is not None and 2 * len(sure) > len(s.members.voters):
-                yield f"{node} leaves a read of {read.origin} waiting; {sure} have acknowledged round {read.round}"
+            acked = [v for v in s.members.voters if v == node or s.progress[v].round >= read.round]
+            if read.index is not None and 2 * len(acked) > len(s.members.voters):
+                yield f"{node} leaves a read of {read.origin} waiting; {acked} have acknowledged round {read.round}"
 
 
 demands = check_invariants  # the released name

@@ -19,7 +19,12 @@ from pyspec.model.persistent.steps import every_step
 AHEAD = 3
 #: How many lines ahead to look for a misplaced one.
 REACH = 12
+#: How many steps to try as the missing one, over all states.
 MOST = 800
+#: The search can be in many states at once. Repairs try only the first few, so they may miss one that would help.
+_MAX_START_STATES = 20
+_MAX_STATES_AFTER_EVENT = 50
+_MAX_STATES_FOR_MISSING_STEP = 4
 _NO_REPAIR = "reordering lines, adding a step or ignoring a value does not explain it"
 
 
@@ -30,9 +35,10 @@ def what_would_help(session: Context, search: Search, misses: tuple[Miss, ...]) 
     """
     event = search.failed[0]
     if event.plan is None or not search.feed.single:
-        return "unknown", [_no_idea(misses)]
-    trial = _Trial(session, search, event)
-    tries = (("order", trial.order), ("value", trial.value), ("missing", trial.missing), ("extra", trial.extra))
+        return "unknown", [_note_without_repair(misses)]
+    repair = _Repairs(session, search, event)
+    # The first repair that works names the cause. The event is dropped only if no other repair works.
+    tries = (("order", repair.order), ("value", repair.value), ("missing", repair.missing), ("extra", repair.extra))
     found: list[str] = []
     cause = "unknown"
     for name, attempt in tries:
@@ -44,7 +50,7 @@ def what_would_help(session: Context, search: Search, misses: tuple[Miss, ...]) 
         return "forbidden", [guard, *found]
     if cause == "unknown" and _forbidden(misses) is not None:
         cause = "forbidden"
-    return cause, found or [_no_idea(misses)]
+    return cause, found or [_note_without_repair(misses)]
 
 
 def _forbidden(misses: tuple[Miss, ...]) -> str | None:
@@ -54,17 +60,19 @@ def _forbidden(misses: tuple[Miss, ...]) -> str | None:
     return f"{_NO_REPAIR}: the code does what the specification forbids, or the guard above is too strict"
 
 
-def _no_idea(misses: tuple[Miss, ...]) -> str:
+def _note_without_repair(misses: tuple[Miss, ...]) -> str:
     guard = _forbidden(misses)
     if guard is not None:
         return guard
     return f"{_NO_REPAIR}: the code deviates from the specification"
 
 
-class _Trial:
+class _Repairs:
+    """Tries each kind of repair on the event that the search could not explain."""
+
     def __init__(self, session: Context, search: Search, event: Event) -> None:
         self.session, self.search, self.event = session, search, event
-        self.states = search.states[:20]
+        self.states = search.states[:_MAX_START_STATES]
         self.coming = list(self._events(1, REACH))
 
     def _events(self, first: int, count: int) -> Iterator[Event]:
@@ -82,12 +90,12 @@ class _Trial:
     def advance(self, states: list[State], events: Iterable[Event]) -> list[State]:
         """The states after events, none if one of them is not explained."""
         for event in events:
-            states = self.search.advance(states, event)[:50]
+            states = self.search.advance(states, event)[:_MAX_STATES_AFTER_EVENT]
             if not states:
                 break
         return states
 
-    # --------------------------------------------------------------------------------------------- trials
+    # -------------------------------------------------------------------------------------------- repairs
 
     def order(self) -> str | None:
         """Returns a note if the event is explained after some of the following ones."""
@@ -97,14 +105,14 @@ class _Trial:
             if not states:
                 return None
             after = self.search.advance(states, self.event)
-            if after and self._goes_on(after, self.coming[position + 1 :]):
+            if after and self._explains_next(after, self.coming[position + 1 :]):
                 return (
                     f"explained if it comes after {other.line}: the log is out of order "
                     "(or two nodes' clocks differ: see [log] order and slack)"
                 )
         return None
 
-    def _goes_on(self, states: list[State], events: list[Event]) -> bool:
+    def _explains_next(self, states: list[State], events: list[Event]) -> bool:
         return bool(self.advance(states, events[:AHEAD]))
 
     def value(self) -> str | None:
@@ -116,8 +124,8 @@ class _Trial:
             if values[slot] is ABSENT:
                 continue
             values[slot] = ABSENT
-            after = self.search.advance(self.states, Event(self.event.line, plan, values))[:50]
-            if after and self._goes_on(after, self.coming):
+            after = self.search.advance(self.states, Event(self.event.line, plan, values))[:_MAX_STATES_AFTER_EVENT]
+            if after and self._explains_next(after, self.coming):
                 return (
                     f"explained if the field {path} is ignored: this value is wrong in the code or in the log, "
                     "or the mapping reads it wrongly"
@@ -142,14 +150,14 @@ class _Trial:
     def missing(self) -> str | None:
         """Returns a note if one more step before the event explains it."""
         tried = 0
-        for state in self.states[:4]:
+        for state in self.states[:_MAX_STATES_FOR_MISSING_STEP]:
             for action in self.session.model.instance.spec.actions:
                 for after, args in every_step(self.session.model, action, state):
                     tried += 1
                     if tried > MOST:
                         return None
                     found = self.search.advance([after], self.event)
-                    if found and self._goes_on(found, self.coming):
+                    if found and self._explains_next(found, self.coming):
                         step = call_text(action, args)
                         return (
                             f"explained if {step} came before it: a line is missing, "
@@ -159,7 +167,7 @@ class _Trial:
 
     def extra(self) -> str | None:
         """Returns a note if the next events are explained without this one."""
-        if not self.coming or not self._goes_on(self.states, self.coming):
+        if not self.coming or not self._explains_next(self.states, self.coming):
             return None
         return "the next events are explained without this one: it is a duplicate, or should map to no action"
 

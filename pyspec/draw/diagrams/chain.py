@@ -66,7 +66,7 @@ def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None
 def _around(name: str, pairs: list[tuple[str, str]]) -> set[str]:
     """Everything that a protocol refines, directly or not, and everything that refines it."""
     up, down = {name}, {name}
-    for _ in pairs:
+    for _ in pairs:  # each round follows one more link, and no chain is longer than all links together
         up |= {other for one, other in pairs if one in up}
         down |= {one for one, other in pairs if other in down}
     return up | down if len(up | down) > 1 else set()

@@ -26,6 +26,7 @@ _TOKEN = re.compile(
 _INTEGER = re.compile(r"[+-]?\d+N?")
 _FLOAT = re.compile(r"[+-]?\d+(\.\d*)?([eE][+-]?\d+)?M?")
 _PLAIN = {"nil": None, "true": True, "false": False}
+#: After an opening bracket: the first element is a collection or is tagged, or there is none.
 _COLLECTION_FOLLOWS = re.compile(r"[\s,]*(?:;[^\n]*\n[\s,]*)*(?:[\[({\])]|\#[A-Za-z{])")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f"}
@@ -120,6 +121,7 @@ def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
     """
     at, line, size = 0, 1, len(text)
     stack: list[_Open] = []
+    # The vector or list whose elements are yielded one by one. It is never built, so the limits do not count it.
     outer: _Open | None = None
     while at < size:
         found = _TOKEN.match(text, at)
@@ -137,6 +139,7 @@ def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
             stack.append(opened)
             _check_limits(stack, int(stack[0] is outer), at)
             continue
+        # Only an opening token adds depth, and no value can be too long before this position.
         if at > MOST_CHARACTERS and stack:
             _check_limits(stack, int(stack[0] is outer), at)
         if kind == "close":
@@ -148,6 +151,7 @@ def read(text: str, inside: bool = False) -> Iterator[tuple[int, Any]]:
             began, value = top.line, _closed(top.kind, top.items, began)
         else:
             value = _text(word) if kind == "text" else _character(word) if kind == "char" else _word(word, began)
+        # The value completes the tags before it, up to the nearest `#_`, which drops it.
         discarded = False
         while stack and stack[-1].kind in ("discard", "tag") and not discarded:
             top = stack.pop()

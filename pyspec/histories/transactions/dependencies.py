@@ -1,4 +1,4 @@
-"""Dependencies between transactions, as Adya defines them (Weak Consistency, 1999), and what forbids them.
+"""Dependencies between transactions, as Adya defines them (Weak Consistency, 1999), and the anomalies found.
 
 ww   A wrote a version, B wrote a later one of the same key
 wr   A wrote the version that B read

@@ -41,6 +41,7 @@ def _body(stmts: s.Suite, of_element: narrowing.Present, env: Env) -> c.Block:
     body = block(stmts, env.knowing(of_element).child())
     lasting = env.present & narrowing.after(body, env.present, env.names.vars)
     if lasting != env.present:
+        # Type it again only for its errors, knowing no more than a later iteration does. The result is discarded.
         block(stmts, replace(env.child(), present=lasting | of_element, used=set(env.used), written=set(env.written)))
     return body
 
@@ -48,4 +49,5 @@ def _body(stmts: s.Suite, of_element: narrowing.Present, env: Env) -> c.Block:
 LOWER[s.ForStmt] = _for
 LOWER[s.LetStmt] = _let
 
+# Callers import `block` from here, so that `LOWER` has these two statements before they use it.
 __all__ = ["block"]

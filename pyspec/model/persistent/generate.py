@@ -19,7 +19,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.generate import Generated, ModuleWriter
 from pyspec.model.interpreter.layout import Code, call, listed, quoted, text, tupled
 from pyspec.model.interpreter.pyaction import _PLAIN, _SPLITTING, ActionWriter, Finish, headed, place_type, splits
-from pyspec.model.interpreter.pyexpr import Writer, always_fits
+from pyspec.model.interpreter.pyexpr import ATOM, Writer, always_fits
 from pyspec.model.interpreter.pynames import plain
 
 HEAD = """
@@ -68,7 +68,7 @@ class FastWriter(Writer):
         """An expression, in parentheses if it binds less tightly than `level`."""
         if isinstance(expr, core.Field) and isinstance(expr.item.type, ty.Record):
             names = [name for name, _ in expr.item.type.fields]
-            return text(super().expr(expr.item, 20), f"._values[{names.index(expr.name)}]")
+            return text(super().expr(expr.item, ATOM), f"._values[{names.index(expr.name)}]")
         if isinstance(expr, core.MapLit) and has_each_key_once(expr):
             return call("rt.cells", listed("{", [text(self.expr(k), ": ", self.expr(v)) for k, v in expr.items], "}"))
         if isinstance(expr, core.Op) and expr.op == "seq.concat":
@@ -91,24 +91,28 @@ class FastActions(ActionWriter):
     """Bodies of actions that copy the state before their first assignment, and then change the copy."""
 
     pools: frozenset[str] = frozenset()
-    _owned = False
-    _nested = False
+    #: Whether `state`, at the line being written, is a copy that no other run can see, and so may be changed in place.
+    _owns_state = False
+    #: Whether the next block keeps that copy. The branches of an `if` do, and the body of a loop that does not
+    #: split. Any other block is a function that several runs may enter with the same state, so it copies again.
+    _next_block_is_inline = False
 
     def block(self, block: core.Block, indent: int, finish: Finish) -> None:
         """The statements of a block, then what comes after it."""
-        nested, outer = self._nested, self._owned
-        self._nested, self._owned = False, outer and nested
+        owned_outside = self._owns_state
+        self._owns_state = owned_outside and self._next_block_is_inline
+        self._next_block_is_inline = False
         self._statements(block, indent, finish)
-        self._owned = outer
+        self._owns_state = owned_outside
 
     def _statements(self, block: core.Block, indent: int, finish: Finish) -> None:
         for position, statement in enumerate(block):
             rest = block[position + 1 :]
             if isinstance(statement, core.Any):
                 return self._any(statement, rest, indent, finish)
-            if not self._owned and assigns(statement):
+            if not self._owns_state and assigns(statement):
                 self.module.line(indent, "state = state._copy()")
-                self._owned = True
+                self._owns_state = True
             if splits(statement):
                 after = self._after(rest, indent, finish)
                 return SPLITTING[type(statement)](self, statement, indent, after)
@@ -117,17 +121,17 @@ class FastActions(ActionWriter):
 
     def quiet(self, block: core.Block, indent: int) -> None:
         """Write a nested block that does not split the run. It changes the enclosing block's copy of the state."""
-        self._nested = True
+        self._next_block_is_inline = True
         super().quiet(block, indent)
-        self._nested = False
+        self._next_block_is_inline = False
 
     def either_way(self, statement: core.If, indent: int, after: Finish) -> None:
         """A conditional with a split in one of its branches."""
         self.test(statement.cond, indent)
-        self._nested = True
+        self._next_block_is_inline = True
         self.block(statement.then, indent + 1, after)
         self.module.line(indent, "else:")
-        self._nested = True
+        self._next_block_is_inline = True
         self.block(statement.other, indent + 1, after)
 
     def store(self, statement: core.Assign, indent: int) -> None:
@@ -292,7 +296,7 @@ class FastModule(ModuleWriter):
             low, high = self.writer.all(domain.args)
             self.module.line(1, text("return ", low, f" <= {value} <= ", high))
         else:
-            self.module.line(1, headed(f"return {value} in ", self.writer.expr(domain, 20)), domain.span)
+            self.module.line(1, headed(f"return {value} in ", self.writer.expr(domain, ATOM)), domain.span)
 
     def predicate(self, prop: core.Property) -> None:
         """Write nothing: a fast model has no properties."""

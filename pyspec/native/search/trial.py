@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pyspec.native.search.library import U64, P, Progress, Search
 
 MOST_ROOTS = 256  # as in runtime/guided.h
-NO_STATE = (1 << 32) - 1
+NO_STATE = (1 << 32) - 1  # the parent of an initial state
 USUAL_BYTES = 64 << 20  #: of one trial, unless memory is short
 #: A slot of the table of features takes 16 bytes, its distance 4, and its place in the list of the used half 2.
 FEATURE_BYTES = 22
@@ -43,7 +43,10 @@ def run_trial(search: Search, seed: int, budget: int, room: int, *, aims: bool) 
     # Features are several times as many as visits at first, and then far fewer.
     features_log2 = max(min(budget.bit_length() + 2, (room // 2 // FEATURE_BYTES).bit_length() - 1), 10)
     slots = 1 << features_log2
+    # Half of the room is for the features, and half for the kept states, in words of 8 bytes. A kept state is a
+    # header of 2 words and at most `search.most` more. The sampled initial states take up to MOST_ROOTS such places.
     kept_words = max(room // 2 // 8, 4 * MOST_ROOTS * (search.most + 2))
+    # The runtime numbers two findings after the properties: a deadlock and an evaluation error (runtime/cx.h).
     numbers = range(len(search.made.properties) + 2)
     ends = (c.c_uint32 * len(numbers))()
     with ExitStack() as stack:
@@ -77,6 +80,7 @@ def _read_run(kept: int, at: int) -> list[list[int]]:
     """The packed states from an initial one to the one at a position."""
     states = []
     while at != NO_STATE:
+        # `Kept` in runtime/guided.h: parent, depth, number of words and padding, then the words.
         parent, _, words, _ = (c.c_uint32 * 4).from_address(kept + 8 * at)
         states.append(list((U64 * words).from_address(kept + 8 * at + 16)))
         at = parent

@@ -33,6 +33,9 @@ IRRELEVANT = (
     "*.properties", "*.xml", "*.xsl", "*.env", "*.jar", "*.sh", "*.cmd",
 )  # fmt: skip
 EVIDENCE = ("log.[0-9a-f]*", "snapshot.[0-9a-f]*", "version-2")
+#: Upper bounds that exclude nothing: a zxid has 64 bits, of which the upper 32 are its epoch.
+_BEYOND_ZXIDS = 1 << 64
+_BEYOND_EPOCHS = 1 << 32
 
 
 class _Count(NamedTuple):
@@ -52,8 +55,11 @@ def compare(sources: Sequence[Path], progress: Progress) -> list[Comparison]:
 
 
 def _with_copies(result: Comparison, sources: Sequence[Path], copies: Sequence[Path], progress: Progress) -> Comparison:
-    """Operators move a folder aside before a repair, and it may then have the only copy of a write. It may also be
-    from an earlier ensemble, so what it shows accuses nobody."""
+    """Compares again with each copy of a data folder, and adds the findings as "unknown".
+
+    Operators move a folder aside before a repair, and it may then have the only copy of a write. It may also be
+    from an earlier ensemble, so what it shows accuses nobody.
+    """
     copies = [copy for copy in copies if copy.resolve() not in map(Path.resolve, sources)]
     findings = list(result.findings)
     for copy in copies:
@@ -73,6 +79,7 @@ def _with_copies(result: Comparison, sources: Sequence[Path], copies: Sequence[P
 
 
 def _compare(sources: Sequence[Path], found: layout.Layout, progress: Progress) -> Comparison:
+    """Gathers evidence from the data folders and the text logs, then lists the findings and what was not compared."""
     disks, elections, notes = _read(sources, found, progress)
     evidence = Evidence()
     if disks:
@@ -84,12 +91,12 @@ def _compare(sources: Sequence[Path], found: layout.Layout, progress: Progress) 
     findings = [*divergences.values(), *elections.violations()]
     # From the first epoch with two histories on, a zxid does not tell which of them is meant.
     reused = [one.facts["epoch"] for one in findings if one.kind == "epoch_reused"]
-    ambiguous = min([*divergences, *reused], default=1 << 32)
+    first_ambiguous_epoch = min([*divergences, *reused], default=_BEYOND_EPOCHS)
     tails = list(dropped.tails(evidence))
     ends = list(accounting.open_tails(disks, evidence, snapshots))
     tails += [end for end in ends if isinstance(end, dropped.Tail)]
     unseen = [end for end in ends if isinstance(end, Unseen)]
-    certain = [tail for tail in tails if epoch_of(tail.first) < ambiguous]
+    certain = [tail for tail in tails if epoch_of(tail.first) < first_ambiguous_epoch]
     findings[:0] = [_with_sides(tail.finding, tail, disks) for tail in certain if tail.finding]
     for tail in (tail for tail in certain if tail.note):
         what = f"whether a client had an answer to {show(tail.first, tail.last)}"
@@ -140,8 +147,8 @@ def _with_sides(finding: Finding, tail: dropped.Tail, disks: Sequence[Disk]) -> 
         since = max(disk.last for disk in holders) + 1
         later = merged(span for disk in others for span in disk.spans)
         is_partial = any(last >= since and first > since and counter_of(first) > 1 for first, last in later)
-        is_partial |= not size_within(later, max(disk.last for disk in others), 2**64)
-        sides.append(_side(others, size_within(later, since, 2**64), f" after {show(since - 1)}", is_partial))
+        is_partial |= not size_within(later, max(disk.last for disk in others), _BEYOND_ZXIDS)
+        sides.append(_side(others, size_within(later, since, _BEYOND_ZXIDS), f" after {show(since - 1)}", is_partial))
     return replace(finding, sides=sides)
 
 
@@ -189,19 +196,22 @@ def _counted(disks: Sequence[Disk], elections: Elections, evidence: Evidence, ta
 
 
 def _transactions(spans: Mapping[str, Sequence[Span]], tails: Sequence[dropped.Tail]) -> _Count:
+    """Counts a transaction as checked if two or more servers have it, and splits the others by their likely cause."""
     ranges = list(overlaid(spans.values()))
     checked = sum(last - first + 1 for (first, last), holders in ranges if holders > 1)
     single = [span for span, holders in ranges if holders == 1]
     ends = sorted((max(last for _, last in own), name) for name, own in spans.items() if own)
+    # Beyond the second highest end, only one server has anything.
     shared_end = ends[-2][0] if len(ends) > 1 else 0
-    alone = size_within(single, 0, 2**64)
-    gone = sum(size_within(single, tail.first, min(tail.last, shared_end)) for tail in tails)
-    latest = size_within(single, shared_end + 1, 2**64)
+    alone = size_within(single, 0, _BEYOND_ZXIDS)
+    dropped_count = sum(size_within(single, tail.first, min(tail.last, shared_end)) for tail in tails)
+    latest = size_within(single, shared_end + 1, _BEYOND_ZXIDS)
     omitted = [
-        Omission(gone, "that one server has and a later epoch dropped"),
+        Omission(dropped_count, "that one server has and a later epoch dropped"),
         Omission(latest, f"at the end, which only server {ends[-1][1] if ends else ''} has"),
         Omission(
-            alone - gone - latest, "that only one server's logs have, as after a purge or a snapshot from the leader"
+            alone - dropped_count - latest,
+            "that only one server's logs have, as after a purge or a snapshot from the leader",
         ),
     ]
     return _Count("transactions", checked, checked + alone, [part for part in omitted if part.count])

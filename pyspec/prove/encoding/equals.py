@@ -33,7 +33,10 @@ def is_congruence(expr: core.Expr, functions: Functions) -> bool:
 
 
 def _substitute(expr: core.Expr, old: core.Expr, new: core.Expr) -> core.Expr:
-    """Replaces `old` by `new`, except under a prime, where both are read in another state."""
+    """Replaces `old` by `new`, except under a prime, where both are read in another state.
+
+    No name is captured: the language forbids shadowing (E0204), and `_inline` binds no name that the claim uses.
+    """
 
     def change(part: core.Expr) -> core.Expr | None:
         if part == old:
@@ -63,10 +66,10 @@ def _inline(expr: core.Expr, functions: Functions, taken: set[str]) -> core.Expr
 
 def _names(expr: core.Expr) -> set[str]:
     """The local names that an expression uses or binds."""
-    several = list(descendants(expr))
-    bound = {node.var for node in several if isinstance(node, _BINDERS)}
-    lets = {node.name for node in several if isinstance(node, core.LetExpr)}
-    return locals_in(expr) | bound | lets | {node.acc for node in several if isinstance(node, core.Fold)}
+    nodes = list(descendants(expr))
+    bound = {node.var for node in nodes if isinstance(node, _BINDERS)}
+    lets = {node.name for node in nodes if isinstance(node, core.LetExpr)}
+    return locals_in(expr) | bound | lets | {node.acc for node in nodes if isinstance(node, core.Fold)}
 
 
 _BINDERS = (core.Quant, core.Gen, core.MapComp, core.Choose, core.Fold)

@@ -25,9 +25,12 @@ from pyspec.runtime.storage.disk import SECTOR
 
 MAGIC = b"\xabLOG"
 HEADER = struct.Struct("<4sII")
+"""The start of a frame: MAGIC, the length of the payload, and its CRC-32."""
 LARGEST = 1 << 30
+"""A frame that claims a longer payload is invalid."""
 KEPT_MAGIC = b"\xabEND"
 KEPT = struct.Struct("<4sQQI")
+"""The start of the second file: KEPT_MAGIC, where the last durable frame starts and ends, and a CRC-32 of those two."""
 MOST_KEPT = 1 << 20
 """For a larger frame only the position is kept, not a copy."""
 
