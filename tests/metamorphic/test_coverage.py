@@ -30,7 +30,7 @@ EXCUSED_OPTIONS = {
     **{f"{command} --{name}": _FORMAT for command in _COMMANDS for name in ("json", "junit", "sarif", "github")},
     **{f"{command} --{name}": _TLA_FILES for command in _COMMANDS for name in ("config", "library")},
     **{f"simulate --{name}": "only for walks that are not saved: tests/native" for name in ("engine", "threads")},
-    "check --mpi": "needs mpiexec;  compares it with a single process",
+    "check --mpi": "needs mpiexec; tests/native/test_ranks.py compares it with a single process",
     "check --changed": "only selects the files to check: tests/cli",
     "check --tla": "only selects the files to check: tests/tla",
     "prove --any-size": "the default, spelt out",
