@@ -47,3 +47,7 @@ def test_invalid_edn_is_reported_with_its_line(text: str, line: int) -> None:
     with pytest.raises(EdnError) as wrong:
         values(text)
     assert wrong.value.line == line
+
+
+def test_a_history_may_begin_with_a_discarded_operation() -> None:
+    assert [value for _, value in read("[#_ {:a 0} {:a 1} {:a 2}]", inside=True)] == [{"a": 1}, {"a": 2}]

@@ -26,8 +26,8 @@ _TOKEN = re.compile(
 _INTEGER = re.compile(r"[+-]?\d+N?")
 _FLOAT = re.compile(r"[+-]?\d+(\.\d*)?([eE][+-]?\d+)?M?")
 _PLAIN = {"nil": None, "true": True, "false": False}
-#: After an opening bracket: the first element is a collection or is tagged, or there is none.
-_COLLECTION_FOLLOWS = re.compile(r"[\s,]*(?:;[^\n]*\n[\s,]*)*(?:[\[({\])]|\#[A-Za-z{])")
+#: After an opening bracket: the first element, discarded or not, is a collection or is tagged, or there is none.
+_COLLECTION_FOLLOWS = re.compile(r"[\s,]*(?:(?:;[^\n]*\n|\#_)[\s,]*)*(?:[\[({\])]|\#[A-Za-z{])")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f"}
 _CHARACTERS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "formfeed": "\f", "backspace": "\b"}
