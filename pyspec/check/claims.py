@@ -134,7 +134,7 @@ def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
     states = plural(seen, "state")
     if result.guided:
         return "sampled", _with_sizes(f"{states} of a guided search", instance)
-    if any(prop.evidence == "sampled" for prop in result.properties):
+    if result.bitstate:
         return "sampled", _with_sizes(f"{states} of a bit-state search", instance)
     bounds = _name_bounds(result)
     ended_early = _may_have_ended_early(result)

@@ -182,3 +182,12 @@ def test_no_claim_is_both_checked_and_skipped(tmp_path, options):
     assert [claim.claim for claim in result.scope.checked] == ["low", "evaluation"]
     assert [claim.claim for claim in result.scope.skipped] == ["top", "the states that were not visited"]
     assert result.exit_code == 3
+
+
+@pytest.mark.parametrize("claim", ["invariant low: n < 1\nmodel ci: expect violated low", "reachable top: n == 2"])
+def test_a_bit_state_search_is_a_sample_although_it_decides_every_property(tmp_path, claim):
+    text = f"protocol p\nvar n: 0..3 = 0\naction up:\n    when n < 2\n    n += 1\n    assert n < 3\n{claim}\n"
+    result = check(tmp_path, text, guided=False, bitstate=True, memory=1 << 26, keep_going=True)
+    assert {claim.evidence for claim in result.scope.checked} == {"sampled"}
+    assert [claim.claim for claim in result.scope.skipped] == ["the states that were not visited"]
+    assert result.exit_code == 3

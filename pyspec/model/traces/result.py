@@ -91,6 +91,7 @@ class CheckResult:
     assess: Callable[[], Assessment] | None = field(default=None, compare=False)  # set by `StateModel`
     widened: tuple[tuple[str, int], ...] = ()  # the default capacities that were raised, by kind of collection
     sample: StateSample | None = field(default=None, compare=False)  # of an unfinished search, with `explain`
+    bitstate: bool = False  # states with the same hashes counted as one, so some may have been missed
 
     @property
     def ok(self) -> bool:

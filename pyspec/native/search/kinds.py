@@ -62,7 +62,9 @@ def qualified(result: CheckResult, asked: SearchOptions, state: Progress) -> Che
     covered = 1 - sum(_false_positive_rate(load * (tenth + 0.5) / 10) for tenth in range(10)) / 10
     note = f"bit-state search with {64 / load:,.1f} bits for each state: about {math.floor(1e4 * covered) / 100} % of"
     note += " the states generated were explored, not counting states reachable only through the missed ones"
-    return replace(result, verdict=verdict, properties=found, warnings=(), notes=(note,), collision_probability=0.0)
+    return replace(
+        result, verdict=verdict, properties=found, warnings=(), notes=(note,), collision_probability=0.0, bitstate=True
+    )
 
 
 def _false_positive_rate(load: float) -> float:
