@@ -215,3 +215,17 @@ def test_a_run_that_is_out_of_time_has_no_score(tmp_path: Path) -> None:
 
 def test_neither_jobs_nor_an_ample_time_limit_change_a_fate(tmp_path: Path) -> None:
     assert mutate(tmp_path, "--jobs", "1", "--max-seconds", "100000") == mutate(tmp_path, "--jobs", "2")
+
+
+@pytest.mark.parametrize("most", [8, 16], ids=["the default is enough for the original", "it is widened for that too"])
+def test_a_default_capacity_kills_only_a_mutant_that_outgrows_every_default(tmp_path: Path, most: int) -> None:
+    text = f"protocol p\nvar log: seq[bool] = []\naction add:\n    when len(log) < {most}\n    log += [true]\n"
+    found = mutate(tmp_path, "--jobs", "1", text=text)
+    assert fate_of(found, "add", "became `<=`") == "survived"
+    assert fate_of(found, "add", "guard dropped") == "killed"
+
+
+def test_a_written_capacity_kills_a_mutant_that_exceeds_it(tmp_path: Path) -> None:
+    text = "protocol p\nvar log: seq[bool] = []\naction add:\n    when len(log) < 8\n    log += [true]\n"
+    found = mutate(tmp_path, "--jobs", "1", "-c", "capacity seq=8", text=text)
+    assert fate_of(found, "add", "became `<=`") == "killed"

@@ -25,6 +25,7 @@ from pyspec.run.search.shards import Shard
 
 if TYPE_CHECKING:
     from pyspec.check.mutants import Mutant
+    from pyspec.check.widening import Widening
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
@@ -118,9 +119,6 @@ def _in_model(
     pool: ProcessPoolExecutor, workers: int, request: Request, spec: Spec, mutants: Sequence[Mutant]
 ) -> list[MutantResult]:
     plain = _plain(request, spec)
-    # Otherwise every mutant would be killed by an overflow that the original has too.
-    capacities = ((f"capacity {kind}", str(capacity)) for kind, capacity in plain.widened)
-    request = replace(request, consts=(*request.consts, *capacities))
     each = replace(
         request,
         max_states=max(FEW, GROWTH * plain.distinct),
@@ -138,7 +136,7 @@ def _in_model(
         raise OutOfTime from None
     _require_time_left()
     alike = {i: mutants[i] for i, one in found.items() if one.distinct == plain.distinct <= COMPARED}
-    compared = _compared(request, spec, alike)
+    compared = _compared(request, plain, spec, alike)
     return [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
 
 
@@ -148,27 +146,32 @@ def _require_time_left() -> None:
         raise OutOfTime
 
 
-def _compared(request: Request, spec: Spec, mutants: dict[int, Mutant]) -> dict[int, str]:
+def _compared(request: Request, plain: Plain, spec: Spec, mutants: dict[int, Mutant]) -> dict[int, str]:
     """The fates of those mutants whose behaviours can be compared with the original's: "equivalent" or "survived"."""
     from pyspec.check.equivalence import equivalent
     from pyspec.check.mutants import unmutated
-    from pyspec.model.instances.instance import instantiate
 
     if not mutants:
         return {}
     specs = (unmutated(spec), *(mutant.spec for mutant in mutants.values()))
-    original, *changed = (instantiate(one, request.model, dict(request.consts), request.flaws) for one in specs)
+    original, *changed = (_instantiate(request, one).widen(dict(plain.widened)) for one in specs)
     answers = zip(mutants, equivalent(original, changed, COMPARED), strict=True)
     return {i: "equivalent" if same else "survived" for i, same in answers if same is not None}
 
 
-def _plain(request: Request, spec: Spec) -> Plain:
+def _instantiate(request: Request, spec: Spec) -> Widening:
+    """The instance that a request asks for, from which wider ones can be made. Raises SpecError."""
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
 
-    instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
+    overrides = dict(request.consts)
+    return Widening(spec, instantiate(spec, request.model, overrides, request.flaws), overrides)
+
+
+def _plain(request: Request, spec: Spec) -> Plain:
+    widening = _instantiate(request, spec)
     began = time.process_time()
-    result = Widening(spec, instance, dict(request.consts)).search(
+    result = widening.search(
         lambda sized, *_: execute(replace(request, max_seconds=seconds_left(request.max_seconds)), sized, None)
     )
     _require_time_left()
@@ -181,7 +184,7 @@ def _plain(request: Request, spec: Spec) -> Plain:
 def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[_Searched]:
     """Searches each mutant of a batch until a property is violated."""
     request, plain, mutants = job
-    made = [_instance(request, mutant) for mutant in mutants]
+    made = [_instance(request, plain, mutant) for mutant in mutants]
     shared = _together(plain, [one for one in made if not isinstance(one, MutantResult)])
     return [
         _Searched(one) if isinstance(one, MutantResult) else _fate(request, plain, mutant, one, shared.get(id(one)))
@@ -189,11 +192,10 @@ def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[_Searched]:
     ]
 
 
-def _instance(request: Request, mutant: Mutant) -> Instance | MutantResult:
-    from pyspec.model.instances.instance import instantiate
-
+def _instance(request: Request, plain: Plain, mutant: Mutant) -> Instance | MutantResult:
+    """The mutant with the capacities that the original needs, so that a batch can be compiled together."""
     try:
-        return instantiate(mutant.spec, request.model, dict(request.consts), request.flaws)
+        return _instantiate(request, mutant.spec).widen(dict(plain.widened))
     except SpecError as wrong:
         return _named(request, mutant, "killed", wrong.diagnostics[0].code)
 
@@ -218,12 +220,10 @@ def _fate(
     from pyspec.model.data.operators import TOO_MANY_SUBSETS
 
     try:
-        result = _search(request, instance, shared)
+        result = _widen_overflow(request, plain, mutant, _search_and_walk(request, instance, shared))
     except SpecError as wrong:
         code = wrong.diagnostics[0].code  # E09 is an engine's failure, such as a full disk, not the mutant's
         return _Searched(_named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code))
-    if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
-        result = _deeper(instance) or result
     if result.error and _killer(result) == result.error.code and result.error.message.endswith(TOO_MANY_SUBSETS):
         # Without its guard a certificate has more votes than any engine can try. No property has objected to that.
         return _Searched(_named(request, mutant, "unfinished", result.error.code))
@@ -233,6 +233,23 @@ def _fate(
         return _Searched(_named(request, mutant, "unfinished", result.stopped_by or result.verdict))
     fate = "same counts" if _counts(result) == plain.counts else "survived"
     return _Searched(_named(request, mutant, fate), result.distinct)
+
+
+def _widen_overflow(request: Request, plain: Plain, mutant: Mutant, first: CheckResult) -> CheckResult:
+    """Repeats a search that exceeded a default capacity, as `check` would: such a capacity is no claim."""
+    if first.error is None:
+        return first
+    start = dict(plain.widened)
+    return _instantiate(request, mutant.spec).search(
+        lambda wider, capacities, _: first if capacities == start else _search_and_walk(request, wider, None), start
+    )
+
+
+def _search_and_walk(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
+    result = _search(request, instance, shared)
+    if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
+        return _deeper(instance) or result
+    return result
 
 
 def _search(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
