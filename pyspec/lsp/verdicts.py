@@ -9,6 +9,7 @@ from typing import Final, cast
 from pyspec.base.words import count, plural
 from pyspec.editor.session import Session
 from pyspec.lang import syntax as s
+from pyspec.run.reports.outcomes import qualify_verdict
 from pyspec.run.reports.schema import ErrorReport, FlawGroup, JsonObject, Report
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request
@@ -82,7 +83,7 @@ def on_model(report: Report | ErrorReport | None, fresh: bool) -> str:
         return "has an error"
     states = plural(report["distinct"], "state")
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
-    text = f"violated: {', '.join(violated)}" if violated else str(report["verdict"])
+    text = f"violated: {', '.join(violated)}" if violated else qualify_verdict(report)
     if report["errors"]:
         text = f"{report['errors'][0]['code']}: {report['errors'][0]['message']}"
     if report["stopped_by"]:

@@ -13,8 +13,11 @@ from unittest import mock
 
 import pytest
 from click.testing import CliRunner
+from rich.console import Console
 
+from pyspec import run
 from pyspec.cli.commands import watch
+from pyspec.lsp.verdicts import on_model
 from pyspec.run.search.runner import Request
 from tests.cli.interrupts import heed_interrupts
 from tests.waiting import WAIT_LIMIT
@@ -139,3 +142,16 @@ def test_a_new_module_that_shadows_an_import_is_checked(tmp_path, monkeypatch):
             watched.look(mock.Mock())
         assert warm.check.call_count == checks
         (tmp_path / "sizes.pspec").write_text("module sizes\n")
+
+
+@pytest.mark.parametrize(("consts", "verdict"), [({}, "holds"), ({"TOP": 1}, "unknown")])
+def test_a_check_that_skips_what_was_asked_for_is_not_said_to_hold(tmp_path, consts, verdict):
+    text = "protocol p\nconst TOP: int = 2\nvar x: 0..2 = 0\naction up:\n    when x < TOP\n    x += 1\n"
+    (tmp_path / "p.pspec").write_text(text + "scenario twice:\n    up\n    up\n")
+    report = run.check(tmp_path / "p.pspec", engine="python", only="twice", consts=consts).to_json()
+    console = Console(record=True, width=200)
+    watch.print_result(console, "p.pspec", report, None)
+    shown = console.export_text()
+    assert f": {verdict};" in shown
+    assert ("SKIPPED: scenario twice" in shown) == bool(consts)
+    assert on_model(report, fresh=True).startswith(verdict)

@@ -18,12 +18,14 @@ import click
 from rich.console import Console
 from rich.text import Text
 
+from pyspec.base.scope import VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.background.warm import Job, Warm
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.outcomes import qualify_verdict
 from pyspec.run.reports.report import violated_traces
 from pyspec.run.reports.schema import ErrorReport, Report, ReportWithOutcome
 from pyspec.run.reports.text import plain
@@ -181,6 +183,10 @@ def print_result(console: Console, path: str, report: ReportWithOutcome | ErrorR
     console.print(Text.assemble(f"{clock()} ", (headline(report, before), style)))
     for line in differences(report, before):
         console.print(f"    {plain(line)}")
+    if code == exits.BUDGET and not report["stopped_by"]:
+        for omission in VerdictScope.from_json(report).skipped:
+            if not omission.excused:
+                console.print(Text(plain(f"    SKIPPED: {omission.claim} ({omission.reason})"), "yellow"))
     diagnostics.show(console, [diagnostics.from_json(e) for e in [*report["errors"], *report["warnings"]]])
     for name, trace in counterexamples(report).items():
         known = before is not None and counterexamples(before).get(name) == trace
@@ -199,7 +205,7 @@ def headline(report: Report, before: Report | None) -> str:
         states += f" ({count(before['distinct'])} before)"
     where = f"{plain(report['protocol'])}, model {plain(report['model'])}"
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
-    verdict = f"violated: {', '.join(violated)}" if violated else report["verdict"]
+    verdict = f"violated: {', '.join(violated)}" if violated else qualify_verdict(report)
     if report["stopped_by"] and not violated:
         verdict = f"incomplete, stopped by {report['stopped_by']}"
     unmet = [

@@ -238,6 +238,12 @@ def label(report: ModelReport, code: int) -> str:
     return "violated" if unexpected_violations(report) else "failed"
 
 
+def qualify_verdict(report: Report) -> str:
+    """The verdict for a summary that shows no exit code: not `holds` if a claim was skipped without excuse."""
+    has_omission = any(not omission.excused for omission in VerdictScope.from_json(report).skipped)
+    return "unknown" if report["verdict"] == "holds" and has_omission else report["verdict"]
+
+
 def _is_unfinished(report: Report) -> bool:
     return bool(report["stopped_by"]) or report["verdict"] in ("incomplete", "unknown")
 
