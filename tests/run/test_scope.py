@@ -211,3 +211,16 @@ reachable moved: x == 1
 """
     result = run.flaws(write(text), engine="python", named_only=True)
     assert result.ok and [item.claim for item in result.skipped] == ["evaluation in all states without a flaw"]
+
+
+def test_a_budget_for_a_scenario_is_refused(write):
+    with pytest.raises(run.UsageError, match="a scenario has no budget of its own"):
+        check(write(SAFE + "scenario starts:\n    climb\n"), budgets={"starts": 60})
+
+
+def test_a_budget_that_runs_out_does_not_make_the_verdict_forget_a_scenario(write):
+    text = SAFE.replace("100000 = 20", "100000000 = 100000000").replace("invariant on_ladder: rung <= TOP\n", "")
+    text += "reachable moves: rung == 1\nscenario far:\n    ...\n    when rung == TOP\n"
+    result = check(write(text), only=("moves", "far"), budgets={"moves": 0.3})
+    verdicts = {prop["name"]: prop["verdict"] for prop in result.reports[0]["properties"]}
+    assert (verdicts["far"], result.to_json()["verdict"], result.exit_code) == ("incomplete", "incomplete", 3)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.check.claims import BUDGETS, ENDED_EARLY, EVALUATION, claims_of
+from pyspec.model.traces.result import overall
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import BudgetedPropertyReport, ExpectationReport, PropertyReport, Report
 from pyspec.run.search.runner import Request, load, run, without_checkpoint
@@ -50,7 +51,11 @@ def _after_timeout(report: Report, parts: Sequence[Report], *, is_selective: boo
     """
     claims = [claim for part in parts if not part["stopped_by"] for claim in VerdictScope.from_json(part).checked]
     if is_selective or any(claim.claim == EVALUATION and not claim.extent.startswith(ENDED_EARLY) for claim in claims):
-        return {**report, "stopped_by": None, "verdict": "holds", "partial": True}
+        # The only properties in this report are scenarios. They have their own searches, and their verdicts stand.
+        verdicts = [prop["verdict"] for prop in report["properties"]]
+        stopped_by = report["stopped_by"] if "incomplete" in verdicts else None
+        verdict = overall(verdicts, failed=bool(report["errors"]), stopped=False)
+        return {**report, "stopped_by": stopped_by, "verdict": verdict, "partial": True}
     scope = VerdictScope.from_json(report)
     unseen = SkippedClaim(f"{EVALUATION} of the other states", BUDGETS["time"])
     return {**report, **replace(scope, skipped=(*scope.skipped, unseen)).to_json()}

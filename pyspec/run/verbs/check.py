@@ -260,9 +260,11 @@ def snapshot_drift(
 
 def known_properties(budgets: Sequence[tuple[str, float]], reports: Sequence[ModelReport]) -> None:
     """Raises UsageError if a budget names no property, unless a specification could not be read."""
-    names = {p["name"] for r in only_searched(reports) for p in r["properties"]}
+    names = {p["name"] for r in only_searched(reports) for p in r["properties"] if p["kind"] != "scenario"}
     wrong = [name for name, _ in budgets if name not in names]
     if wrong and all(r["verdict"] != "error" for r in reports):
+        if any(wrong[0] in report.get("scenarios", ()) for report in only_searched(reports)):
+            raise UsageError(f"--budget {wrong[0]}: a scenario has no budget of its own; --max-seconds limits it")
         raise UsageError(f"--budget {wrong[0]}: no specification has such a property")
 
 
