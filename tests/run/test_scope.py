@@ -224,3 +224,12 @@ def test_a_budget_that_runs_out_does_not_make_the_verdict_forget_a_scenario(writ
     result = check(write(text), only=("moves", "far"), budgets={"moves": 0.3})
     verdicts = {prop["name"]: prop["verdict"] for prop in result.reports[0]["properties"]}
     assert (verdicts["far"], result.to_json()["verdict"], result.exit_code) == ("incomplete", "incomplete", 3)
+
+
+@pytest.mark.parametrize("options", [{"model": "big"}, {"flaws": "typo"}, {"engine": "native"}])
+def test_walks_without_types_refuse_the_options_that_they_cannot_follow(write, options):
+    write("INIT Init NEXT Next", "M.cfg")
+    steps = 'Init == x = "a"\nNext == x\' = x \\o "a"\n'
+    path = write(f"---- MODULE M ----\nEXTENDS Sequences\nVARIABLE x\n{steps}====\n", "M.tla")
+    assert "without types" in run.simulate(path, runs=1, steps=2).text
+    assert run.simulate(path, runs=1, steps=2, **options).exit_code == 2

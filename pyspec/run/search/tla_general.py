@@ -140,10 +140,9 @@ def list_steps_generally(path: str, report: Report) -> Iterator[Edge]:
     return list_steps(files, read_config(files), report["distinct"], is_symmetric=bool(report["symmetry"]))
 
 
-def walk_generally(
-    path: str, refusal: SpecError, without: tuple[str, ...], *, runs: int, steps: int, seed: int
-) -> Report:
+def walk_generally(request: Request, refusal: SpecError, *, runs: int, steps: int, seed: int) -> Report:
     """The report on random walks of a model whose translation raised an error. Raises that if there is no way out."""
+    path = request.path
     if not isinstance(path, ForeignPath):
         raise refusal
     from pyspec.tla.general.checking import simulate
@@ -151,7 +150,11 @@ def walk_generally(
 
     files = tla.model(path)
     note = explain_refusal(refusal)
-    checked = simulate(files, read_config(files), [note], without, runs, steps, seed)
+    if request.engine == "native":
+        hint = "it may be simulated without types, but not with --engine native"
+        raise SpecError([replace(refusal.diagnostics[0], hint=hint)])
+    _require_plain(request.model, request.flaws, path)
+    checked = simulate(files, read_config(files), [note], request.without, runs, steps, seed)
     return {**_to_report(checked, path, each=True), "seed": seed, "runs": runs}
 
 

@@ -17,6 +17,7 @@ from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
+from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
 from pyspec.run.search.tla_general import walk_generally
 from pyspec.run.verbs.arguments import (
@@ -158,7 +159,8 @@ def walk_model(
             else:
                 walked = spec.origin.in_original_terms(spec.origin.searched(instance, overrides, walk))
         except SpecError as refusal:
-            return walk_generally(path, refusal, without, runs=runs, steps=steps, seed=seed)
+            request = Request(path, model, flaws=as_names(flaws), engine=engine, without=without)
+            return walk_generally(request, refusal, runs=runs, steps=steps, seed=seed)
     scope = scope_of_walks(select(instance), walked, runs, seed)
     context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
     return {**of_result(walked, path), **context, **scope.to_json()}
