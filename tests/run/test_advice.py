@@ -108,6 +108,25 @@ def test_the_limit_on_a_network_is_valid(tmp_path: Path, network: str) -> None:
     assert check(tmp_path, f"{text}    {line}\n")[0]["limited"]
 
 
+def explain(report: Any, kind: str) -> list[str]:
+    return [item["why"] for item in report["growth"]["suggestions"] if item["kind"] == kind]
+
+
+@pytest.mark.parametrize("claim", ["", "deadlock free\n", "liveness lasts: always eventually true\n"])
+def test_a_set_network_is_not_said_to_keep_a_claim_about_progress(tmp_path: Path, claim: str) -> None:
+    """In a set a message can always be received, so its loss no longer violates such a claim."""
+    text = MESSAGES.format(network="bag lossy duplicating")
+    (why,) = explain(check(tmp_path, text + claim)[0], "network")
+    assert ("may then be missed" in why) == bool(claim)
+
+
+@pytest.mark.parametrize("more", ["", "step steady: all n in Node: n.a' <= 2\n"])
+def test_leaving_out_liveness_says_what_else_it_leaves_out(tmp_path: Path, more: str) -> None:
+    text = NODES + "liveness moves: always eventually true\n" + more
+    (why,) = explain(check(tmp_path, text)[0], "symmetry")
+    assert why.startswith("without liveness and 1 other property, " if more else "without liveness, ")
+
+
 def test_the_estimate_of_a_search_that_is_near_its_end(tmp_path: Path) -> None:
     text = "protocol p\nvar n: map[0..3, 0..7] = {i: 0 for i in 0..3}\n"
     text += "action up(i: 0..3):\n    when n[i] < 7\n    n[i] += 1\n"

@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, cast
 
-from pyspec.base.words import count
+from pyspec.base.words import count, plural
 from pyspec.check.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
 from pyspec.check.gauges import Gauge, write_limit
 from pyspec.check.graph import LIVENESS
@@ -187,7 +187,9 @@ def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult)
         safety = sorted((p.name for p in result.properties if p.kind == "invariant"), key=lambda name: name not in harm)
         if safety and request.symmetry and switch is None:
             line = " ".join(f"--property {shlex.quote(name)}" for name in safety[:MAX_PROPERTIES])
-            yield {"kind": "symmetry", "where": "command", "line": line, "why": f"without liveness, {why}"}
+            others = sum(prop.kind not in LIVENESS for prop in result.properties) - len(safety[:MAX_PROPERTIES])
+            also = f" and {plural(others, 'other property', 'other properties')}" if others else ""
+            yield {"kind": "symmetry", "where": "command", "line": line, "why": f"without liveness{also}, {why}"}
     elif switch is not None:
         yield {"kind": "symmetry", "where": "remove", "line": "symmetry off", "why": why}
     elif not request.symmetry:
@@ -257,6 +259,9 @@ def _suggest_methods(request: Request, instance: Instance, parts: Sequence[Contr
     bags = [message for message in spec.messages if message.network == "bag" and message.var in largest]
     if any(message.duplicating for message in bags):
         why = "in place of the bag: it includes loss and duplication without counting copies"
+        # A set models loss as a message that is never received. Fairness and the test for deadlock exclude that.
+        if any(prop.kind in (*LIVENESS, "deadlock_free") for prop in spec.properties):
+            why += "; a message stays receivable, so a deadlock or a violation of liveness may then be missed"
         yield {"kind": "network", "where": "specification", "line": "network set", "why": why}
     unseen = len(list(find_unseen_actions(instance)))
     if _is_plain_native(request) and instance.view is None and 2 * unseen > len(spec.actions):
