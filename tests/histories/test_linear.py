@@ -323,3 +323,15 @@ def test_an_invalid_history_is_refused(rows: list[dict[str, Any]], code: str, tm
     with pytest.raises(SpecError) as found:
         check_history(read_history(lines(tmp_path / "h.jsonl", *rows)), MODELS["register"]())
     assert [d.code for d in found.value.diagnostics] == [code]
+
+
+@pytest.mark.parametrize("compiled", [False, pytest.param(True, marks=pytest.mark.compiler)])
+@pytest.mark.parametrize("other", ["get", "exists"], ids=["by the values", "by the general search"])
+@pytest.mark.parametrize(("text", "fits"), [("1.0", True), ("1", True), ("1.5", False)])
+def test_every_method_matches_the_same_texts_with_a_whole_float(
+    compiled: bool, other: str, text: str, fits: bool
+) -> None:
+    calls = [{"f": "set", "value": 1.0}, {"f": "get", "result": text}, {"f": other}]
+    common = {"process": 1, "type": "ok", "key": "k"}
+    rows = [{**common, "start": 2 * at, "end": 2 * at + 1, **call} for at, call in enumerate(calls)]
+    assert check_history(make_history(enumerate(rows, 1)), MODELS["kv"](), compiled=compiled).linearizable == fits

@@ -44,7 +44,9 @@ def seen(result: Any, value: Any) -> bool:
         return True
     if isinstance(result, list | dict):
         return bool(freeze(result) == value)
-    return result is not None and value is not None and not isinstance(value, bool) and str(result) == str(value)
+    if result is None or value is None or isinstance(value, bool):
+        return False
+    return str(result) == str(value) or (float in (type(result), type(value)) and same(result) == same(value))
 
 
 class Unclear(Exception):
@@ -62,8 +64,14 @@ def same(value: Any) -> Hashable:
 
 
 def tell_apart(values: Iterable[Hashable]) -> None:
-    """Raises Unclear if booleans are mixed with values that some clients write for booleans."""
+    """Raises Unclear if `seen` may match two of these canonical forms.
+
+    Some clients write booleans as numbers or words. And 5.0 matches both "5" and "5.0", which do not match each other.
+    """
     found = set(values)
+    floats = (text for text in found if isinstance(text, str) and text.endswith(".0"))
+    if any(text.removesuffix(".0") in found for text in floats):
+        raise Unclear
     if found & {True, False} and found & {"0", "1", "True", "False"}:
         raise Unclear
 
