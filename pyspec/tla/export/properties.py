@@ -154,7 +154,10 @@ def _temporal(formula: core.Expr, scope: Scope, above: tuple[str, ...] = ()) -> 
         domain = scope(formula.domain)
         name, inner = scope.each(formula.var, formula.domain)
         body = _temporal(formula.body, inner, above and (*above, formula.kind))
-        return tla.quantified("\\A" if formula.kind == "all" else "\\E", [(name, domain)], body)
+        quantified = tla.quantified("\\A" if formula.kind == "all" else "\\E", [(name, domain)], body)
+        # TLC expands a quantifier over the empty set to a constant. If the formula around it then has nothing temporal
+        # left, TLC takes that for an action and refuses it.
+        return quantified if _has_elements(formula.domain) else tla.both(quantified, doc("[]<>TRUE"))
     assert isinstance(formula, core.Op)
     op, args = formula.op, formula.args
     if op in CONNECTIVES:
@@ -170,6 +173,10 @@ def _temporal(formula: core.Expr, scope: Scope, above: tuple[str, ...] = ()) -> 
         return changing(scope(args[0]))
     steps = "TLC accepts steps only in outermost fairness, `always eventually` and `eventually always`"
     raise Unsupported("TLA+ has no `until`" if op == "until" else steps, formula.span)
+
+
+def _has_elements(domain: core.Expr) -> bool:
+    return isinstance(domain, core.Domain) or (isinstance(domain, core.Op) and domain.op == "set.subsets")
 
 
 CONNECTIVES: dict[str, Callable[..., Doc]] = {

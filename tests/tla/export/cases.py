@@ -212,6 +212,16 @@ liveness stays assuming none: always (done implies always done)
 liveness never_undone assuming none: always (done implies done')
 """
 
+#: For one of the subsets, the inner quantifier has no element.
+EMPTY_FAIRNESS = """
+var x: 0..2 = 0
+action up(by: 1..2): x = min(2, x + by)
+assume some_steps:
+    exists idle in subsets(1..2) where len(idle) <= %d:
+        len(idle) == 1 or all by in (1..2) - idle: strongly_fair(taken(up(by)))
+liveness arrives assuming some_steps: eventually x == 2
+"""
+
 LARGE_TYPES = """
 type Wide = 0..2_000_000_000
 type Slot = 0..7
@@ -243,6 +253,8 @@ CASES: dict[str, tuple[str, str]] = {
     "recursion": (RECURSION, "holds"),
     "weak_assumption": (TEMPORAL % "weakly_fair", "enters"),
     "strong_assumption": (TEMPORAL % "strongly_fair", "holds"),
+    "fairness_over_nothing": (EMPTY_FAIRNESS % 0, "holds"),
+    "no_fairness_at_all": (EMPTY_FAIRNESS % 2, "arrives"),
     "always_alone": (UP + "liveness low: always x < 2", "low"),
     "initially": (UP + "initially one: x == 1", "one"),
     "formula_and_limit": (UP + "liveness low: always x < 2\nmodel ci: limit x < 2", "low"),

@@ -30,12 +30,13 @@ pytestmark = [needs_tlc, pytest.mark.slow]
 
 native = partial(engine.check, threads=1)
 
-#: The settings for the `ci` models that have over 25,000 states, for which TLC needs minutes each.
+#: The settings for the `ci` models for which TLC needs minutes each, as for any with over 25,000 states.
 SMALLER = {
     "binlog": "MAX = 1",
     "crdt_counter": "Replica.crashes <= 0",
     "crdt_list": "Replica.crashes <= 0, DELETES = 0",
     "crdt_set": "MAX = 1",
+    "dynamo_quorums": "MAX = 1",
     "galera_membership": "MAX = 1, VIEWS = 2",
     "mongodb_concerns": "Write = 1, LENGTH = 1",
     "multi_paxos": "SLOTS = 1",
