@@ -176,7 +176,6 @@ _ATOMS = {
     "a.alarm.remaining == 2": lambda s: s["alarm"] == 2,
     "Ping(from = a) in network": lambda s: s["own"] >= 0,
     "Ping(from = z) in network": lambda s: s["young"] + s["old"] > 0,
-    "Ping(from = z) in Ping.aged[1]": lambda s: s["old"] > 0,
     "Cert(Vote(from = a), from = z) in network": lambda s: s["cert"],
     "enabled(a.on_Cert)": lambda s: s["cert"] and not s["paused"],
 }

@@ -196,6 +196,35 @@ def test_a_bound_on_delay_may_begin_late(tmp_path: Path) -> None:
     }
 
 
+_FORGED = """protocol forged
+clocks tick
+message Ping from Node via bag
+delay of Ping <= 1
+byzantine role Node:
+    has_heard: bool = false
+    on Ping: has_heard = true
+def is_old(): Ping.aged[1] != bag()
+model ci: Node = 2, byzantine = 1
+"""
+
+
+@pytest.mark.parametrize(
+    "reader",
+    [
+        "invariant young: not is_old()",
+        "scenario s is impossible:\n    tick\n    on_Ping\n    when is_old()",
+        "action look: when is_old()",
+        "model young from ci: limit not is_old()",
+    ],
+)
+def test_the_ages_of_forged_messages_cannot_be_read(reader: str) -> None:
+    """Some copy is still old after any number of receipts, and a search has only one or two copies."""
+    load_text(f"{_FORGED}lemma young: not is_old()\n")
+    with pytest.raises(SpecError) as raised:
+        load_text(f"{_FORGED}{reader}\n")
+    assert [problem.code for problem in raised.value.diagnostics] == ["E0427"]
+
+
 @pytest.mark.slow
 def test_a_byzantine_node_neither_times_out_nor_holds_time_up(tmp_path: Path) -> None:
     text = """protocol voting

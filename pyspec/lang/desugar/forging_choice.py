@@ -7,13 +7,16 @@ claim about one state that messages can only make false. Any other claim needs t
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from pyspec.base.diagnostics import error
 from pyspec.lang import core as c
 from pyspec.lang.core.polarity import NONE, Polarity, Signs
+from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.temporal import is_temporal
 from pyspec.lang.core.walk import descendants, variables_read
+from pyspec.lang.desugar.clocks import URGENT
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
 from pyspec.lang.desugar.fairness import Fairness
 from pyspec.lang.desugar.forged_reads import ForgedReads
@@ -49,13 +52,14 @@ def choose_forged_by_steps(
         # These choose or identify states, and neither truth value is the worst.
         chosen |= _select_names(choice.reads.signs(observer))
     claims = _list_claims(out.properties)
+    _refuse_reading_ages(out, (*claims, *observers))
     for prop in claims:
         chosen |= choice.find_needed(prop)
         for formula in filter(None, (prop.body, prop.second)):
             # `silence.py` takes forged messages out of these, which skips what is evaluated only after one.
             withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
             errors.add_formula(formula, withheld)
-    chosen |= _find_held_in_flight(out, claims, choice.reads)
+    chosen |= _find_held_in_flight(out, choice.reads)
     # The steps of a proof are added only after this: what they may hide is listed as assumed, and costs no states.
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
     for prop in out.properties:
@@ -68,7 +72,30 @@ def choose_forged_by_steps(
     return [message for name, message in messages.items() if name in chosen]
 
 
-def _find_held_in_flight(out: Lowered, claims: list[c.Property], reads: ForgedReads) -> set[str]:
+def _refuse_reading_ages(out: Lowered, claims: tuple[c.Property | c.Expr, ...]) -> None:
+    """Raise SpecError if a claim or an action reads the ages of a type that can be forged.
+
+    The ages would show how many copies were forged at once, and `forge_M` leaves out all but one or two.
+    """
+    forged = {message.var for message in forgeable(out).values()}
+    ages = {delay.ages.name for delay in out.delays if delay.held.name in forged}
+    if not ages:
+        return
+
+    def drop_update(stmt: c.Stmt) -> Iterator[c.Stmt]:
+        if not (isinstance(stmt, c.Assign) and stmt.var in ages):
+            yield stmt
+
+    # What desugaring has added only keeps the ages, and asks whether there is an overdue copy at all.
+    steps = [replace(a, body=expand_statements(a.body, drop_update)) for a in out.actions if a.timing != "tick"]
+    functions = {function.name: function for function in out.functions if function.name != URGENT}
+    for reader in (*claims, *steps):
+        if read := ages & variables_read(reader, functions):
+            why = f"a Byzantine node can send any number of copies at any time, so only a lemma may read `{min(read)}`"
+            raise error("E0427", why, reader.span)
+
+
+def _find_held_in_flight(out: Lowered, reads: ForgedReads) -> set[str]:
     """The placeholders of the types whose forged messages must really be in flight: to be lost, or to grow old.
 
     A message that only counts as sent is never overdue. That is the same as forging it just before its receipt, unless
@@ -79,12 +106,11 @@ def _find_held_in_flight(out: Lowered, claims: list[c.Property], reads: ForgedRe
     for action in out.actions:
         domains = tuple(param.domain for param in action.params if action.kind != "handler")
         seen |= variables_read((action.body, domains), functions)
-    claimed = variables_read(tuple(claims), functions)
-    ages = {delay.held.name: delay.ages.name for delay in out.delays}
+    bounded = {delay.held.name for delay in out.delays}
     held = set()
     for name, message in forgeable(out).items():
         faults = {f"{fault}_{message.record.name}" for fault in ("forge", "lose", "duplicate")}
-        if faults & out.scenario_steps or (message.var in ages and (name in seen or ages[message.var] in claimed)):
+        if faults & out.scenario_steps or (message.var in bounded and name in seen):
             held.add(name)
     return held
 
