@@ -25,8 +25,7 @@ from pyspec.runtime.storage import backup
 from pyspec.runtime.storage.store import Write
 from pyspec.runtime.storage.volumes import Volumes
 from tests.impl.live import Live, running
-from tests.impl.load import ASYNCHRONOUS, Writer, missing
-from tests.waiting import until
+from tests.impl.load import ASYNCHRONOUS, Writer
 
 NODES = ("n1", "n2", "n3")
 SNAPSHOTS = {"compact_entries": 20, "keep_entries": 5}
@@ -148,7 +147,8 @@ def test_a_replaced_replica_completes_no_read_quorum_without_the_writes_it_had(t
         shutil.rmtree(tmp_path / "n2")
         live.start("n3")
         replace(live, "n2")
-        until(lambda: not missing(live, "n3", [1]))
+        _, siblings = live.patiently("n3", "GET", "w1")
+        assert set(siblings) == {b"1"}  # a SET that timed out and was repeated leaves two
 
 
 def test_a_redlock_master_stays_down_for_the_longest_lease(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
