@@ -194,6 +194,10 @@ class Greedy:
             self._take(change, ending)
             causes = self.messages.list_recent(node)
             self._cut_steps[change.index] = CutStep(change, self.position(node), causes, ending)
+        elif change.sent and len(change.received) > 1:
+            # The view may not show which of the deliveries was answered.
+            self._cut_steps[change.index] = CutStep(change, self.position(node), change.received, ())
+            self._take(change, ending)
         if change.view is not self._views.get(node) or change.crash:
             target = self._targets.of(change)
             taken = self._search(change, target)

@@ -1,6 +1,7 @@
-"""What a node may have done in a step that sent something, and whose end no view shows.
+"""What a node may have done in a step that sent something, where the views do not tell.
 
-A crash erases such steps, or the node never comes back, so only a later change of a receiver tells which they were.
+A crash erases such steps, or the node never comes back, or answers to different messages leave the same view. So only a
+later change of a receiver tells which they were.
 The fast search then picks one of the endings that are listed here, and follows the run again.
 """
 
@@ -25,7 +26,7 @@ UNHANDLED = 2
 
 
 class CutStep(NamedTuple):
-    """A step without a view at its end. `taken` is known to have led to `position`; `causes` are recent deliveries."""
+    """A step that the views do not decide. `taken` has led to `position`; `causes` are recent deliveries."""
 
     change: Change
     position: Position
@@ -56,9 +57,11 @@ def list_endings(stepper: Stepper, messages: MessageHistory, cut: CutStep) -> li
     seen: set[object] = {(cut.position, ())}
     expanded: set[Position] = set()
     endings: list[tuple[Taken, ...]] = []
-    while heap and len(endings) < MAX_ENDINGS:
+    for _ in range(MAX_ENDINGS + 1):
+        if not heap:
+            break
         cost, _, position, taken = heapq.heappop(heap)
-        if cost:
+        if cost and (change.crash or change.unseen or not target.distance(position.own, position.shared)):
             endings.append(taken)
         if position in expanded:
             continue

@@ -89,7 +89,7 @@ class RunCheck:
     def _follow_and_revise(
         self, part: Sequence[Change], prefix: tuple[Witness, int] | None, eager: bool
     ) -> tuple[Change | None, Greedy]:
-        """Run the fast search, and again with other last steps of crashed nodes for as long as that gets further."""
+        """Run the fast search, and again with other endings of undecided steps for as long as that gets further."""
         start = functools.partial(Greedy, self._stepper, self._clocks, self._hidden, self._budget.tries, eager)
         greedy = start({})
         failed = greedy.follow(part, *prefix or ())

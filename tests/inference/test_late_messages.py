@@ -1,4 +1,4 @@
-"""A program may queue a message, and write it to a connection long after the state in which it made it."""
+"""A program may queue messages: send one long after it made it, or have several at hand when it answers one."""
 
 import pytest
 
@@ -36,3 +36,35 @@ def test_the_fast_search_finds_what_the_sender_could_have_sent_long_ago(tmp_path
 
     run = [observe("b", 0, 0), *(observe("a", count, 0, 0) for count in range(1, 61)), observe("b", 0, told, 60)]
     assert checker.check(run, effort=0, tries=1000).verdict == verdict
+
+
+RIVALS = """protocol rivals
+network set
+message Claim from Node
+message Promise from Node to Node
+role Node:
+    phase: 0..3 = 0
+    action claim:
+        when phase == 0
+        phase = 1
+        send Claim
+    on Claim:
+        when phase == 0
+        phase = 2
+        reply Promise
+    on Promise:
+        when phase == 1
+        phase = 3
+"""
+
+
+@pytest.mark.parametrize(("winners", "verdict"), [("a", "accepted"), ("b", "accepted"), ("ab", "unknown")])
+def test_the_fast_search_revises_which_of_two_deliveries_was_answered(tmp_path, winners, verdict):
+    (tmp_path / "rivals.pspec").write_text(RIVALS)
+    checker = Checker(tmp_path / "rivals.pspec", {"Node": ["a", "b", "c"]})
+    steps = [("a", 1, ()), ("b", 1, ()), ("c", 2, (0, 1)), *((winner, 3, (2,)) for winner in winners)]
+    run = [
+        Observation(node, checker.snapshot(node, {"phase": phase}), "step", causes, phase < 3)
+        for node, phase, causes in steps
+    ]
+    assert checker.check(run, effort=0).verdict == verdict
