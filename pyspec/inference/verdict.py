@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import math
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
@@ -26,6 +27,8 @@ from pyspec.inference.views import View
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
 EFFORT = 600_000
+#: The fast search spends its tries on a change up to four times: by two methods, each lazily and eagerly.
+EFFORT_OF_A_TRY = 4
 #: When the fast search has failed so often in one run, the exhaustive one takes all of it.
 REPAIRS = 4
 
@@ -117,11 +120,23 @@ class RunCheck:
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
             decided = self._decide(failed, until)
             if isinstance(decided, Stuck):
+                if decided.gave_up is not None and self._try_harder(failed, prefix):
+                    continue
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
                 return self._report_failure(decided, greedy if decided.change is failed else None, before)
             prefix = (decided, until)
             repairs = repairs + 1
+
+    def _try_harder(self, failed: Change, prefix: tuple[Witness, int] | None) -> bool:
+        """Give the fast search about the work of an exhaustive one, once. Return whether it then gets further."""
+        budget = self._budget
+        tries = budget.effort // EFFORT_OF_A_TRY
+        if not 0 < budget.tries < tries or time.monotonic() > budget.deadline:
+            return False
+        self._budget = replace(budget, tries=tries)
+        later, _ = self.follow(prefix=prefix)
+        return later is None or later.index > failed.index
 
     def _check_after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
         """Return the verdict without the steps that a crash may have undone, and whether those sent nothing."""

@@ -26,8 +26,7 @@ role Node:
 """
 
 
-@pytest.mark.parametrize(("told", "verdict"), [(2, "accepted"), (61, "unknown")])
-def test_the_fast_search_finds_what_the_sender_could_have_sent_long_ago(tmp_path, told, verdict):
+def check_queue(tmp_path, told, **limits):
     (tmp_path / "queue.pspec").write_text(QUEUE)
     checker = Checker(tmp_path / "queue.pspec", {"Node": ["a", "b"]})
 
@@ -35,7 +34,17 @@ def test_the_fast_search_finds_what_the_sender_could_have_sent_long_ago(tmp_path
         return Observation(node, checker.snapshot(node, {"count": count, "told": told}), "step", causes, True)
 
     run = [observe("b", 0, 0), *(observe("a", count, 0, 0) for count in range(1, 61)), observe("b", 0, told, 60)]
-    assert checker.check(run, effort=0, tries=1000).verdict == verdict
+    return checker.check(run, **limits).verdict
+
+
+@pytest.mark.parametrize(("told", "verdict"), [(2, "accepted"), (61, "unknown")])
+def test_the_fast_search_finds_what_the_sender_could_have_sent_long_ago(tmp_path, told, verdict):
+    assert check_queue(tmp_path, told, effort=0, tries=1000) == verdict
+
+
+@pytest.mark.parametrize(("told", "verdict"), [(2, "accepted"), (61, "unknown")])
+def test_the_fast_search_tries_harder_where_the_exhaustive_one_gives_up(tmp_path, told, verdict):
+    assert check_queue(tmp_path, told, effort=4000, tries=20) == verdict
 
 
 RIVALS = """protocol rivals
