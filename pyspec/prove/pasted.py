@@ -24,7 +24,7 @@ def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engi
         return replace(found, lemmas=lemmas, status="partial" if lemmas else "nothing")
     asked = tuple(prop for prop in pasted.properties if prop.kind not in ("refines", "law"))
     proof = engine.prove(replace(pasted, properties=asked), (), replace(options, cti_seconds=0.0))
-    # A step property without an encoding is not held against the lemmas: no lemma can get it proved.
+    # A step property without an encoding is ignored here: no lemma can prove it.
     unproved_names = [
         p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")
     ]
