@@ -369,7 +369,19 @@ def difference(wanted: Model, keys: Any, now: int) -> str | None:
     problems = [f"{key!r} is {both[key][0]}, should be {both[key][1]}" for key in wrong[:3]]
     if found.since < wanted.since:
         problems.append(f"{found.since} writes are counted after {wanted.since}")
-    return "; ".join(problems) if problems and wanted.sure else None
+    return "; ".join(problems) if problems and wanted.sure else _describe_wrong_sweep(keys)
+
+
+def _describe_wrong_sweep(keys: Any) -> str | None:
+    """Describes a key that the sweep would not remove at its deadline, if there is one.
+
+    Clients notice this only if nobody writes the key until that time, which is rare in a random run.
+    """
+    deadlines = {key: item.deadline for key, item in keys.items.items() if item.deadline is not None}
+    for key in sorted({*deadlines, *keys.volatile}):
+        if keys.volatile.get(key) != deadlines.get(key):
+            return f"{key!r} will be swept at {keys.volatile.get(key)}, but its deadline is {deadlines.get(key)}"
+    return None
 
 
 def _same(found: Row | None, wanted: Row | None, since: int, least: int) -> bool:

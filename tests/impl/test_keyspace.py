@@ -37,6 +37,16 @@ def test_a_planted_bug_in_a_command_is_caught(name: str) -> None:
             hold(seed)
 
 
+def test_a_deadline_that_outlives_its_value_is_seen_before_the_sweep() -> None:
+    commands = ((b"SET", b"k0", b"1", b"PX", b"5000"), (b"PERSIST", b"k0"))
+    model = redis_model.model_of(Keyspace(), EPOCH)
+    for command in commands:
+        redis_model.execute(model, command, EPOCH)
+    with BY_NAME["deadline_stays"].planted():
+        keys, _ = execute(Keyspace(), commands, EPOCH)
+    assert "b'k0' will be swept at" in (redis_model.difference(model, keys, EPOCH) or "")
+
+
 def hold(seed: int) -> None:
     """Run the commands and the model side by side, and compare them."""
     keys = Keyspace()
