@@ -90,6 +90,8 @@ class Greedy:
         self._eager = eager
         self._endings = endings
         self._cut_steps: dict[int, CutStep] = {}
+        #: For each node, the last delivery from each sender since the node's view changed.
+        self._waiting: dict[str, dict[str, int]] = {}
         self.messages = MessageHistory(stepper, clocks, tries)
         self._causal = clocks is not None
         self._targets = Targets(stepper)
@@ -190,13 +192,14 @@ class Greedy:
             self._take(change, [(node, move, None) for move in status_moves(self._stepper, self.position(node), "up")])
         self._answer(change)
         ending = self._endings.get(change.index, ())
+        waiting = self._list_waiting(change)
         if change.sent and (change.crash or change.unseen):
             self._take(change, ending)
             causes = self.messages.list_recent(node)
             self._cut_steps[change.index] = CutStep(change, self.position(node), causes, ending)
-        elif change.sent and len(change.received) > 1:
+        elif change.sent and len(waiting) > 1:
             # The view may not show which of the deliveries was answered.
-            self._cut_steps[change.index] = CutStep(change, self.position(node), change.received, ())
+            self._cut_steps[change.index] = CutStep(change, self.position(node), waiting, ())
             self._take(change, ending)
         if change.view is not self._views.get(node) or change.crash:
             target = self._targets.of(change)
@@ -224,6 +227,19 @@ class Greedy:
             self._views.pop(node, None)
         self._record(change)
         return True
+
+    def _list_waiting(self, change: Change) -> tuple[int, ...]:
+        """Return the deliveries that a change may answer, and note those that a later one may answer.
+
+        A thread may wait for a lock with a message in hand, while another thread sends. Of such earlier deliveries only
+        the last from each sender counts, or a series of heartbeats would make every step open to revision.
+        """
+        latest = self._waiting.setdefault(change.node, {})
+        latest.update(self.messages.map_senders(change.received))
+        if change.view is self._views.get(change.node):
+            return change.received
+        del self._waiting[change.node]
+        return tuple(sorted({*latest.values(), *change.received}))
 
     def _take(self, change: Change, taken: Sequence[Taken]) -> None:
         for actor, move, sent in taken:

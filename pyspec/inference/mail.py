@@ -98,8 +98,11 @@ class MessageHistory:
 
     def settle(self, node: str) -> None:
         """Note that a node's view has changed. Of its deliveries only the last one from each sender stays likely."""
-        last = {self._moments[cause].after.actor: cause for cause in self._recent[node] if cause in self._moments}
-        self._recent[node] = tuple(sorted(last.values()))
+        self._recent[node] = tuple(sorted(self.map_senders(self._recent[node]).values()))
+
+    def map_senders(self, causes: Sequence[int]) -> dict[str, int]:
+        """Return the last of the causes from each sender."""
+        return {self._moments[cause].after.actor: cause for cause in causes if cause in self._moments}
 
     def record(
         self, index: int, earlier: Sequence[tuple[Position, int]], after: Position, received: tuple[int, ...]

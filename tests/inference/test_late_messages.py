@@ -77,3 +77,19 @@ def test_the_fast_search_revises_which_of_two_deliveries_was_answered(tmp_path, 
         for node, phase, causes in steps
     ]
     assert checker.check(run, effort=0).verdict == verdict
+
+
+@pytest.mark.parametrize(("winners", "verdict"), [("a", "accepted"), ("b", "accepted"), ("ab", "unknown")])
+def test_a_delivery_may_be_answered_after_other_steps(tmp_path, winners, verdict):
+    (tmp_path / "rivals.pspec").write_text(RIVALS)
+    checker = Checker(tmp_path / "rivals.pspec", {"Node": ["a", "b", "c"]})
+    idle = checker.snapshot("c", {"phase": 0})
+    run = [
+        Observation("a", checker.snapshot("a", {"phase": 1}), sent=True),
+        Observation("b", checker.snapshot("b", {"phase": 1}), sent=True),
+        Observation("c", idle, sent=True),
+        Observation("c", idle, causes=(0,), sent=True),
+        Observation("c", checker.snapshot("c", {"phase": 2}), causes=(1,), sent=True),
+        *(Observation(winner, checker.snapshot(winner, {"phase": 3}), causes=(4,)) for winner in winners),
+    ]
+    assert checker.check(run, effort=0).verdict == verdict
