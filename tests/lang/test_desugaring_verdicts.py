@@ -157,3 +157,36 @@ liveness finishes: eventually all n in correct(Node): n.done
 )
 def test_forged_messages_can_use_up_the_turns_that_a_handler_shares(fairness: str, verdict: str) -> None:
     assert _check(f"{BUSY}{fairness}\nmodel ci: Node = 2  byzantine = 1\n") == verdict
+
+
+OTHERS = "var a: map[Node, bool] = {n: exists m in Node: m != n for n in Node}\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "claim"),
+    [
+        ("sort Node\n" + OTHERS + "var b: map[Node, bool] = {m: a[m] for m in Node}", "b[x]"),
+        (
+            "sort Node\nvar all_nodes: set[Node] = {n for n in Node}\n"
+            "var a: map[Node, set[Node]] = {n: all_nodes for n in Node}\n"
+            "var b: map[Node, set[Node]] = {k: a[k] for k in Node}",
+            "b[x] == Node",
+        ),
+        (
+            "const ROOT: Node = choose n in Node\nrole Node:\n    me: Node = self\n    boss: Node in {ROOT.me}",
+            "x.boss == ROOT",
+        ),
+    ],
+    ids=["key", "inner binder", "self"],
+)
+def test_an_initial_value_that_reads_another_captures_none_of_its_bound_names(text: str, claim: str) -> None:
+    whole = f"protocol starts\n{text}\nmodel ci: Node = 2\n"
+    assert _check(f"{whole}invariant claim: all x in Node: {claim}\n") == "holds"
+    assert _check(f"{whole}invariant claim: exists x in Node: not {claim}\n") == "violated"
+
+
+@pytest.mark.parametrize("value", ["a[{}]", "max(a[k] for k in 0..{})"])
+def test_an_initial_value_cannot_read_another_outside_its_keys(value: str) -> None:
+    text = "protocol starts\nvar a: map[0..1, 0..9] = {k: k for k in 0..1}\nvar b: 0..9 = %s\ninvariant low: b < 9\n"
+    assert _check(text % value.format(1)) == "holds"
+    assert _check(text % value.format(2)) == "error"

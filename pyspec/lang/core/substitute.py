@@ -2,6 +2,9 @@
 
 Functions that read those variables are inlined, because a call always reads the current state. A recursive
 function cannot be inlined, so it gets a copy that takes the variables as further parameters.
+
+A value is put in as it is, also below binders. So the names that are free or bound in it must differ from those that
+the expression binds: callers pass literals, names from `Unfolder.fresh`, or the result of `Unfolder.rename_apart`.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from pyspec.lang import core as c
+from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.walk import tabulate_reads
 
@@ -50,6 +54,12 @@ class Unfolder:
         assert isinstance(found, c.Expr)
         return found
 
+    def rename_apart(self, e: c.Expr, values: Values) -> c.Expr:
+        """Like `expr` for an expression without free names, but each name that it binds becomes a unique one."""
+        self._count += 1
+        renamed: c.Expr = self._walk(e, values, self._count)
+        return renamed
+
     def inline(self, call: c.Call) -> c.Expr:
         """The body of a function that is not recursive, with its parameters bound to the arguments of a call."""
         return self._unfold(call, {}, 0)
@@ -69,7 +79,8 @@ class Unfolder:
         changes = {f.name: self._walk(getattr(node, f.name), values, call) for f in dataclasses.fields(node)}
         if call:
             changes |= {name: f"{getattr(node, name)}..{call}" for name in _BINDERS.get(type(node), ())}
-        return _at_key(dataclasses.replace(node, **changes))
+        substituted = dataclasses.replace(node, **changes)
+        return _at_key(substituted) if _is_cell_of(node, values) else substituted
 
     def _unfold(self, node: c.Call, values: Values, call: int) -> c.Expr:
         function = self.functions[node.name]
@@ -103,13 +114,28 @@ class Unfolder:
         self._list.append(copy)
 
 
-def _at_key(e: Any) -> Any:
-    """Simplify `{n: e for n in K}[k]` to e with k substituted for n."""
-    if isinstance(e, c.Op) and e.op == "map.at":
-        whole, key = e.args
-        if isinstance(whole, c.MapComp) and isinstance(key, c.Local | c.Lit):
-            return _put(whole.body, whole.var, key)
-    return e
+def _is_cell_of(node: object, values: Values) -> bool:
+    """Whether a node is `v[k]`, `v[k][l]` and so on, for a variable that is substituted."""
+    if not isinstance(node, c.Op) or node.op != "map.at":
+        return False
+    whole = node.args[0]
+    return whole.name in values if isinstance(whole, c.StateVar) else _is_cell_of(whole, values)
+
+
+def _at_key(cell: Any) -> Any:
+    """Simplify `{n: e for n in K}[k]` to e with k substituted for n, if k is certainly in K.
+
+    This drops the entries of the other keys. The map is the value of a variable, so their errors are met there.
+    """
+    whole, key = cell.args
+    if isinstance(whole, c.MapComp) and isinstance(key, c.Local | c.Lit) and _has_every_key(whole.type):
+        return _put(whole.body, whole.var, key)
+    return cell
+
+
+def _has_every_key(of: t.Type) -> bool:
+    """Whether every well-typed key is one of a map. Typing ignores ranges and capacities."""
+    return isinstance(of, t.Map) and isinstance(of.key, t.Sort | t.Enum | t.Bool)
 
 
 def _put(node: Any, name: str, value: c.Expr) -> Any:

@@ -142,7 +142,8 @@ def _settle_variable(
         out.init_where.append(op("set.in", BOOL, var.span, now, written))
         several = c.SetComp(t.Set(chosen.type), (*needed, gens[-1]), None, chosen, span=var.span)
         return dataclasses.replace(var, choices=several)
-    values[var.name] = constant
+    # A later variable reads this value below its own binders, and every field of a role binds the same `self`.
+    values[var.name] = unfolder.rename_apart(written, values)
     if not needed:
         return dataclasses.replace(var, init=constant)
     out.init_where.append(op("eq", BOOL, var.span, now, written))
