@@ -64,11 +64,13 @@ def optional(name: str, out: Lowered, span: Span) -> c.Block:
     return (c.If(_is_given(full, span), _spend(full, span), (), span=span),)
 
 
-def _reset_fields(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
+def reset_fields(role: Role, out: Lowered) -> list[c.Stmt]:
     """Statements that reset a node's volatile fields, and its stable fields whose `unless` flaw is enabled.
 
     An initial value that depends on other fields is computed from their current values.
     """
+    span = role.decl.span
+    node = c.Local(role.sort, role.decl.self_name, span=span)  # the name that the initial values use
     stmts: list[c.Stmt] = []
     fields = [d for d in role.decl.items if isinstance(d, s.VarDecl)]
     losable = {role.fields[n.name]: d.unless for d in fields for n in d.names}
@@ -122,7 +124,7 @@ def crashes(role: Role, out: Lowered) -> None:
     """Add the action `crash`, which loses volatile state, and for `restart later` the action `restart`."""
     span = role.decl.span
     node = c.Local(role.sort, role.decl.self_name, span=span)
-    lost = _reset_fields(role, node, out, span)
+    lost = reset_fields(role, out)
     cut = _empty_channels(role, node, out, span)
     # Such a crash would change nothing but its budget.
     if not lost and not cut and not role.separate_restart:

@@ -86,10 +86,13 @@ def _maps(kind: t.Map, role: Role, choices: c.Expr, span: Span) -> c.Expr:
 
 
 def in_order(out: Lowered) -> list[c.Var]:
-    """The variables, sorted so that each follows those its initial value uses. Raises SpecError on a cycle."""
+    """The variables, sorted so that each follows those its initial value uses. Raises SpecError on a cycle.
+
+    They have their initial values as written, also after `settle`: a crash evaluates those in a later state.
+    """
     table = tabulate_reads(out.functions)
-    known = {v.name: v for v in out.vars}
-    needs = {v.name: variables_read_by_table(v.init or v.choices, table) & known.keys() for v in out.vars}
+    known = {v.name: out.unsettled.get(v.name, v) for v in out.vars}
+    needs = {v.name: variables_read_by_table(v.init or v.choices, table) & known.keys() for v in known.values()}
     ordered: dict[str, c.Var] = {}
 
     def visit(name: str, above: tuple[str, ...]) -> None:
@@ -118,6 +121,7 @@ def settle(out: Lowered) -> None:
     settled: dict[str, c.Var] = {}
     for var in in_order(out):
         settled[var.name] = _settle_variable(var, unfolder, values, gens, out)
+    out.unsettled = {v.name: v for v in out.vars}
     out.vars = [settled[v.name] for v in out.vars]
 
 

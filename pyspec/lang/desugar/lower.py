@@ -41,6 +41,7 @@ class Lowered:
     names: Names
     found: list[Diagnostic] = field(default_factory=list)
     vars: list[c.Var] = field(default_factory=list)
+    unsettled: dict[str, c.Var] = field(default_factory=dict)  # `vars` before their initial values were made constant
     actions: list[c.Action] = field(default_factory=list)
     functions: list[c.Function] = field(default_factory=list)
     properties: list[c.Property] = field(default_factory=list)

@@ -22,12 +22,12 @@ from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
-from pyspec.lang.core.walk import descendants, variables_written
+from pyspec.lang.core.walk import descendants, expressions, variables_written
 from pyspec.lang.desugar.abstract_steps import Rewrite, Steps, bound_names
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.conformance import conj, fits
 from pyspec.lang.desugar.delays import forget_ages
-from pyspec.lang.desugar.faults import crashes, network_faults
+from pyspec.lang.desugar.faults import crashes, network_faults, reset_fields
 from pyspec.lang.desugar.forging import forge_action, forgeable
 from pyspec.lang.desugar.imported_models import mentions_crashes
 from pyspec.lang.desugar.lower import Lowered, op
@@ -114,11 +114,17 @@ def _switched_off(var: c.Var, below: Lowered) -> c.Expr | None:
 
 
 def _leave_out_ghosts(a: Abstract, below: Lowered, out: Lowered) -> None:
-    """Remove abstract ghost variables that the mapping omits and no step reads."""
+    """Remove abstract ghost variables that the mapping omits and no step reads.
+
+    Each step of what is left extends to a step with the ghosts, since their updates only compute values. An evaluation
+    error in such an update is a failure of the abstract protocol's own check, as a failed assertion is.
+    """
     ghosts = {v.name for v in below.vars if v.ghost and not _is_mapped(a, v.name, out)}
     if ghosts and len(ghosts) < len(below.vars):
         whole = Slice(tuple(below.vars), tuple(below.actions), tuple(below.functions))
-        left = sliced(whole, (*below.init_where, *below.assumptions.values()), ghosts)
+        # The crashes are not among the actions yet.
+        resets = tuple(tuple(reset_fields(r, below)) for r in below.names.roles.values() if _may_crash(r, a, below))
+        left = sliced(whole, (*below.init_where, *below.assumptions.values(), *expressions(resets)), ghosts)
         below.vars = list(left.vars)
         below.actions = list(left.actions)
 
