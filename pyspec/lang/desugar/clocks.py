@@ -28,7 +28,7 @@ from pyspec.lang.desugar.fairness import Fairness, Member
 from pyspec.lang.desugar.lower import Delay, Lowered, op
 from pyspec.lang.desugar.timers import ALWAYS, list_counting_guards, require_while_ticking
 from pyspec.lang.typing.infer import boolean, check
-from pyspec.lang.typing.names import Role
+from pyspec.lang.typing.names import Names, Role
 from pyspec.lang.typing.timer_reads import TIME, is_running, read_remaining
 from pyspec.lang.typing.timers import list_timers
 from pyspec.lang.typing.written_types import constant_env
@@ -112,7 +112,7 @@ def add_tick(out: Lowered) -> None:
             chosen = c.Local(value_type(every), f"rate_{role.sort.name.replace('.', '_')}", span=span)
             choices.append(c.Any(chosen.name, c.Domain(t.Set(chosen.type), every, span=span), None, span=span))
             rates[role.sort] = op("map.at", INT, span, chosen, node)
-        update, change = _count_down(var, role, node, rates.get(role.sort, slow), span)
+        update, change = _count_down(var, role, node, rates.get(role.sort, slow), out.names, span)
         updates.append(update)
         changes.append(change)
     guards = [] if out.ticking == ALWAYS else [c.When(out.ticking, span=span, purpose="ticking")]
@@ -123,7 +123,7 @@ def add_tick(out: Lowered) -> None:
     out.actions.append(c.Action(name, (), body, doc="A unit of real time passes.", span=span, timing="tick"))
 
 
-def _count_down(var: c.Var, role: Role, node: c.Local, rate: c.Expr, span: Span) -> tuple[c.Stmt, c.Expr]:
+def _count_down(var: c.Var, role: Role, node: c.Local, rate: c.Expr, names: Names, span: Span) -> tuple[c.Stmt, c.Expr]:
     """The assignment that counts a timer down at every node, and whether that changes it."""
     assert isinstance(var.type, t.Map)
     timer = op("map.at", value_type(var.type.value), span, c.StateVar(value_type(var.type), var.name, span=span), node)
@@ -132,7 +132,7 @@ def _count_down(var: c.Var, role: Role, node: c.Local, rate: c.Expr, span: Span)
         maps.append(("key..0", var.type.value))
         timer = op("map.at", TIME, span, timer, c.Local(value_type(var.type.value.key), "key..0", span=span))
     remaining = read_remaining(timer, span)
-    guards = list_counting_guards(var, role, node, span)
+    guards = list_counting_guards(var, role, node, names, span)
     less = op("some", TIME, span, op("max2", INT, span, op("sub", INT, span, remaining, rate), _ZERO))
     value: c.Expr = c.IfExpr(TIME, _join("and", [*guards, is_running(timer, span)], span), less, timer, span=span)
     changes = _join("and", [*guards, op("gt", BOOL, span, remaining, _ZERO)], span)

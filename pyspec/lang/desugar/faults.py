@@ -17,7 +17,9 @@ from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.initial import in_order
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.text.messages import closest
-from pyspec.lang.typing.names import Message, Role
+from pyspec.lang.typing.infer import boolean
+from pyspec.lang.typing.names import Message, Names, Role
+from pyspec.lang.typing.written_types import constant_env
 
 
 def _int(value: int, span: Span) -> c.Expr:
@@ -87,14 +89,20 @@ def reset_fields(role: Role, out: Lowered) -> list[c.Stmt]:
     return stmts
 
 
-def _switch(unless: tuple[s.Name, ...], out: Lowered) -> c.Expr:
+def _switch(unless: tuple[s.Expr, ...], out: Lowered) -> c.Expr:
     """The condition that one of the flaws after `unless` is enabled."""
-    for name in unless:
-        if name.name not in out.names.flaws:
-            message = f"`{name.name}` is not a flaw; `unless` names the flaws that make a stable field volatile"
-            raise error("E0203", message, name.span, closest(name.name, out.names.flaws))
-    switches = tuple(c.Const(BOOL, name.name, span=name.span) for name in unless)
+    switches = tuple(type_switch(flaw, out.names) for flaw in unless)
     return switches[0] if len(switches) == 1 else c.Op(BOOL, "or", switches, span=unless[0].span)
+
+
+def type_switch(flaw: s.Expr, names: Names) -> c.Expr:
+    """Type one flaw after `unless`, or the value that an import or a mapping gives for it."""
+    if not isinstance(flaw, s.Name):
+        return boolean(flaw, constant_env(names, "a flaw after `unless`"))
+    if flaw.name not in names.flaws:
+        message = f"`{flaw.name}` is not a flaw; `unless` names the flaws that make a stable field volatile"
+        raise error("E0203", message, flaw.span, closest(flaw.name, names.flaws))
+    return c.Const(BOOL, flaw.name, span=flaw.span)
 
 
 def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:

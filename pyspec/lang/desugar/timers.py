@@ -16,14 +16,14 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.typeops import BOOL, INT, value_type
-from pyspec.lang.desugar.faults import required
+from pyspec.lang.desugar.faults import required, type_switch
 from pyspec.lang.desugar.lower import Lowered, choose_name, node_guards, op, role_env
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.declare import Refined
 from pyspec.lang.typing.functions import suite_doc
 from pyspec.lang.typing.loops import block
-from pyspec.lang.typing.names import Env, Role
+from pyspec.lang.typing.names import Env, Names, Role
 from pyspec.lang.typing.reading import role_field, self_of
 from pyspec.lang.typing.timer_reads import TIME, is_running, read_remaining
 from pyspec.lang.typing.timers import list_timers
@@ -124,13 +124,13 @@ def _may_read_remaining(name: str, decls: Sequence[s.Decl]) -> bool:
     return any(id(use) not in skipped for use in uses) or any(isinstance(d, Refined) for d in decls)
 
 
-def list_counting_guards(var: c.Var, role: Role, node: c.Expr, span: Span) -> list[c.Expr]:
+def list_counting_guards(var: c.Var, role: Role, node: c.Expr, names: Names, span: Span) -> list[c.Expr]:
     """The conditions under which a timer of a node counts down. A volatile one starts again when its node restarts."""
     guards = []
     unless = list_timers(role)[var.name].unless
     if role.separate_restart and (unless or not var.stable):
         is_up = op("map.at", BOOL, span, c.StateVar(t.Map(role.sort, BOOL), f"{role.name}.up", span=span), node)
-        flaws = (c.Const(BOOL, flaw.name, span=span) for flaw in unless)
+        flaws = (type_switch(flaw, names) for flaw in unless)
         guards += [op("implies", BOOL, span, flaw, is_up) for flaw in flaws] or [is_up]
     if role.decl.byzantine:
         faulty = c.StateVar(t.Set(role.sort), f"{role.name}.byzantine", span=span)
@@ -142,7 +142,7 @@ def _add_elapse(var: str, role: Role, out: Lowered, span: Span) -> None:
     env, params, timer, path = _enter_timer(var, None, role, out, span)
     remaining = read_remaining(timer, span)
     guards = [] if out.ticking is None else [op("not", BOOL, span, out.ticking)]
-    guards += list_counting_guards(out.names.vars[var], role, self_of(env, span), span)
+    guards += list_counting_guards(out.names.vars[var], role, self_of(env, span), out.names, span)
     guards.append(op("gt", BOOL, span, remaining, c.Lit(INT, 0, span=span)))
     less = op("some", TIME, span, op("sub", INT, span, remaining, c.Lit(INT, 1, span=span)))
     body = (*(c.When(guard, span=span) for guard in guards), c.Assign(var, path, less, span=span))

@@ -223,8 +223,13 @@ class Renaming:
         keys = ((self._written_type if i < types else self._visit)(key, here) for i, key in enumerate(e.keys))
         return dataclasses.replace(e, keys=tuple(keys))
 
-    def _flaws(self, x: tuple[s.Name, ...], here: Local) -> tuple[s.Name, ...]:
-        return tuple(_named(flaw, self.declared) for flaw in x if flaw.name not in self.given)
+    def _flaws(self, x: tuple[s.Expr, ...], here: Local) -> tuple[s.Expr, ...]:
+        """The switches after `unless`. An argument or a mapping may turn one on, so only `false` is dropped."""
+        switches = (
+            self.given.get(flaw.name) or _named(flaw, self.declared) if isinstance(flaw, s.Name) else self.expr(flaw)
+            for flaw in x
+        )
+        return tuple(switch for switch in switches if not (isinstance(switch, s.Literal) and switch.value is False))
 
     def _other(self, x: Any, here: Local) -> Any:
         return _named(x, self.declared)

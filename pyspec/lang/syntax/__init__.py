@@ -174,6 +174,7 @@ class VarDecl(Decl):
     """A `var` or a role's field.
 
     `storage` is "var", "stable", "volatile" or "ghost". `unless` names the flaws that make a stable field volatile.
+    After linking, it has the value of each that an import or a mapping gives.
     """
 
     names: tuple[Name, ...]
@@ -182,7 +183,7 @@ class VarDecl(Decl):
     choices: Expr | None
     storage: str
     doc: str | None
-    unless: tuple[Name, ...] = ()
+    unless: tuple[Name | Expr, ...] = ()
 
 
 @tree_node
