@@ -70,3 +70,10 @@ def test_a_timer_that_an_argument_makes_volatile_stands_still_while_its_node_is_
     inner = "module inner(LOSES: bool)\nrole Disk:\n    restart later\n    stable timer t: 2 = 2 unless LOSES\n"
     text = f"import inner({argument})\nclocks tick\ninvariant still: all d in Disk: up(d) or d.t.remaining == 2"
     assert check(tmp_path, text, inner=inner) == code
+
+
+def test_a_scenario_cannot_rest_on_a_flaw_that_is_off_for_lack_of_a_model(tmp_path: Path) -> None:
+    inner = f"module inner\nflaw amnesia violates kept in big\n{disk()}{KEPT}"
+    text = "import inner\nscenario lost is impossible{}:\n    write\n    when exists d in Disk: d.saved == 0"
+    assert check(tmp_path, text.format(""), inner=inner) == 0
+    assert check(tmp_path, text.format(" unless amnesia"), inner=inner) == 2

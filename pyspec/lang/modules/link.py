@@ -165,6 +165,11 @@ def _without_flaws_that_lack_a_model(decls: tuple[s.Decl, ...], main: s.File, fi
     lacking = {d.name: d for d in imported if d.model is not None and d.model.name not in models}
     if not lacking:
         return decls
+    # A scenario does ask for the flaws after its `unless`, and makes a claim about each.
+    for asked in (flaw for d in decls if isinstance(d, s.ScenarioDecl) for flaw in d.unless):
+        if asked.name in lacking and (model := lacking[asked.name].model):
+            message = f"the flaw `{asked.name}` is off, because it needs the model `{model.name}`"
+            raise error("E0507", message, asked.span, "declare that model in this file")
     files.unimported_flaws.extend(f"{name} of {Path(d.span.file).stem}" for name, d in lacking.items())
     off = Renaming(given={name: s.Literal(False) for name in lacking})
     # By identity: a second flaw of the same name stays, and is still reported.
