@@ -88,3 +88,30 @@ def test_up_is_about_one_role(tmp_path: Path, test: str, code: int) -> None:
 def test_the_keys_of_a_map_do_not_depend_on_the_state_through_a_function(tmp_path: Path, top: str, code: int) -> None:
     text = f"var x: 0..2 = 0\ndef top(): {top}\ninvariant zero: {{k: k for k in 0..top()}}[0] == x"
     assert check(tmp_path, text).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("item", "action", "goal"),
+    [
+        ("restart later\n    cached: bool = false", "restart", "always eventually up(n)"),
+        ("timer t = 0", "timeout_t", "eventually not n.t.running"),
+        ("timer t = 0", "Node.timeout_t", "eventually not n.t.running"),
+        ("timer t: 1 = 1", "elapse_t", "eventually n.t.remaining == 0"),
+    ],
+)
+def test_fairness_in_a_module_with_an_alias_is_not_for_the_generated_actions_of_its_importer(
+    tmp_path: Path, item: str, action: str, goal: str
+) -> None:
+    role = f"role Node:\n    {item}\nliveness done: all n in Node: {goal}\n"
+    budget = ", crashes <= 1" if action == "restart" else ""
+    text = f"import inner as far\n{role}model ci:\n    Node = 1, far.Node = 1{budget}\n    expect violated done"
+    assert check(tmp_path, text, inner=f"module inner\n{role}fair {action}\n").exit_code == 0
+
+
+def test_fairness_in_a_module_with_an_alias_is_not_for_the_loss_of_its_importers_messages(tmp_path: Path) -> None:
+    sender = (
+        "message M via bag lossy\nvar sent: bool = false\naction go:\n    when not sent\n    sent = true\n    send M\n"
+    )
+    claim = "liveness gone: always eventually network.M == {}\n"
+    text = f"import inner as far\n{sender}{claim}model ci: expect violated gone"
+    assert check(tmp_path, text, inner=f"module inner\n{sender}{claim}fair lose_M\n").exit_code == 0

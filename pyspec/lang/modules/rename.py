@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import error
@@ -84,7 +84,8 @@ def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     full = {name: f"{alias}.{name}" for d in decls for name in declared(d)}
     cases = frozenset(full[case] for case in known.cases.values())
     change = Renaming(full, {}, known.uses(lambda name: full.get(name, name)), given, cases)
-    change = replace(change, actions=_role_actions(decls, alias), action_names=list_action_names(decls))
+    actions = _generated_actions(decls, alias) | _role_actions(decls, alias)
+    change = replace(change, actions=actions, action_names=list_action_names(decls))
     return tuple(change.apply(d) for d in decls)
 
 
@@ -98,14 +99,41 @@ def _role_actions(decls: Decls, alias: str) -> dict[str, str]:
     messages = {d.name for d in decls if isinstance(d, s.MessageDecl)}
     full: dict[str, str] = {}
     for role in (d for d in decls if isinstance(d, s.RoleDecl)):
-        parts = role.name.split(".")
         for item in role.items:
             if isinstance(item, s.ActionDecl):
-                spellings = (".".join((*parts[:count], item.name)) for count in range(len(parts) + 1))
-                full |= {name: f"{alias}.{name}" for name in spellings}
+                full |= _spell_action(role, item.name, alias)
             elif isinstance(item, s.HandlerDecl) and item.message.name in messages:
                 full[f"{role.name}.on_{item.message.name}"] = f"{alias}.{role.name}.on_{alias}.{item.message.name}"
     return full
+
+
+def _generated_actions(decls: Decls, alias: str) -> dict[str, str]:
+    """Like `_role_actions`, for the faults and the steps of timers that desugaring adds for these declarations."""
+    full: dict[str, str] = {}
+    for d in decls:
+        if isinstance(d, s.MessageDecl):
+            full |= {f"{fault}_{d.name}": f"{fault}_{alias}.{d.name}" for fault in ("lose", "duplicate")}
+        elif isinstance(d, s.RoleDecl):
+            for name in _list_generated(d):
+                full |= _spell_action(d, name, alias)
+    return full
+
+
+def _list_generated(role: s.RoleDecl) -> Iterator[str]:
+    yield "crash"
+    for item in role.items:
+        if isinstance(item, s.RestartItem):
+            yield "restart"
+        elif isinstance(item, s.PauseItem):
+            yield from ("pause", "resume")
+        elif isinstance(item, s.TimerDecl):
+            yield from (f"{step}_{item.names[0].name}" for step in ("timeout", "elapse"))
+
+
+def _spell_action(role: s.RoleDecl, action: str, alias: str) -> dict[str, str]:
+    parts = role.name.split(".")
+    spellings = (".".join((*parts[:count], action)) for count in range(len(parts) + 1))
+    return {name: f"{alias}.{name}" for name in spellings}
 
 
 def behind_aliases(imported: Decls, own: Decls) -> Renaming:
