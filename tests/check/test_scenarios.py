@@ -276,3 +276,13 @@ def test_prove_names_the_command_that_checks_the_scenarios(tmp_path):
     result = CliRunner().invoke(check_command.command, [str(path), *reason.split("`")[1].split()[3:], "--json"])
     verdicts = {prop["name"]: prop["verdict"] for prop in json.loads(result.stdout)["properties"]}
     assert verdicts == {"s": "violated", "t": "holds"}
+
+
+@pytest.mark.parametrize(("top", "code"), [(4, 0), (9, 1)])
+def test_a_scenario_is_searched_with_its_own_range_of_int(tmp_path, top: int, code: int) -> None:
+    path = tmp_path / "wide.pspec"
+    path.write_text(
+        "protocol wide\nvar x: int = 0\naction pick(v: int): x = v\nmodel ci: int in 0..1\n"
+        f"scenario high is impossible with int in 0..{top}:\n    pick\n    when x > 4\n"
+    )
+    assert run.check(path, engine="python", cache=False).exit_code == code

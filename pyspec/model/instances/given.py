@@ -26,7 +26,10 @@ class Constants(Protocol):
 
 
 class Given:
-    """The settings of a model block, and command-line overrides, which take precedence."""
+    """The settings of a model block, and command-line overrides, which take precedence.
+
+    Of two settings for the same thing the later one counts, because those of a flaw or a scenario are appended.
+    """
 
     def __init__(
         self, spec: core.Spec, model: core.Model, overrides: Mapping[str, Override], capped: bool = True
@@ -90,7 +93,7 @@ class Given:
 
     def integers(self, concretizer: Constants) -> ty.Range:
         """The range of a stored `int`."""
-        setting = next((line for line in self.model.settings if line.kind == "int"), None)
+        setting = next((line for line in reversed(self.model.settings) if line.kind == "int"), None)
         if setting is None or setting.value is None or setting.upper is None:
             return ty.Range(*DEFAULT_INT)
         low = concretizer.constant(setting.value)
