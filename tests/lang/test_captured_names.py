@@ -115,3 +115,23 @@ def test_fairness_in_a_module_with_an_alias_is_not_for_the_loss_of_its_importers
     claim = "liveness gone: always eventually network.M == {}\n"
     text = f"import inner as far\n{sender}{claim}model ci: expect violated gone"
     assert check(tmp_path, text, inner=f"module inner\n{sender}{claim}fair lose_M\n").exit_code == 0
+
+
+NAMESAKE = """sort Node
+var done: map[Node, bool] = {n: false for n in Node}
+action go(n in {n in Node where true}):
+    when not done[n]
+    done[n] = true
+"""
+
+
+@pytest.mark.parametrize(("claim", "code"), [("not done[k]", 0), ("done[k]", 1)])
+def test_the_set_of_a_parameter_may_bind_its_name(tmp_path: Path, claim: str, code: int) -> None:
+    text = f"{NAMESAKE}liveness can(k: Node): always ({claim} implies enabled(go(k)))\nmodel ci: Node = 2"
+    assert check(tmp_path, text).exit_code == code
+
+
+@pytest.mark.parametrize(("fair", "code"), [("fair go(n)", 0), ("", 1)])
+def test_the_set_of_a_parameter_of_a_refined_protocol_may_bind_its_name(tmp_path: Path, fair: str, code: int) -> None:
+    high = f"protocol high\n{NAMESAKE}assume goes(k: Node): weakly_fair(taken(go(k)))\n"
+    assert check(tmp_path, f"refines high\n{NAMESAKE}{fair}\nmodel ci: Node = 2", high=high).exit_code == code

@@ -46,7 +46,11 @@ class StateVar(Expr):
 
 @tree_node
 class Local(Expr):
-    """A parameter, a `let`, or a bound variable. A name is never shadowed; sibling scopes may use the same name."""
+    """A parameter, a `let`, or a bound variable: the innermost one of this name.
+
+    A user cannot shadow a name, but may use it again in a sibling scope. Desugaring can nest such scopes: the
+    condition for the loop `for n in {n in Node where p}` has the set below the loop's variable.
+    """
 
     name: str
 

@@ -10,7 +10,7 @@ the expression binds: callers pass literals, names from `Unfolder.fresh`, or the
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Any
 
 from pyspec.lang import core as c
@@ -149,6 +149,18 @@ def _put(node: Any, name: str, value: c.Expr) -> Any:
     return dataclasses.replace(
         node, **{f.name: _put(getattr(node, f.name), name, value) for f in dataclasses.fields(node)}
     )
+
+
+def rename_bound(node: Any, names: Container[str]) -> Any:
+    """An expression that binds `x..bound` wherever it bound an `x` of these names. None of them may be free in it."""
+    if isinstance(node, tuple):
+        return tuple(rename_bound(item, names) for item in node)
+    if not isinstance(node, c.Expr | c.Gen):
+        return node
+    changes = {f.name: rename_bound(getattr(node, f.name), names) for f in dataclasses.fields(node)}
+    holders = ("name",) if isinstance(node, c.Local) else _BINDERS.get(type(node), ())
+    changes |= {holder: f"{changes[holder]}..bound" for holder in holders if changes[holder] in names}
+    return dataclasses.replace(node, **changes)
 
 
 def expand_statements(block: c.Block, expand: Callable[[c.Stmt], Iterable[c.Stmt]]) -> c.Block:

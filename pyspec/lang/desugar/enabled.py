@@ -16,7 +16,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.action_names import declared_name, find_actions, find_role_actions
-from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.substitute import Unfolder, rename_bound
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants
@@ -209,11 +209,13 @@ def over_arguments(
         body = _received_by(body, node)
         given = {f"{n}..0" if n == node else n: k for n, k in given.items()}
     found = condition(body)
-    for p in reversed(action.params):
+    for at, p in reversed(list(enumerate(action.params))):
+        # A set may bind the name of its own or a later parameter, and all given ones are in scope in the function.
+        domain = rename_bound(p.domain, {later.name for later in action.params[at:]} & given.keys())
         if p.name not in given:
-            found = c.Quant(BOOL, "exists", p.name, p.domain, found, span=action.span)
-        elif not (isinstance(p.domain, c.Domain) and p.domain.of == p.type):
-            within = c.Op(BOOL, "set.in", (c.Local(p.type, p.name, span=p.domain.span), p.domain), span=p.domain.span)
+            found = c.Quant(BOOL, "exists", p.name, domain, found, span=action.span)
+        elif not (isinstance(domain, c.Domain) and domain.of == p.type):
+            within = c.Op(BOOL, "set.in", (c.Local(p.type, p.name, span=domain.span), domain), span=domain.span)
             found = within if found is TRUE else c.Op(BOOL, "and", (within, found), span=action.span)
     return tuple(given.items()), found
 

@@ -2,9 +2,9 @@
 
 It evaluates constants during instantiation, explains properties, and is the oracle for the generated model.
 
-Binders write into the scope's own table of locals and never restore it. That is safe because the core never shadows a
-name, and each call gets a new table. Sets are gone through in canonical order, so that the result of `choose` and
-`fold`, and the first error met, do not depend on hashing.
+Each binder writes into its own copy of the table of locals, because desugaring may put a binder below another of the
+same name. Sets are gone through in canonical order, so that the result of `choose` and `fold`, and the first error met,
+do not depend on hashing.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class Scope:
 
     def bind(self, /, **names: Value) -> Scope:
         """This scope with more local names."""
-        return replace(self, locals={**self.locals, **names})
+        return Scope(self.state, self.next, self.functions, {**self.locals, **names}, self.cycle, self.depth)
 
 
 def evaluate(expr: core.Expr, scope: Scope) -> Value:
@@ -90,8 +90,9 @@ def _evaluate_if(expr: core.IfExpr, scope: Scope) -> Value:
 
 
 def _evaluate_let(expr: core.LetExpr, scope: Scope) -> Value:
-    scope.locals[expr.name] = evaluate(expr.value, scope)
-    return evaluate(expr.body, scope)
+    inner = scope.bind()
+    inner.locals[expr.name] = evaluate(expr.value, scope)
+    return evaluate(expr.body, inner)
 
 
 def evaluate_items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
@@ -102,9 +103,10 @@ def evaluate_items(expr: core.Expr, scope: Scope) -> tuple[Value, ...]:
 
 def _evaluate_quant(expr: core.Quant, scope: Scope) -> Value:
     decisive = expr.kind == "exists"
+    inner = scope.bind()
     for item in evaluate_items(expr.domain, scope):
-        scope.locals[expr.var] = item
-        if evaluate(expr.body, scope) == decisive:
+        inner.locals[expr.var] = item
+        if evaluate(expr.body, inner) == decisive:
             return decisive
     return not decisive
 
@@ -112,50 +114,56 @@ def _evaluate_quant(expr: core.Quant, scope: Scope) -> Value:
 def _evaluate_set_comp(expr: core.SetComp, scope: Scope) -> Value:
     members: set[Value] = set()
 
-    def visit(depth: int) -> None:
+    def visit(depth: int, outer: Scope) -> None:
         if depth < len(expr.gens):
-            for item in evaluate_items(expr.gens[depth].domain, scope):
-                scope.locals[expr.gens[depth].var] = item
-                visit(depth + 1)
-        elif expr.cond is None or evaluate(expr.cond, scope):
-            members.add(evaluate(expr.body, scope))
+            inner = outer.bind()
+            for item in evaluate_items(expr.gens[depth].domain, outer):
+                inner.locals[expr.gens[depth].var] = item
+                visit(depth + 1, inner)
+        elif expr.cond is None or evaluate(expr.cond, outer):
+            members.add(evaluate(expr.body, outer))
 
-    visit(0)
+    visit(0, scope)
     return frozenset(members)
 
 
 def _evaluate_seq_comp(expr: core.SeqComp, scope: Scope) -> Value:
     items = []
+    inner = scope.bind()
     for item in evaluate_items(expr.gen.domain, scope):
-        scope.locals[expr.gen.var] = item
-        if expr.cond is None or evaluate(expr.cond, scope):
-            items.append(evaluate(expr.body, scope))
+        inner.locals[expr.gen.var] = item
+        if expr.cond is None or evaluate(expr.cond, inner):
+            items.append(evaluate(expr.body, inner))
     return tuple(items)
 
 
 def _evaluate_map_comp(expr: core.MapComp, scope: Scope) -> Value:
     assert isinstance(expr.type, ty.Map)
     pairs = {}
+    inner = scope.bind()
     for key in values_of(expr.type.key):
-        scope.locals[expr.var] = key
-        pairs[key] = evaluate(expr.body, scope)
+        inner.locals[expr.var] = key
+        pairs[key] = evaluate(expr.body, inner)
     return Map(pairs)
 
 
 def _evaluate_choose(expr: core.Choose, scope: Scope) -> Value:
+    inner = scope.bind()
+
     def test(item: Value) -> bool:
-        scope.locals[expr.var] = item
-        return expr.cond is None or evaluate(expr.cond, scope) is True
+        inner.locals[expr.var] = item
+        return expr.cond is None or evaluate(expr.cond, inner) is True
 
     return operators.choose(evaluate_items(expr.domain, scope), test)
 
 
 def _evaluate_fold(expr: core.Fold, scope: Scope) -> Value:
     value = evaluate(expr.init, scope)
+    inner = scope.bind()
     for item in evaluate_items(expr.domain, scope):
-        scope.locals[expr.acc] = value
-        scope.locals[expr.var] = item
-        value = evaluate(expr.body, scope)
+        inner.locals[expr.acc] = value
+        inner.locals[expr.var] = item
+        value = evaluate(expr.body, inner)
     return value
 
 
