@@ -167,9 +167,11 @@ OTHERS = "var a: map[Node, bool] = {n: exists m in Node: m != n for n in Node}\n
     [
         ("sort Node\n" + OTHERS + "var b: map[Node, bool] = {m: a[m] for m in Node}", "b[x]"),
         (
-            "sort Node\nvar all_nodes: set[Node] = {n for n in Node}\n"
-            "var a: map[Node, set[Node]] = {n: all_nodes for n in Node}\n"
-            "var b: map[Node, set[Node]] = {k: a[k] for k in Node}",
+            (
+                "sort Node\nvar all_nodes: set[Node] = {n for n in Node}\n"
+                "var a: map[Node, set[Node]] = {n: all_nodes for n in Node}\n"
+                "var b: map[Node, set[Node]] = {k: a[k] for k in Node}"
+            ),
             "b[x] == Node",
         ),
         (

@@ -24,3 +24,10 @@ def test_nor_within_tuples_and_records(ordered) -> None:
             for item in ordered(frozenset(map(make, values))):
                 (part,) = {type(x) for x in (item._values if isinstance(item, Rec) else item)} - ({int} - {kind})
                 assert part is kind
+
+
+def test_the_cases_of_a_union_have_the_order_of_their_own_specification(ordered) -> None:
+    for wrap in (lambda case: case, lambda case: (7, (case,)), lambda case: Rec("r", ("a",), (frozenset({case}),))):
+        for names in (("Early", "Late"), ("Late", "Early")):
+            items = [wrap(Rec(name, (), (), index)) for index, name in enumerate(names)]
+            assert all(got is wanted for got, wanted in zip(ordered(frozenset(items)), items, strict=True))
