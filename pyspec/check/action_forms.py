@@ -3,6 +3,9 @@
 The order of statements counts only where one reads the other's result: the form of an expression includes the earlier
 assignments to the variables that it reads. Of a variable that is no ghost and is assigned to once, only that fact is
 kept. It then has its value of the next state, and the comparison of runs looks at those.
+
+A difference in form is reported even if the meaning is the same. So whatever decides an update must be a part of its
+form, and a part too many costs only a needless report.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Each property, assumption, fairness condition, assertion, flaw, scenario and restriction of the model becomes a
 `Definition`, made of normal forms. Definitions with equal forms cancel out, and those that are left are reported.
+
+Only cancelling can hide a change. It needs all aspects to be equal, and equal normal forms mean the same
+(`normal_forms.py`). Names are ignored, and equal definitions count once, only where no verdict goes by the name.
 """
 
 from __future__ import annotations

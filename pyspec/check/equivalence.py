@@ -3,6 +3,10 @@
 Two instances with the same variables have the same behaviours if they have the same initial states, and the same
 successors in every state that the original reaches. Steps that change nothing are ignored. With fairness or `taken`, it
 also matters which action takes a step, and with which arguments.
+
+By induction along a run, the mutant then reaches only those states, so the original's are enough to compare. An action
+that is equal and calls no changed function has the same steps in both, and is run once. An evaluation error in the
+mutant is a difference, and an unfinished search gives no answer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Joins two versions with the same variables into one instance that has the actions of both."""
+"""Joins two versions with the same variables into one instance that has the actions of both.
+
+If the versions have the same initial states, and the same successors in each state that both reach, they have the same
+runs. Merging two actions must therefore not merge different steps: they must be equal up to bound names, and a function
+that differs, or calls one that does, gets a new name first. Only sorts that are symmetric in both stay so.
+"""
 
 from __future__ import annotations
 

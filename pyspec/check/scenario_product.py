@@ -4,6 +4,11 @@ It has one more variable, the position: the number of lines that the run has pas
 the actions that fit it. A step or a condition moves the position past its line, and a step of a gap leaves it at the
 gap. A gap may be empty, so a line is also enabled at the gaps just before it. A goal for each step and condition says
 that some run gets past it. So any engine can decide a scenario, and only the gaps have many states.
+
+"Impossible" needs every run that fits to be a run of the product. The copies only gain tests of the position and of the
+line's arguments. The view is dropped, and a search that a limit cuts is undecided. Fairness and the other properties
+are dropped because they select no finite run. A gap keeps the guards "new": the tick that they leave out changes
+nothing, and a further forged copy can be forged just before the step that needs it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Finds what a scenario asks for and its model rules out in every state, such as an argument outside its range."""
+"""Finds what a scenario asks for and its model rules out in every state, such as an argument outside its range.
+
+It is asked only about a scenario that no run fits, and a finding can only turn its `holds` into `unknown`. It does not
+find every such line; the result names the line that no run gets past, so that the reader can judge.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Checks that a protocol's behaviour does not depend on ghost variables, which is what allows slicing them away."""
+"""Checks that no guard, choice or assignment to a real variable reads a ghost variable.
+
+The condition of an `if` and the set of a parameter are not examined, so a ghost can still decide a step through them.
+`slicing.py` does not rely on this check: it keeps every ghost that a remaining statement or parameter reads.
+"""
 
 from __future__ import annotations
 

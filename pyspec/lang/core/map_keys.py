@@ -1,4 +1,8 @@
-"""What is known without evaluation about the keys of a map literal, in a specification or in an instance."""
+"""What is known without evaluation about the keys of a map literal, in a specification or in an instance.
+
+Keys are compared as text, which is one to one on the values of a type. What has no text here is None, and equals no key
+of a type, so in doubt a literal keeps its check.
+"""
 
 from __future__ import annotations
 

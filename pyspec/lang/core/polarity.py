@@ -52,6 +52,11 @@ class Polarity:
         return NONE.union(*(self.of(p.domain) for p in action.params), self._block(action.body, {}))
 
     def _block(self, block: c.Block, outer: Locals) -> Signs:
+        """The polarities of the runs of a block.
+
+        A guard or a choice only adds or removes runs. A condition of `if`, the set of a loop and a stored value replace
+        a run by another, so they have both polarities. An assertion does neither: `forging_choice.py` examines it.
+        """
         found, known = NONE, dict(outer)
         for stmt in block:
             if isinstance(stmt, c.Let):
@@ -140,6 +145,7 @@ def _operands(e: c.Op) -> str:
     """The polarity of each operand. For some operators it is known only if the other is a literal, `{}` or a type."""
     if e.op in ("eq", "ne"):
         if any(isinstance(arg, c.Domain) and isinstance(arg.of, t.Sort | t.Enum | t.Bool) for arg in e.args):
+            # No set exceeds such a type, so `S == T` says `T <= S`. A set of integers can outgrow a range.
             return "+" if e.op == "eq" else "-"
         if any(isinstance(arg, c.SetLit) and not arg.items for arg in e.args):
             return "-" if e.op == "eq" else "+"

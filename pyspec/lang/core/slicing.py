@@ -1,4 +1,9 @@
-"""Slicing: removes the ghost variables and functions that a protocol's steps do not need."""
+"""Slicing: removes the ghost variables and functions that a protocol's steps do not need.
+
+Nothing that is left reads a removed variable: `sliced` takes every variable back that something still reads, until none
+is. So it needs no promise about ghosts, and may be given any variables. Guards, choices and assertions all stay, so the
+slice has the same steps on the other variables. Only the evaluation errors of the removed statements are lost.
+"""
 
 from __future__ import annotations
 

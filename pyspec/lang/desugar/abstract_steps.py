@@ -1,6 +1,10 @@
 """Turns the actions and expressions of an abstract protocol into predicates over the values of a refinement mapping.
 
 An action becomes a predicate by symbolic execution of its body.
+
+A refinement passes if some predicate is true, so none may be true of more steps than its action has. Each path keeps
+all its guards and choices, and ends by comparing every variable. Only assertions are left out, which select no step.
+`refine.py` adds the test that stored values fit their types.
 """
 
 from __future__ import annotations

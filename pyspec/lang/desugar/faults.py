@@ -78,6 +78,7 @@ def reset_fields(role: Role, out: Lowered) -> list[c.Stmt]:
     losable = {role.fields[n.name]: d.unless for d in fields for n in d.names}
     # In the order of dependence, so that a field that is computed from another sees it after its reset.
     for var in in_order(out):
+        # A field with `in SET` has no one initial value, and by the language's definition keeps the one that it has.
         if var.role != role.name or var.kind != "field" or not isinstance(var.init, c.MapComp):
             continue
         unless = losable[var.name]

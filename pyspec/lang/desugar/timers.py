@@ -114,6 +114,9 @@ def _may_read_remaining(name: str, decls: Sequence[s.Decl]) -> bool:
     """Whether a timer's name is used other than to declare, set, cancel or handle it, or to ask whether it runs.
 
     A refining protocol may read it too, and that must not be refused the steps.
+
+    Without such a use, `elapse_T` is left out. It changes only the remaining time, and an untimed timeout does not wait
+    for that. Names are matched without their scopes, so in doubt the steps are added.
     """
     nodes = list(list_nodes(tuple(decls)))
     harmless: list[s.Expr] = [node.timer for node in nodes if isinstance(node, s.TimerStmt | s.TimeoutDecl)]

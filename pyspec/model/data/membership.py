@@ -1,4 +1,8 @@
-"""Rewrites `x in TYPE` componentwise when the type is too large to enumerate, as in `state in map[Node, 0..99]`."""
+"""Rewrites `x in TYPE` componentwise when the type is too large to enumerate, as in `state in map[Node, 0..99]`.
+
+The value is well typed, so it has the type's shape, and only ranges and capacities are left to test. Each rewriting is
+an equivalence. Where one is missing, the test stays as it is, and `instance.py` refuses to search it (E0714).
+"""
 
 from __future__ import annotations
 

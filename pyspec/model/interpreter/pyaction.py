@@ -203,6 +203,7 @@ def negated(cond: core.Expr) -> core.Expr:
     """The negation of a condition, simplified for readability."""
     if isinstance(cond, core.Op) and cond.op == "not":
         return cond.args[0]
+    # These compare only totally ordered values. Inclusion of sets is another operator.
     if isinstance(cond, core.Op) and cond.op in _OPPOSITE:
         return dataclasses.replace(cond, op=_OPPOSITE[cond.op])
     return core.Op(cond.type, "not", (cond,), span=cond.span)

@@ -1,4 +1,8 @@
-"""Enumerates the steps of an action, and the silent steps that a log does not record."""
+"""Enumerates the steps of an action, and the silent steps that a log does not record.
+
+Every state that comes from here is reached by steps of the model. Skipping a step that fails, or one that `largest`
+would find only in a second pass, loses explanations of a log and adds none.
+"""
 
 from __future__ import annotations
 
