@@ -83,11 +83,6 @@ def _atom(type: str, index: int, name: str) -> Atom:
     return made
 
 
-#: The position with which each name of a case was first seen in this process, and the names that have had another.
-_POSITIONS: dict[str, int] = {}
-_MOVED: set[str] = set()
-
-
 class Rec:
     """A record, message or union case. Fields are read as attributes, or by `[name]` for names such as `from`.
 
@@ -105,8 +100,6 @@ class Rec:
 
     def __init__(self, name: str, names: tuple[str, ...], values: Iterable[Value], index: int = 0) -> None:
         kept = tuple(values)
-        if _POSITIONS.setdefault(name, index) != index:
-            _MOVED.add(name)
         store = object.__setattr__
         store(self, "_name", name)
         store(self, "_names", names)
@@ -117,8 +110,6 @@ class Rec:
     @staticmethod
     def hashed_late(name: str, names: tuple[str, ...], values: tuple[Value, ...], index: int = 0) -> Rec:
         """Build a record whose hash is computed on first use, because it is costly and may never be needed."""
-        if _POSITIONS.setdefault(name, index) != index:
-            _MOVED.add(name)
         made = object.__new__(Rec)
         for slot, value in (("_name", name), ("_names", names), ("_values", values), ("_index", index)):
             object.__setattr__(made, slot, value)
@@ -327,41 +318,43 @@ def sort_key(value: Value) -> Key:
 
 def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     """The elements of a set in canonical order."""
-    if has_moved_case(items):
-        return tuple(sorted(items, key=sort_key))
     return _ordered(items, element_types(items))
 
 
-def has_moved_case(items: frozenset[Value]) -> bool:
-    """Whether an equal set may have another order, so that no cache may supply this one's.
+def element_types(items: frozenset[Value]) -> object:
+    """A part of a cache key that separates sets which Python considers equal, such as {0, 1} and {false, true}.
 
-    Equality ignores the position of a case, and two specifications in one process may list their cases differently.
+    Equality also ignores the position of a case, and two specifications in one process may list theirs differently.
     """
-    return bool(_MOVED) and not _MOVED.isdisjoint(_name_records(items))
+    for first in items:
+        types = _signature(first) if first is not None else frozenset(map(type, items))
+        if _has_inner_records(items):
+            return types, frozenset([(record._name, record._index) for record in _list_records(items)])
+        return types, frozenset([(item._name, item._index) for item in items if isinstance(item, Rec)])
+    return None
 
 
 @functools.lru_cache(maxsize=1 << 16)
-def _name_records(items: frozenset[Value]) -> frozenset[str]:
-    """The names of the records and cases in a set, at any depth."""
-    names = set()
+def _has_inner_records(items: frozenset[Value]) -> bool:
+    """Whether a record or case stands inside an element of a set. Equal sets agree on that."""
+    return len(_list_records(items)) > sum(isinstance(item, Rec) for item in items)
+
+
+def _list_records(items: frozenset[Value]) -> list[Rec]:
+    """The records and cases in a set, at any depth."""
+    records = []
     todo = list(items)
-    while todo:
-        value = todo.pop()
+    for value in todo:  # the list grows
         if isinstance(value, Rec):
-            names.add(value._name)
+            records.append(value)
             todo += value._values
+        elif isinstance(value, (Atom, int, str)) or value is None:
+            continue
         elif isinstance(value, Mapping):
             todo += (*value, *value.values())
-        elif isinstance(value, Iterable) and not isinstance(value, str):
+        elif isinstance(value, Iterable):
             todo += value
-    return frozenset(names)
-
-
-def element_types(items: frozenset[Value]) -> object:
-    """A part of a cache key that separates sets which Python considers equal, such as {0, 1} and {false, true}."""
-    for first in items:
-        return _signature(first) if first is not None else frozenset(map(type, items))
-    return None
+    return records
 
 
 @functools.lru_cache(maxsize=1 << 16)

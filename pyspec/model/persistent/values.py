@@ -14,7 +14,7 @@ from typing import Any
 import immutables
 
 from pyspec.lang.core import types as ty
-from pyspec.model.data.values import Atom, Bag, Map, Persistent, Rec, Value, element_types, has_moved_case, sort_key
+from pyspec.model.data.values import Atom, Bag, Map, Persistent, Rec, Value, element_types, sort_key
 from pyspec.model.persistent.vector import Vector
 
 #: Sequences up to this length are plain tuples.
@@ -362,8 +362,6 @@ def _order(value: Value) -> Any:
 
 def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     """The elements of a set in canonical order."""
-    if has_moved_case(items):
-        return tuple(sorted(items, key=_order))
     return _ordered(items, element_types(items))
 
 
