@@ -149,3 +149,13 @@ def test_a_new_operator_written_for_plain_values_works(
     monkeypatch.setitem(OPERATORS, name, Operator(types, name, f"rt.{name}"))
     monkeypatch.setitem(pyexpr.OPERATORS, name, pyexpr._by_record(f"rt.{name}"))
     check_operator(name)
+
+
+@pytest.mark.parametrize("place", ["m[0][k]", "m[k][0]"])
+def test_an_assignment_outside_the_keys_of_a_map_of_maps_is_an_evaluation_error(place: str) -> None:
+    declared = "var m: map[0..1, map[0..1, bool]] = {a: {b: false for b in 0..1} for a in 0..1}"
+    model = FastModel(instantiate(load_text(f"protocol grid\n{declared}\naction go(k: 0..2): {place} = true\n")))
+    (state,) = model.initial()
+    assert len(list(model.run("go")(state, 1))) == 1
+    with pytest.raises(EvaluationError, match="not a key"):
+        list(model.run("go")(state, 2))

@@ -15,6 +15,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.walk import descendants
+from pyspec.model.data.domains import needs_check
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.generate import Generated, ModuleWriter
 from pyspec.model.interpreter.layout import Code, call, listed, quoted, text, tupled
@@ -164,7 +165,9 @@ class FastActions(ActionWriter):
         first = statement.path[0] if statement.path else None
         of = self.types[statement.var]
         if len(statement.path) == 2 and isinstance(of, ty.Map) and isinstance(of.value, ty.Map):
-            return self._in_map_of_maps(statement, old)
+            # The short form looks its keys up without a check.
+            is_total = not needs_check(of.key) and not needs_check(of.value.key)
+            return self._in_map_of_maps(statement, old) if is_total else self._deep(statement, old)
         simple = first is None or (len(statement.path) == 1 and isinstance(of, ty.Map))
         return super()._stored(statement, old) if simple else self._deep(statement, old)
 
