@@ -34,6 +34,15 @@ def holds_all(to: Dom, dom: Dom) -> bool:
     return d.join(to, dom) == to
 
 
+def widen_for_shift(code: V, bits: int) -> str:
+    """The text of a named code, as the left operand of a shift whose count or result has up to so many bits.
+
+    A small constant is written as a C `int`, and a shift beyond the 31 bits of that is undefined. Any other named code
+    is a `U`. The suffix is added only where it is needed, since the text is the key of a saved search (keys.py).
+    """
+    return f"{code.text}ULL" if code.text.isdigit() and bits > 31 else code.text
+
+
 def _int(em: Em, value: V, to: Any, span: Span) -> V:
     have = value.dom
     assert isinstance(have, d.DInt)
@@ -184,7 +193,8 @@ def _mask(em: Em, value: V, to: Any, span: Span) -> V:
         shift = have.item.lo - to.item.lo
         if not fit:
             return V("((U)0)", to)
-        return V(f"({value.text} {'<<' if shift >= 0 else '>>'} {abs(shift)})", to)
+        mask = widen_for_shift(value, max(have.item.card, to.item.card))
+        return V(f"({mask} {'<<' if shift >= 0 else '>>'} {abs(shift)})", to)
     out = empty_set(em, to)
     with each(em, value) as item:
         add_to_set(em, out, convert(em, item, to.item, span))

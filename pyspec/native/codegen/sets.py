@@ -10,7 +10,7 @@ from pyspec.lang.core import types as t
 from pyspec.native.codegen import unbuilt
 from pyspec.native.codegen.bind import over
 from pyspec.native.codegen.common import Emit, args_of
-from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, set_size
+from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, set_size, widen_for_shift
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, INT_MIN
@@ -48,7 +48,7 @@ def _c(value: int) -> str:
 def _holds(em: Em, item: V, many: V) -> str:
     dom: Any = many.dom
     if isinstance(dom, d.DSet) and dom.kind == "mask":
-        return f"({many.text} >> {em.types.code(dom.item, item.text)} & 1)"
+        return f"({widen_for_shift(many, dom.item.card or 0)} >> {em.types.code(dom.item, item.text)} & 1)"
     if isinstance(dom, d.DSet) and dom.kind == "wide":
         return f"wide_in({many.text}.w, {em.types.code(dom.item, item.text)})"
     return f"{em.types.function('has', dom)}(&{many.text}, &{em.cell(item)})"

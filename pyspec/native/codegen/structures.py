@@ -9,7 +9,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as t
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.native.codegen.cases import decided
-from pyspec.native.codegen.convert import as_key, convert, empty_set, get_part, make_none, make_prod
+from pyspec.native.codegen.convert import as_key, convert, empty_set, get_part, make_none, make_prod, widen_for_shift
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
@@ -55,7 +55,7 @@ def is_case(value: V, index: int) -> str:
     if dom.rep == "struct":
         return f"({value.text}.tag == {index})"
     if not dom.dense:
-        return f"({value.text} >> {dom.payload} == {index})"
+        return f"({widen_for_shift(value, dom.payload)} >> {dom.payload} == {index})"
     first, size = dom.bases[index], dom.cases[index].card or 0
     return f"({value.text} - {first}ULL < {size}ULL)"
 

@@ -1,0 +1,33 @@
+"""An operand of generated code keeps its value: it is wide enough for a shift, and a later store does not change it."""
+
+import pytest
+
+from tests.native.meanings import violated
+
+pytestmark = pytest.mark.compiler
+
+MEMBERS = ", ".join(f"k{number}" for number in range(40))
+
+
+def test_a_small_constant_set_is_shifted_in_64_bits() -> None:
+    text = f"""protocol shifts
+enum Kind: {MEMBERS}
+union Packet: Small(n: 0..3) | Large(n: 0..1_000_000_000_000)
+const HIGH: set[0..50] = {{40}}
+const MIDDLE: set[0..50] = {{31}}
+const GOOD: set[Kind] = {{k0, k1}}
+const PING: Packet = Small(1)
+var high, middle: set[0..50] = {{}}
+var kind: Kind = k0
+action change:
+    high = HIGH
+    middle = MIDDLE
+    kind = k32
+action test:
+    let packet = PING
+    assert packet is Small
+invariant stored: 40 not in high
+invariant member: kind in GOOD
+invariant no_sign: len(middle) <= 1
+"""
+    assert violated(text) == {"stored", "member"}
