@@ -31,3 +31,19 @@ invariant member: kind in GOOD
 invariant no_sign: len(middle) <= 1
 """
     assert violated(text) == {"stored", "member"}
+
+
+@pytest.mark.parametrize("of", ["set[0..2000, 3]", "set[0..99]"], ids=["array", "wide mask"])
+def test_a_loop_over_subsets_does_not_see_its_own_stores(of: str) -> None:
+    text = f"""protocol parts
+var items: {of} = {{}}
+var count: 0..9 = 0
+action count_members:
+    when count == 0
+    items = {{1, 2}}
+    for part in subsets(items):
+        items = {{}}
+        count += len(part)
+invariant few: count != 4
+"""
+    assert violated(text) == {"few"}

@@ -221,6 +221,8 @@ class over:
         base = em.named(emit(em, e.args[0]))
         dom = base.dom
         assert isinstance(dom, d.DSet)
+        if self.copy and dom.rep == "struct" and em.state != "c":  # `c`, the state before the step, is never written
+            base = copy_of(em, base)
         if dom.cap > 16:
             em.fail_if(f"{set_size(base)} > 16", "capacity", e.span)
         self.most = 1 << min(dom.cap, 16)
