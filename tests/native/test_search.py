@@ -173,6 +173,28 @@ class Interrupt:
             raise KeyboardInterrupt
 
 
+def test_a_saved_search_that_does_not_stop_in_time_is_incomplete(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It cannot be saved among its initial states. The first of them is fine, and the violation is in the last."""
+    text = """protocol slow_start
+var x: 0..100_000 in 0..100_000
+var y: 0..100_000 in 0..100_000
+init where (x + y) % 200_000 == 0
+invariant small: x == 0
+"""
+    interrupt = Interrupt()
+
+    def after_the_first_state(distinct: int, generated: int, *_: int) -> None:
+        if generated:
+            interrupt()
+
+    monkeypatch.setattr(engine, "GRACE", 0.0)
+    slow = instantiate(load_text(text))
+    result = engine.check(slow, threads=1, draft=True, checkpoint=str(tmp_path), progress=after_the_first_state)
+    assert (result.verdict, result.stopped_by) == ("incomplete", "interrupt")
+
+
 @pytest.mark.parametrize("stop", [{"max_seconds": 0.3}, {"max_states": 300_000}, {"progress": Interrupt}])
 @pytest.mark.parametrize("threads", [1, 2])
 @pytest.mark.sampled(2)

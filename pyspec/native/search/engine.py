@@ -248,6 +248,7 @@ def _watch(
     """
     clock, wait = FirstOften(asked.checkpoint_seconds), 0.005
     left: float | None = None  # when to stop waiting
+    reason = S_TIME  # of the request to stop
     while True:
         try:
             if left is None and (code.lasts() or pauses.is_due(code.used())):
@@ -265,6 +266,8 @@ def _watch(
             wait = min(wait * 2, POLL)
             now = time.perf_counter()
             if left is not None and now > left:
+                # A saved search counts as stopped only after its checkpoint. Without a reason it would look complete.
+                search.stop(reason, at_once=True)
                 search.abandoned = True
                 break
             if asked.progress:
@@ -276,7 +279,8 @@ def _watch(
             if left is None and asked.checkpoint and clock.due():
                 search.checkpoint()
         except KeyboardInterrupt:
-            search.stop(S_INTERRUPT, at_once=left is not None)
+            reason = S_INTERRUPT
+            search.stop(reason, at_once=left is not None)
             left = time.perf_counter() + (GRACE if left is None else HURRY)
     return {}
 
