@@ -166,6 +166,7 @@ class Monitor:
                 if violated and predicate in left:
                     left.remove(predicate)
         on_steps = list(self._on_steps)
+        unchanged: set[str] = set()
         slots = self._model.attributes
         for number, (_, group) in enumerate(groupby(witness.steps, key=lambda step: step.observation)):
             taken = []
@@ -177,8 +178,7 @@ class Monitor:
                 changed = {name for name in written if getattr(state, slots[name]) != getattr(before, slots[name])}
                 taken.append((step, before, state, changed))
             for predicate in list(on_steps):
-                relevant = [row for row in taken if not predicate.reads.isdisjoint(row[3])]
-                if self._check_steps(predicate, relevant, results):
+                if self._check_steps(predicate, taken, unchanged, results):
                     on_steps.remove(predicate)
             changed = changed.union(*[row[3] for row in taken])
             # After the first evaluation, a property keeps its value until a variable that it reads changes.
@@ -191,11 +191,25 @@ class Monitor:
                     self._decide(predicate, state, witness.steps[-1].observation, results)
         return results
 
-    def _check_steps(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], results: Replay) -> bool:
-        """Record the first of an observation's steps that violates a step property, and return whether one does."""
-        for step, before, after, _ in taken:
+    def _check_steps(
+        self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], unchanged: set[str], results: Replay
+    ) -> bool:
+        """Record the first of an observation's steps that violates a step property, and return whether one does.
+
+        A step that changes nothing that the property reads can violate it too, as with `x' > x`. But several such steps
+        in a row give the same result, so only the first is evaluated. `unchanged` has the properties that held for one.
+        """
+        changing = [not predicate.reads.isdisjoint(changed) for _, _, _, changed in taken]
+        for (step, before, after, _), changes in zip(taken, changing, strict=True):
+            if changes:
+                unchanged.discard(predicate.name)
+            elif predicate.name in unchanged:
+                continue
+            else:
+                unchanged.add(predicate.name)
             if self._decide(predicate, before, step.observation, results, after):
-                results.violations[-1] = results.violations[-1]._replace(between_views=len(taken) > 1)
+                between_views = not changes or sum(changing) > 1
+                results.violations[-1] = results.violations[-1]._replace(between_views=between_views)
                 return True
         return False
 

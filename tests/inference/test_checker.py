@@ -398,3 +398,12 @@ invariant agree: all a, b in Node, k in 1..min(len(a.log), len(b.log)): a.log[k 
     assert check(checker, *steps, (last, {"log": [True, True]}, ())).verdict == "accepted"
     outcome = check(checker, *steps, (last, {"log": [True, False]}, ()))
     assert (outcome.verdict, outcome.index, outcome.invariant) == ("violated", 5, "agree")
+
+
+def test_a_step_property_is_evaluated_on_a_step_that_changes_nothing_that_it_reads(make):
+    """Once the server has counted, every step must make it count again. The client's second step does not."""
+    text = COUNTER + "step urgent: all s in Server: s.count == 1 implies s.count' == 2\n"
+    checker = make("set", text=text)
+    assert check(checker, client(1), client(2), server(1, 1, 0), server(2, 2, 1)).verdict == "accepted"
+    outcome = check(checker, client(1), server(1, 1, 0), client(2), server(2, 2, 2))
+    assert (outcome.verdict, outcome.invariant, outcome.index) == ("violated", "urgent", 2)
