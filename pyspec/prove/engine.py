@@ -460,6 +460,9 @@ class _Proof:
 
     def _by_induction_after_all(self, tasks: list[tuple[Obligation, Task]]) -> None:
         """Tries induction for the conjuncts that were derived from an invariant which turned out to be unproved."""
+        steps = {part.label for part in self.problem.step_parts}
+        if any(item.result.part in steps and item.result.by == "the others" for item in self.items):
+            return  # that step property may rest on such a conjunct after the step, and the induction may assume it
         sound = resting(item.result for item in self.items)
         weak = {part.label for part in self.problem.parts if part.prop.kind != "lemma"} - sound
         derived = {i.result.part for i in self.items if i.result.kind == "follows" and weak & {*i.result.core}}

@@ -1,11 +1,13 @@
-"""Proofs that conjuncts are defined may not depend on each other in a cycle."""
+"""Proofs about one state or one step may not depend on each other in a cycle."""
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 import pytest
 
 from pyspec.lang import load_text
-from pyspec.prove.engine import Options, prove
+from pyspec.prove.engine import Options, _Proof, prove
 
 pytestmark = pytest.mark.solver
 
@@ -48,3 +50,28 @@ def test_a_cycle_that_cannot_be_avoided_is_named():
         "two is defined without assuming one",
     ]
     assert {prop.name: prop.fate for prop in result.properties}["user"] == "depends"
+
+
+def test_an_invariant_is_not_proved_from_a_step_property_that_was_derived_from_it(monkeypatch):
+    """All four properties are false. Any attempt may time out or use only some hypotheses; here the test says which."""
+    text = """protocol p
+var x, source: int = 0
+action spoil: source = 1
+action copy: x = source
+lemma clean: source == 0
+invariant zero: x == 0
+invariant low: x <= 0
+step stays_low: x' <= 0
+"""
+    make_task = _Proof._task
+
+    def choose_hypotheses(proof, obligation, attempts, *until):
+        about_both_states = [label for label, _ in obligation.hypotheses].count("low") == 2
+        if obligation.name.startswith("stays_low") and not about_both_states:
+            attempts = ()
+        unused = {"zero": {"stays_low"}, "low": {"clean"}, "stays_low": {"clean", "zero"}}
+        return make_task(proof, obligation.without(unused.get(obligation.name.split()[0], ())), attempts, *until)
+
+    monkeypatch.setattr(_Proof, "_task", choose_hypotheses)
+    result = prove(load_text(text), options=replace(OPTIONS, cti_seconds=0.0))
+    assert [prop.name for prop in result.properties if prop.fate == "proved"] == []
