@@ -3,6 +3,9 @@
 A crash erases such steps, or the node never comes back, or answers to different messages leave the same view. So only a
 later change of a receiver tells which they were.
 The fast search then picks one of the endings that are listed here, and follows the run again.
+
+An ending consists of steps of the specification, and the run is followed again with it. So the limits here can only
+leave a change unexplained; they cannot make a run accepted.
 """
 
 from __future__ import annotations

@@ -60,6 +60,7 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
         if kind == "crash":
             view = None
         elif node not in down and not sent and index not in senders and (view is None or view is views.get(node)):
+            # The specification stutters. What the node received stays in `received` for its next change.
             continue
         change = Change(index, node, view or (), received.pop(node, ()), bool(causes), sent or index in senders)
         if view is None:

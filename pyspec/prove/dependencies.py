@@ -1,4 +1,8 @@
-"""Dependencies of proofs: which conjuncts are inductive together, and which properties each proof uses."""
+"""Dependencies of proofs: which conjuncts are inductive together, and which properties each proof uses.
+
+A proof's dependencies are its unsatisfiable core. A core may have more than the proof needs, which can only lose a
+proof. Conjuncts may rest on each other across a step, as induction allows; within one state they may not.
+"""
 
 from __future__ import annotations
 

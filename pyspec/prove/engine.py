@@ -3,6 +3,11 @@
 Every obligation gets a quick attempt first. A conjunct that an action does not preserve may still follow from the
 others. For the remaining ones, small instances are searched for counterexamples, and only obligations without a
 counterexample get the full time limit.
+
+Only "unsat" closes an obligation. The order of the phases, their time limits and the search for counterexamples decide
+only whether and how soon that happens. What can make a proof wrong is a cycle: a proof may assume any conjunct in the
+state before a step, but what it assumes about the same state or step must not rest on its goal. `_following`,
+`_failing` and `_reopen_cycles` keep to that, and tests/prove/test_cycles.py tests it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Has cvc5 solve the exported script of each proved obligation again. z3 has no part in that."""
+"""Has cvc5 solve the exported script of each proved obligation again. z3 has no part in that.
+
+A script has the negated goal and the hypotheses that the proof used, so "unsat" confirms the proof with any options.
+This checks the solver. It does not check the encoding, which made the script.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Combines the results of obligations into a verdict for each property and for the whole proof."""
+"""Combines the results of obligations into a verdict for each property and for the whole proof.
+
+A property is proved only if every obligation of the proof was generated, its own are proved, and the conjuncts that
+they use are inductive. So a property without obligations had only goals that folded to true; none was lost when time
+ran out.
+"""
 
 from __future__ import annotations
 

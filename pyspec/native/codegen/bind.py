@@ -421,6 +421,7 @@ def fold(em: Em, e: core.Fold) -> V:
             after = d.join(dom, value.dom)
             if after == dom:
                 em.line(f"{name} = {convert(em, value, dom, e.span).text};")
+        # Only the attempt in which the domain did not grow is kept, so the accumulator holds every value of the body.
         if after == dom:
             break
         em.fallible = before

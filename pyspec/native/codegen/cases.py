@@ -1,4 +1,9 @@
-"""Tracks the possible cases of union values under conditions, so that reading a field after a test needs no check."""
+"""Tracks the possible cases of union values under conditions, so that reading a field after a test needs no check.
+
+What is known is kept for an operand, not for a name, so a name that is bound again inherits nothing. It stays true
+because the operand of a local name does not change while the name is in scope: statements bind copies, and an
+expression stores nothing. A function's body starts without knowledge (`Em.body`), since all its callers share it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Generates C that checks invariants, goals and step properties, skipping those whose inputs are unchanged."""
+"""Generates C that checks invariants, goals and step properties, skipping those whose inputs are unchanged.
+
+A property is skipped in three cases, none of which hides a violation. It is decided already, or not asked for. Or it
+reads no variable that differs from a state that was checked: the thread's previous one, or the predecessor of a state
+beyond a limit. Or a memo has the exact bits that it reads, and these are stored only after an evaluation without a
+finding and without an error. Step properties are never skipped for being unchanged, since a stuttering step can violate
+one.
+"""
 
 from __future__ import annotations
 

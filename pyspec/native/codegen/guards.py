@@ -1,4 +1,8 @@
-"""Hoists conditions out of the inner loops of nested quantifiers and of action parameters."""
+"""Hoists conditions out of the inner loops of nested quantifiers and of action parameters.
+
+A condition moves only if it does not use the inner variables, and if neither it nor anything that it passes can fail.
+If it is false, the skipped iterations would have had no result and no error. tests/native/test_reuse.py has the cases.
+"""
 
 from __future__ import annotations
 

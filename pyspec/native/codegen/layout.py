@@ -3,6 +3,9 @@
 Fixed-size variables are split into cells that never straddle a word. The others (pools, bags, long sequences) follow as
 a bit stream whose length depends on their contents, so generous capacities cost nothing. Trailing zero words are
 dropped.
+
+Invariant: two states are equal exactly if their packed words are. Each value has one code, sets and bags are sorted,
+unused cells are not written, and a collection begins with its length, so a stream shows where it ends.
 """
 
 from __future__ import annotations

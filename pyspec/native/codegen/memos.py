@@ -1,4 +1,8 @@
-"""Computes the bits of a packed state that an expression reads, as the key of a memo table (runtime/memo.h)."""
+"""Computes the bits of a packed state that an expression reads, as the key of a memo table (runtime/memo.h).
+
+A key has all bits of each variable that is read, also through functions, and a value has one packed form. So equal keys
+mean equal values. A variable in the bit stream has no fixed place, and what reads one gets no memo.
+"""
 
 from __future__ import annotations
 

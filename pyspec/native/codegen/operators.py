@@ -1,6 +1,9 @@
 """Generates C for the built-in operators, with an entry for each key of `pyspec.lang.core.operators.OPERATORS`.
 
 Boolean, integer and order operators are here; the rest are in `sets` and `sequences`.
+
+Invariant: an operand's domain holds every value that it can have. Checks for overflow, division by zero and range are
+left out only where the intervals exclude the error, so each operator must return an interval that is wide enough.
 """
 
 from __future__ import annotations

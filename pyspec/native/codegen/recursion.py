@@ -2,6 +2,9 @@
 
 Each function of a cycle becomes one C function. The domains of its arguments and result are found as a fixed point:
 the bodies are emitted again, with wider domains, until every call and every result fits.
+
+Only the code of the last round is kept, and no domain grew in that round. So no conversion of an argument or a result
+narrows it.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 A *scope* is the unit of undo: the body of an action for one choice of parameters, or one branch of a choice. It tracks
 the variables written since it began. A run that is abandoned before any write simply continues with the next choice.
+
+Invariant: outside `Run.dirty`, the next state `n` equals the current state `c`. So an expression reads `c` until the
+first store, and only dirty variables are packed again. A loop marks what its body writes before the body is emitted,
+since a later iteration reads what an earlier one wrote. The operand of a struct may be a part of `n` itself: whatever
+is used after a store must be copied first (`let`, the domain of `for`), or be restored by then (the domain of `any`).
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ which that element is marked and the others are anonymous (or, in a second round
 swapped without changing the state may stay in any order. For the remaining ties every order is tried, and the least
 packed state is taken. So two states have the same representative exactly if one is a permutation of the other, up to
 MOST_ARRANGEMENTS in runtime/common/symmetry.c.
+
+The representative is always a permutation of the state, so a poor signature costs only time. Which sorts may be
+permuted is decided in `pyspec.model.instances.symmetry`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""C types for domains, and the small functions that generated code needs on each: compare, pack, unpack, insert."""
+"""C types for domains, and the small functions that generated code needs on each: compare, pack, unpack, insert.
+
+The cells of a struct beyond its length, and those of the other cases of a union, hold arbitrary bytes. So comparing and
+packing visit only the cells in use. A collection that is full stops the search (E_ROOM); it never drops an item.
+"""
 
 from __future__ import annotations
 

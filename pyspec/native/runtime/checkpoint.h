@@ -1,7 +1,11 @@
 /* Checkpoints: everything needed to resume a killed search, written between two chunks while all threads wait.
  *
  * The folder holds states.log (append-only), run-0, run-1, ... (immutable once written) and `checkpoint`. That file has the
- * valid length and the checksum of each of the others, ends with its own checksum, and is replaced atomically. */
+ * valid length and the checksum of each of the others, ends with its own checksum, and is replaced atomically.
+ *
+ * Unless a finding ends the search, every known state has then been expanded, or lies in a chunk of `now` or `next`
+ * that is saved with it. Findings are saved too, since no state is checked twice. search/saved.py ensures that the
+ * resumed search asks the same. */
 #ifndef PYSPEC_CHECKPOINT_H
 #define PYSPEC_CHECKPOINT_H
 #include "search.h"

@@ -6,7 +6,11 @@
  * own weights of actions and its own idle nodes, since no one choice suits every bug.
  *
  * Invariant: every kept state is a successor of its parent, which is within the limits, or is an initial state. So a finding
- * has a run. A trial depends on its seed and sizes alone: it has a Search of its own, which only holds findings. */
+ * has a run. A trial depends on its seed and sizes alone: it has a Search of its own, which only holds findings.
+ *
+ * A trial may drop any state, successor or feature, and its hashes may collide. That only costs findings:
+ * search/guided.py reports no property as holding for want of one, and has the interpreter replay each. See
+ * test_it_never_passes_and_leaves_nothing_in_the_cache. */
 #ifndef PYSPEC_GUIDED_H
 #define PYSPEC_GUIDED_H
 
@@ -200,6 +204,7 @@ static int try_actions(Cx *cx, Guide *k) {
         cx->g->fired[action] += k->offers != 0;
     }
     cx->tap = NULL;
+    /* Without an offer every action was tried. A successor that the walk passed over is still a successor. */
     if (CHECK_DEADLOCK && !k->offers && !k->passed_over && undecided(cx, P_DEADLOCK) && !model_terminal(cx, &cx->cur))
         found(cx, P_DEADLOCK, 0, NULL);
     return k->offers != 0;
@@ -292,6 +297,8 @@ static void walk(Cx *cx, Guide *k, uint32_t at, U longest) {
             visit(cx, k, at); /* back from beyond a limit */
         }
     }
+    /* Frees the end of the walk. Features, findings and `closest` refer only to states below `needed`, and a parent
+     * lies below its child. */
     k->top = k->needed;
 }
 

@@ -2,7 +2,12 @@
  * only if a variable that they read differs from the thread's previous state (codegen/calls.py).
  *
  * An entry is valid only under the stamp of its state, so nothing is ever cleared. No state has stamp 0, so nothing is
- * cached outside process() in search.h and live_expand() in live.h. */
+ * cached outside process() in search.h and live_expand() in live.h.
+ *
+ * Why a result may be kept: a function has no effects, and its value depends only on its arguments and on the variables
+ * in its mask. Variables 64 apart share a bit, which only drops more results. A result is stored after the body has
+ * run, so an evaluation error is never cached. While an action writes nxt, stamp[1] is 0, and a call on nxt is
+ * evaluated anew. tests/native/test_reuse.py compares searches with and without all this. */
 #ifndef PYSPEC_ONCE_H
 #define PYSPEC_ONCE_H
 

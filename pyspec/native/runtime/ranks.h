@@ -1,7 +1,9 @@
 /* One rank of a distributed search (search/ranks.py). It owns the states that hash to it, and has one thread.
  *
  * Successors that belong to other ranks wait in one outbox for each. Across ranks, a log position is position * ranks +
- * rank. A state of several words has two independent fingerprints in the table, and is new unless both are present. */
+ * rank. A state of several words has two independent fingerprints in the table, and is new unless both are present.
+ *
+ * Dropping a successor that was sent recently, or an initial state of another rank, loses nothing: its owner has it. */
 #ifndef PYSPEC_RANKS_H
 #define PYSPEC_RANKS_H
 #include <unistd.h>

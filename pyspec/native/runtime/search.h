@@ -1,4 +1,9 @@
-/* The model-specific part of the search (see common/levels.c): checks and expands one state, and records findings. */
+/* The model-specific part of the search (see common/levels.c): checks and expands one state, and records findings.
+ *
+ * Invariant: a state is left out only if its fingerprint is known or it is beyond a limit, and it is checked before it
+ * is expanded. An evaluation error skips the rest of one action or property. That is safe because the error is itself a
+ * finding that ends the search, even with keep_going. E_ROOM is no error of the model: it stops the search, and
+ * search/compiled.py raises. */
 #ifndef PYSPEC_SEARCH_H
 #define PYSPEC_SEARCH_H
 #include "cx.h"
@@ -206,6 +211,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     cx->item = 0;
     cx->failed = 0;
     check_state(cx);
+    /* After bad_state the search ends with this level, and level_end() discards its successors anyway. */
     if (!expand || cx->g->bad_state) return;
     cx->expanded++;
     memcpy(&cx->nxt, &cx->cur, sizeof(S));

@@ -1,7 +1,9 @@
 /* Adds a successor to the search: counts it, checks step properties and applies limits.
  *
  * The successor is packed into the thread's batch, and its table slot is prefetched. A full batch is drained, by which time
- * the slots are in the cache. This hides the cache misses that dominate a naive search. */
+ * the slots are in the cache. This hides the cache misses that dominate a naive search.
+ *
+ * Step properties and limits see the real successor. Only what is stored is replaced by its representative. */
 #ifndef PYSPEC_SUCCESSOR_H
 #define PYSPEC_SUCCESSOR_H
 
@@ -97,8 +99,10 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
     cx->generated++;
     cx->successors++;
     cx->nw = e->w;
+    /* A step property is a predicate of the two states alone, so another action with the same successor adds nothing. */
     if (REUSE && (N_STEPS || HAS_SYMMETRY) && repeated(cx->handed, W_MAX, cx->stamp[0], e->w, n)) return;
     if (N_STEPS) take_steps(cx);
+    /* A successor that equals cur is stored already, and needs no representative. */
     if (REUSE && HAS_SYMMETRY && e->w[0] == cx->cw[0] && n == cx->cn && !memcmp(e->w, cx->cw, n * sizeof(U))) cx->stamp[1] = 0;
     else admit(cx, e, n);
 }

@@ -1,7 +1,11 @@
 /* One open-addressing table of 64-bit fingerprints, shared by all threads: linear probing from the fingerprint's high bits.
  *
  * High bits as the index keep the table nearly sorted by fingerprint. So it doubles in place, from the top down, without a
- * second table; it is written to a sorted run on disk in one pass; and a sorted run is looked up in it sequentially. */
+ * second table; it is written to a sorted run on disk in one pass; and a sorted run is looked up in it sequentially.
+ *
+ * Two states with one fingerprint count as one, so the second is missed. States of one word cannot collide (mix() in
+ * base.h); for the others search/outcome.py reports the probability. table_mark() misses states by design, and
+ * search/kinds.py lets no property hold after it. */
 #ifndef PYSPEC_TABLE_H
 #define PYSPEC_TABLE_H
 

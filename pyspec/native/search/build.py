@@ -2,6 +2,8 @@
 
 A cached library is used only if its checksum matches. It is installed by an atomic rename, so concurrent and killed
 runs are safe.
+
+The key covers the source, the whole runtime, the compiler's command and flags, and the platform.
 """
 
 from __future__ import annotations

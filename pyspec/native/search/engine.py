@@ -118,6 +118,7 @@ def _check(
     options = replace(
         asked,
         threads=_threads(instance, asked.threads),
+        # A cycle of representatives need not be a cycle of states, and fairness tells the nodes apart.
         symmetry=asked.symmetry and not lively,
         whole=asked.whole or lively,  # liveness is decided on the whole graph
         checkpoint=folder,

@@ -3,6 +3,9 @@
 If the C code cannot decide a property (too many fair steps or formulas, or an undefined formula), the interpreter
 builds the graph, for up to LARGEST states. Beyond that the verdict is `unknown`, unless a part of the graph shows a
 violation.
+
+"Holds" needs the whole graph of a complete search. Of a partial graph, callers keep only the violations
+(`pyspec.check.partial_graph`).
 """
 
 from __future__ import annotations

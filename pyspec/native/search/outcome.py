@@ -1,4 +1,9 @@
-"""Builds the CheckResult of a finished or stopped search."""
+"""Builds the CheckResult of a finished or stopped search.
+
+A property without a finding holds only if the search saw every state. Every other way to end must show in `ended`: a
+reason to stop, an evaluation error, a violation without `keep_going`, a fair cycle found in a pause, or states that
+still wait after the properties that were asked for were decided.
+"""
 
 from __future__ import annotations
 

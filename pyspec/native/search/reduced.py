@@ -1,4 +1,9 @@
-"""Searches with partial-order reduction where that is sound, and otherwise in full, with a note that says why."""
+"""Searches with partial-order reduction where that is sound, and otherwise in full, with a note that says why.
+
+The reduction keeps every run but for the order of invisible steps (reduction/). What that argument does not cover is
+excluded in advance (`_obstacle`), or checked by extra lemmas in the same search. Liveness can only be shown to hold,
+since a cycle of the reduced graph need not be fair. In each doubtful case the full search decides.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Runs random walks in generated code (runtime/walk.h). The interpreter replays and shortens their counterexamples."""
+"""Runs random walks in generated code (runtime/walk.h). The interpreter replays and shortens their counterexamples.
+
+Walks are a sample, so their limits and their approximate count of states can only cost findings.
+"""
 
 from __future__ import annotations
 

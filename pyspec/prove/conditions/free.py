@@ -2,6 +2,8 @@
 
 A proof for any size covers all constants that satisfy the assumptions. A model fixes one value for each, and a
 counterexample may need another.
+
+That changes what is claimed, so it serves only the search for counterexamples and lemmas, and no proof rests on it.
 """
 
 from __future__ import annotations

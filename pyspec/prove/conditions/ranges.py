@@ -1,4 +1,8 @@
-"""Derives constraints on the constants from the variables' types, which must not be empty."""
+"""Derives constraints on the constants from the variables' types, which must not be empty.
+
+These are assumptions about the constants, and not facts. A proof lists those that it used, and `pyspec.prove.models`
+names each model in which one is false.
+"""
 
 from __future__ import annotations
 

@@ -3,7 +3,11 @@
  * Under a memory budget the table cannot keep doubling. A full table is written to disk as a sorted run and cleared. From
  * then on "new" only means "not in the table". At the end of a level, or before the next run is written, the runs are
  * scanned in order against the nearly sorted table, and the level's states that occur in a run are dropped from the log
- * (delayed duplicate detection: Stern and Dill 1998). */
+ * (delayed duplicate detection: Stern and Dill 1998).
+ *
+ * Invariant: a record is dropped only if its fingerprint is in a run. The level being built is filtered before the
+ * table becomes a run, so no state is dropped because of its own entry. The earlier copy is in the log, and is
+ * expanded. */
 #define RUN_BUFFER 8192
 
 void spill_fault(Search *g, int e) {

@@ -1,4 +1,7 @@
-/* The representative of a state under permutations of sorts: see codegen/symmetry.py. */
+/* The representative of a state under permutations of sorts: see codegen/symmetry.py.
+ *
+ * Whatever the signatures say, the result is s packed under some permutation. So a collision of signatures, or the
+ * limit on arrangements, can leave two states of one orbit apart, but cannot join states of different orbits. */
 #include "../symmetry.h"
 
 /* The number of a permutation: the ranks in lexicographic order of its parts, combined. */

@@ -1,4 +1,7 @@
-/* The threads of a search and their barrier. */
+/* The threads of a search and their barrier.
+ *
+ * A level ends, and a checkpoint or a pause happens, only when every thread is between two chunks and has drained its
+ * batch. So no successor is then held by a thread alone. Only the table may grow or spill in the middle of a chunk. */
 
 /* Generated code keeps whole states on the stack. Threads get 8 MiB on Linux by default, but 512 KiB on macOS. */
 #define STACK_BYTES ((size_t)8 << 20)
