@@ -115,3 +115,34 @@ def test_shards_of_the_last_release_are_read(name, failures, root, tmp_path, mon
     assert guarded(["merge", *files, "--junit", "j.xml"]) == 1
     failed = [case.get("name") for case in ET.parse("j.xml").iter("testcase") if case.find("failure") is not None]
     assert failed == failures
+
+
+def test_merge_lists_what_the_run_as_a_whole_skipped(shard, capsys):
+    def report(*words):
+        assert guarded([*words]) in (0, 3)
+        return json.loads(capsys.readouterr().out)
+
+    Path("p3.pspec").unlink()
+    Path("unused.pspec").write_text("module unused\nconst TOP: int = 1\n")
+    # The first entry is in every shard; the second only in that of p2, which has more than two states.
+    cut_short = ["--snapshot", "s", "--update-snapshot", "--no-cache", "--max-states", "2"]
+    for options, claim in (([], "unused.pspec"), (cut_short, "snapshot of p2")):
+        whole = report(*CHECK, *options)
+        assert claim in whole["skipped"][-1]["claim"]
+        for number in (1, 2):
+            Path(f"{number}.json").write_text(json.dumps(report(*CHECK, *options, "--shard", f"{number}/2")))
+        merged = report("merge", "1.json", "2.json", "--json")
+        for field in ("checked", "assumed", "skipped", "exit_code"):
+            assert merged[field] == whole[field]
+        guarded(["merge", "1.json", "2.json"])
+        assert whole["skipped"][-1]["claim"] in capsys.readouterr().out
+
+
+def test_merge_names_the_file_that_kept_the_shards_from_passing(shard, capsys):
+    Path("p3.pspec").unlink()
+    Path("Other.cfg").write_text("INIT Init\nNEXT Next\n")
+    for number in (1, 2):
+        assert guarded([*CHECK, "--tla", "--shard", f"{number}/2"]) == 3
+        Path(f"{number}.json").write_text(capsys.readouterr().out)
+    assert guarded(["merge", "1.json", "2.json", "--json"]) == 3
+    assert [failure["name"] for failure in json.loads(capsys.readouterr().out)["failures"]] == ["Other.cfg"]

@@ -184,6 +184,7 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     if shard:
         label = shard.label(paths, (plan.base.decides(), plan.with_flaws, strict, bool(snapshot), plan.update))
         label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": plan.update}
+        label["skipped"] = of_run.to_json()["skipped"]  # no report of a search has these, so `merge` cannot derive them
         report = {**portable(report, mine), "shard": label}
     return CheckRun(
         exit_code=result.exit_code,

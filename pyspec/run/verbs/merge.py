@@ -13,13 +13,13 @@ from itertools import zip_longest
 from typing import Any, cast
 
 from pyspec.base.diagnostics import error
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.text import read_text
 from pyspec.run.reports import diagnostics, exits, outcomes, story, summary, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.schema import ModelReport
-from pyspec.run.reports.scope import join_reports, write_summary
+from pyspec.run.reports.scope import join_reports, write_scope, write_summary
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search.mutation import MutantResult
 from pyspec.run.search.shards import FORM
@@ -86,7 +86,9 @@ def _merge_check(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     flawed = sorted((group for shard in shards for group in shard["flaws"]), key=lambda group: group["file"])
     strict = shards[0]["shard"]["strict"]
     drift = [line for shard in shards for line in shard["shard"]["drift"]]
-    result = _combine([*outcomes.of_check(reports, flawed, strict=strict), *_check_snapshot(shards, drift)], shards)
+    checks = [*outcomes.of_check(reports, flawed, strict=strict), *_check_snapshot(shards, drift)]
+    of_run = VerdictScope(skipped=_list_skipped_by_run(shards))
+    result = _combine([*checks, *outcomes.of_skipped(of_run.to_json(), "check", checks)], shards)
     for report in reports:
         if report["exit_code"]:
             problems = [diagnostics.from_json(problem) for problem in report["errors"]]
@@ -95,9 +97,17 @@ def _merge_check(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     out.print()
     write_summary(out, join_reports(reports, flawed))
     table.show(out, summary.summary_rows(reports, flawed, strict), summary.COLUMNS)
+    write_scope(out, of_run)
     for line in drift:
         out.print(plain(line))
-    return _conclude(result, out, check.to_json(reports, flawed, result, strict), reports)
+    data = check.to_json(reports, flawed, result, strict)
+    data["skipped"] += of_run.to_json()["skipped"]
+    return _conclude(result, out, data, reports)
+
+
+def _list_skipped_by_run(shards: Sequence[ShardJson]) -> tuple[SkippedClaim, ...]:
+    """What the shards skipped outside their searches. Each lists the same unchecked files, which count once."""
+    return tuple(dict.fromkeys(claim for shard in shards for claim in VerdictScope.from_json(shard["shard"]).skipped))
 
 
 def _check_snapshot(shards: Sequence[ShardJson], drift: Sequence[str]) -> list[Outcome]:
