@@ -229,3 +229,34 @@ def test_a_written_capacity_kills_a_mutant_that_exceeds_it(tmp_path: Path) -> No
     text = "protocol p\nvar log: seq[bool] = []\naction add:\n    when len(log) < 8\n    log += [true]\n"
     found = mutate(tmp_path, "--jobs", "1", "-c", "capacity seq=8", text=text)
     assert fate_of(found, "add", "became `<=`") == "killed"
+
+
+#: With `<=`, `start` takes a detour that leaves the limit. It still reaches the goal, as the model `whole` shows.
+DETOUR = """protocol detour
+var x: 0..3 = 0
+var done: bool = false
+action start:
+    when x == 0
+    x = 1 if x < 0 else 2
+action cross:
+    when x == 1
+    x = 2
+action finish:
+    when x == 2
+    done = true
+reachable goal: done
+model ci: BOUND
+model whole
+"""
+
+
+@pytest.mark.parametrize(("bound", "by"), [("limit x != 1", "limit"), ("view (x >= 2, done)", "view")])
+def test_a_goal_that_a_bound_hides_kills_no_mutant(tmp_path: Path, bound: str, by: str) -> None:
+    (tmp_path / "p.pspec").write_text(DETOUR.replace("BOUND", bound))
+    result = run.mutate(tmp_path / "p.pspec", jobs=1)
+    (detour,) = (m for m in result.mutants if m.line == 6 and "`<=`" in m.what)
+    assert (detour.fate, detour.by) == ("unfinished", by)
+    assert f"unfinished (a goal is not reached within the {by}" in result.text
+    fates = mutate(tmp_path, "--jobs", "1", "--then", "whole", text=DETOUR.replace("BOUND", bound))
+    assert fate_of(fates, "start", "`<=`") == "survived"
+    assert fate_of(fates, "finish", "removed") == "killed"

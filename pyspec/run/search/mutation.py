@@ -52,7 +52,7 @@ FATES = ("killed", "survived", "unfinished", "same counts", "equivalent")
 
 @dataclass(frozen=True)
 class MutantResult:
-    """The outcome of one mutant. `by` names the property that killed it, or the limit that stopped its search.
+    """The outcome of one mutant. `by` names the property that killed it, or what left its search unfinished.
 
     `fate` is "killed", "survived", "unfinished", "equivalent" (it has the original's behaviours in every model that was
     searched) or "same counts" (as many states, and steps of each action, in a model too large to compare behaviours).
@@ -227,6 +227,8 @@ def _fate(
     if result.error and _killer(result) == result.error.code and result.error.message.endswith(TOO_MANY_SUBSETS):
         # Without its guard a certificate has more votes than any engine can try. No property has objected to that.
         return _Searched(_named(request, mutant, "unfinished", result.error.code))
+    if result.verdict == "violated" and not _killer(result) and (bound := _name_bound(result)):
+        return _Searched(_named(request, mutant, "unfinished", bound))
     if result.verdict == "violated":
         return _Searched(_named(request, mutant, "killed", _killer(result)))
     if result.verdict != "holds":
@@ -282,8 +284,15 @@ def _counts(result: CheckResult) -> object:
 
 
 def _killer(result: CheckResult) -> str:
-    broken = [p.name for p in result.properties if p.verdict == "violated"]
+    """The violated properties, or else the error. A goal does not count if it may be reached beyond a bound."""
+    sees_all = not _name_bound(result)
+    broken = [p.name for p in result.properties if p.verdict == "violated" and (sees_all or p.kind != "reachable")]
     return ", ".join(broken) or (result.error.code if result.error else "")
+
+
+def _name_bound(result: CheckResult) -> str:
+    """The setting of the model that may have kept reachable states from a search; empty if none did."""
+    return "limit" if result.limited else "view" if result.viewed else ""
 
 
 def _explain(fate: MutantResult) -> MutantResult:

@@ -118,6 +118,8 @@ def _percent(part: int, whole: int) -> float:
 def _line(f: MutantResult) -> str:
     why = f"  # survives: {f.explained}" if f.explained else ""
     limit = f" (out of {f.by}: it is not known whether a property is violated)" if f.fate == "unfinished" else ""
+    if f.fate == "unfinished" and f.by in ("limit", "view"):
+        limit = f" (a goal is not reached within the {f.by}, but may be beyond it)"
     if f.fate == "same counts":
         limit = " (too many states to compare behaviours)"
     return f"{f.file}:{f.line}: {f.fate}{limit}: {f.what}, in {f.owner}{why}"
