@@ -9,6 +9,7 @@ from click.testing import CliRunner
 
 from pyspec import run
 from pyspec.cli.main import cli
+from pyspec.run.search.shards import Shard
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
@@ -260,3 +261,18 @@ def test_a_goal_that_a_bound_hides_kills_no_mutant(tmp_path: Path, bound: str, b
     fates = mutate(tmp_path, "--jobs", "1", "--then", "whole", text=DETOUR.replace("BOUND", bound))
     assert fate_of(fates, "start", "`<=`") == "survived"
     assert fate_of(fates, "finish", "removed") == "killed"
+
+
+def test_a_score_says_what_it_rests_on_also_after_a_merge(tmp_path: Path) -> None:
+    spec = tmp_path / "p.pspec"
+    spec.write_text(SHORTCUT + "scenario spreads is possible:\n    spread\n")
+    whole = run.mutate(spec, jobs=1)
+    assert [(item.claim, item.excused) for item in whole.skipped] == [("scenario spreads", True)]
+    assert [item.extent for item in whole.checked] == [f"{len(whole.mutants)} mutants, model ci"]
+    assert whole.ok and "skipped: scenario spreads" in whole.text
+    files = [tmp_path / "1.json", tmp_path / "2.json"]
+    for number, file in enumerate(files, 1):
+        file.write_text(json.dumps(run.mutate(spec, jobs=1, shard=Shard(number, 2)).to_json()))
+    merged = run.merge(files)
+    assert (merged.scope, merged.text) == (whole.scope, whole.text)
+    assert merged.to_json()["skipped"] == whole.to_json()["skipped"] != []

@@ -135,7 +135,8 @@ def _merge_prove(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
 
 def _merge_mutate(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     fates = [MutantResult(**mutant) for mutant in _interleave(shards, "mutants")]
-    scored = score_mutants(shards[0]["spec"], fates, shards[0]["threshold"], out.print)
+    skipped = VerdictScope.from_json(shards[0]).skipped  # they depend only on the specification
+    scored = score_mutants(shards[0]["spec"], fates, shards[0]["threshold"], out.print, skipped=skipped)
     return _conclude(RunResult(scored.outcomes), out, scored.to_json())
 
 

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from pyspec.base.deadline import refusing_after
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.mutation import FATES, MutantResult, search_mutants
-from pyspec.run.search.runner import Request
+from pyspec.run.search.runner import Request, load
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import (
     Constants,
@@ -65,16 +68,30 @@ def mutate(
     request = Request(path, model, as_constants(consts), as_names(flaws), threads=1)
     with refusing_after(max_seconds):
         fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
+        skipped = _list_unused_claims(path)
     if shard is None or score_shard:
-        return score_mutants(path, fates, threshold, on_line)
-    scored = score_mutants(path, fates, threshold, on_line, alone=False)
+        return score_mutants(path, fates, threshold, on_line, skipped=skipped)
+    scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped)
     found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates]}
-    found |= RunResult(scored.outcomes).to_json()
+    found |= {**scored.scope.to_json(), **RunResult(scored.outcomes).to_json()}
     return replace(scored, _json=shard.to_json("mutate", [path], (request.decides(), more, threshold), **found))
 
 
+def _list_unused_claims(path: str) -> list[SkippedClaim]:
+    """What a specification claims and no mutant is tested against. It could only kill more, so the score stands."""
+    from pyspec.check.claims import list_unchecked_scenarios, list_unimported
+
+    spec = load(path)
+    return [*list_unchecked_scenarios(spec, "mutants are not tested against scenarios"), *list_unimported(spec)]
+
+
 def score_mutants(
-    spec: str, fates: list[MutantResult], threshold: float, on_line: OnLine | None, alone: bool = True
+    spec: str,
+    fates: list[MutantResult],
+    threshold: float,
+    on_line: OnLine | None,
+    alone: bool = True,
+    skipped: Sequence[SkippedClaim] = (),
 ) -> MutateRun:
     """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`)."""
     score, out = _score(fates), Transcript(on_line)
@@ -82,19 +99,30 @@ def score_mutants(
     result = RunResult(tuple(outcomes.of_mutants(spec, score, threshold, survivors)))
     if not alone:
         result = RunResult((Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
+    scope = VerdictScope(_list_checked(fates), (), tuple(skipped))
     _show(out, fates, score)
+    write_scope(out, scope)
     for failure in result.failures:
         out.print(f"failed: {failure.problem}")
     totals = {"score": score, "killed": _killed(fates), "total": len(fates)}
-    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], **result.to_json()}
+    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], **scope.to_json(), **result.to_json()}
     return MutateRun(
         exit_code=result.exit_code,
         text=out.text,
         outcomes=result.outcomes,
         _json=report,
+        scope=scope,
         mutants=tuple(fates),
         score=score,
     )
+
+
+def _list_checked(fates: Sequence[MutantResult]) -> tuple[CheckedClaim, ...]:
+    """The score, with the models that decided the fates. Mutants are a sample of the mistakes that one can make."""
+    if _score(fates) is None:
+        return ()
+    models = [f"model {name}" for name in sorted({f.model for f in fates if f.model})]
+    return (CheckedClaim("the mutation score", "sampled", ", ".join([plural(len(fates), "mutant"), *models])),)
 
 
 def _score(fates: Iterable[MutantResult]) -> float | None:
