@@ -11,6 +11,7 @@ from typing import Any
 
 from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, too_deep, too_long, too_many_digits
 from pyspec.base.text import MOST_CHARACTERS
+from pyspec.histories.operations.numerals import read_decimal
 
 _TOKEN = re.compile(
     r"""(?P<space>[\s,]+|;[^\n]*|\#![^\n]*)
@@ -67,7 +68,7 @@ def _word(word: str, line: int) -> Any:
             raise too_many_digits(line)
         return int(word.rstrip("N"))
     if _FLOAT.fullmatch(word):
-        return float(word.rstrip("M"))
+        return read_decimal(word.rstrip("M"))
     return word
 
 

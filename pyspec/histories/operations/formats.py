@@ -13,7 +13,7 @@ from pyspec.base.limits import check_json, load_json, too_long
 from pyspec.base.source import Span
 from pyspec.base.text import MOST_CHARACTERS, TooLarge, with_line_feeds
 from pyspec.histories.operations import edn
-from pyspec.histories.operations.numerals import Written
+from pyspec.histories.operations.numerals import read_decimal
 from pyspec.histories.operations.tables import heading, rows
 
 Record = tuple[int, dict[str, Any]]  # the line that it begins in, and its fields
@@ -43,7 +43,7 @@ def records(text: str, name: str) -> Iterator[Record]:
 def read_value(text: str) -> Any:
     """Parses one JSON or EDN value. Any other text is returned as a string. Raises TooLarge."""
     try:
-        return load_json(text)
+        return load_json(text, read_decimal)
     except json.JSONDecodeError:
         pass
     try:
@@ -93,7 +93,7 @@ def _whole_json(line: str) -> bool:
 
 def _json(text: str, name: str) -> Iterator[Record]:
     """Objects one after the other, on lines or not, or one list of them."""
-    decoder = json.JSONDecoder(parse_float=Written)
+    decoder = json.JSONDecoder(parse_float=read_decimal)
     space = re.compile(r"[\s\ufeff]*")
     at, line, listed = 0, 1, False
 

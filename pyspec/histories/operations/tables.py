@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from pyspec.base.limits import load_json, too_long
 from pyspec.base.text import MOST_CHARACTERS, TooLarge
-from pyspec.histories.operations.numerals import Written
+from pyspec.histories.operations.numerals import read_decimal
 
 #: Operations whose return `value` is a result, even if it equals the call's value.
 GETS: Final = frozenset({"read", "get", "members", "smembers", "dequeue", "pop", "drain", "txn"})
@@ -77,7 +77,7 @@ def _cell(name: str, text: str, separator: str) -> Any:
     if text.strip() in _TRUTH:
         return _TRUTH[text.strip()]
     try:
-        return load_json(text, Written)
+        return load_json(text, read_decimal)
     except TooLarge:
         raise
     except ValueError:

@@ -16,7 +16,7 @@ MOST_TIME_DIGITS = 100
 """Of a time, and its largest exponent: times are exact fractions, and become floats."""
 NUMBER, CLOCK = "a number", "a time of day"
 
-_NUMERAL = re.compile(r"[+-]?\d+(\.\d+)?(?:[eE](?P<exponent>[+-]?\d+))?")
+_NUMERAL = re.compile(r"[+-]?\d+(\.\d*)?(?:[eE](?P<exponent>[+-]?\d+))?")
 _CLOCK = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?")
 _DATED = re.compile(
     r"(\d{4})[-/](\d\d)[-/](\d\d)[T\s]+(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?\s*(Z|UTC|GMT|[+-]\d\d:?\d\d)?",
