@@ -60,3 +60,23 @@ def test_times_in_edn_keep_their_digits(tmp_path: Path, start: str) -> None:
     read = f"{{:process 2 :f :read :result nil :start {start} :end 1700000002}}"
     (tmp_path / "history").write_text(f"{write}\n{read}\n")
     assert check_history(read_history(tmp_path / "history"), MODELS["register"]()).verdict == "not linearizable"
+
+
+#: Groups of spellings. A double also matches the text that it is printed as, which the integer does not.
+SPELLINGS = [
+    ("5", "5.0", '"5"', '"5.0"'),
+    ("0", "-0.0", '"0"', '"-0.0"'),
+    ("10000000000000000", "1e16", '"10000000000000000"', '"1e+16"'),
+]
+
+
+@pytest.mark.parametrize("spellings", SPELLINGS, ids=lambda group: group[1])
+@pytest.mark.parametrize("outcome", ["ok", "info"])
+def test_every_algorithm_matches_the_same_spellings(tmp_path: Path, spellings: tuple[str, ...], outcome: str) -> None:
+    _, double, _, printed = spellings
+    for written, read in itertools.product(spellings, repeat=2):
+        matches = printed not in (written, read) or {written, read} <= {double, printed}
+        calls = [(outcome, "write", written), ("ok", "read", read)]
+        # These lead to the algorithms for distinct values and for repeated ones, and to the general search.
+        for before in ([], [("ok", "write", "7")] * 2, [("ok", "write", "7"), ("ok", "incr", "null")]):
+            assert decide(tmp_path, *before, *calls, model="kv") == matches, (written, read, before)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -18,6 +18,7 @@ from pyspec.histories.linear.table import (
     freeze,
     number,
     refused,
+    same,
     seen,
     when,
 )
@@ -141,15 +142,20 @@ class Values(Table):
         looked += [pair(one)[0] for one, rule in pairs if rule is cas]
         if UNKNOWN in looked:
             return operations
-        there = {*looked, *map(str, looked)}
+        there = {form for value in looked for form in _list_forms(value)}
         unseen = {
             one.id
             for one, rule in pairs
-            if rule is write and one.outcome != "ok" and not {freeze(one.value), str(freeze(one.value))} & there
+            if rule is write and one.outcome != "ok" and there.isdisjoint(_list_forms(freeze(one.value)))
         }
         if any(rule is cas and one.outcome == "ok" and refused(one) for one, rule in pairs):
             return [replace(one, args={**one.args, "value": UNSEEN}) if one.id in unseen else one for one in operations]
         return [one for one in operations if one.id not in unseen]
+
+
+def _list_forms(value: Hashable) -> tuple[Hashable, ...]:
+    """The forms by which `seen` compares a value: two values that it matches have one in common."""
+    return value, str(value), same(value)
 
 
 def _plain(one: Operation) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
@@ -10,6 +11,7 @@ from pyspec.histories.linear.history import UNKNOWN, Operation
 from pyspec.histories.operations.events import whole
 
 State = Hashable
+_WHOLE_FLOAT: Final = re.compile(r"-?\d+\.0|-?\d(\.\d+)?e\+\d+")  # as `str` writes one
 
 
 class Model(Protocol):
@@ -46,7 +48,8 @@ def seen(result: Any, value: Any) -> bool:
         return bool(freeze(result) == value)
     if result is None or value is None or isinstance(value, bool):
         return False
-    return str(result) == str(value) or (float in (type(result), type(value)) and same(result) == same(value))
+    has_float = isinstance(result, float) or isinstance(value, float)
+    return str(result) == str(value) or (has_float and same(result) == same(value))
 
 
 class Unclear(Exception):
@@ -66,11 +69,12 @@ def same(value: Any) -> Hashable:
 def tell_apart(values: Iterable[Hashable]) -> None:
     """Raises Unclear if `seen` may match two of these canonical forms.
 
-    Some clients write booleans as numbers or words. And 5.0 matches both "5" and "5.0", which do not match each other.
+    Some clients write booleans as numbers or words. And 5.0 matches both "5" and "5.0", which do not match each other;
+    1e16 matches "10000000000000000" and "1e+16".
     """
     found = set(values)
-    floats = (text for text in found if isinstance(text, str) and text.endswith(".0"))
-    if any(text.removesuffix(".0") in found for text in floats):
+    floats = (text for text in found if isinstance(text, str) and _WHOLE_FLOAT.fullmatch(text))
+    if any(same(float(text)) in found for text in floats):
         raise Unclear
     if found & {True, False} and found & {"0", "1", "True", "False"}:
         raise Unclear
