@@ -80,3 +80,11 @@ def test_every_algorithm_matches_the_same_spellings(tmp_path: Path, spellings: t
         # These lead to the algorithms for distinct values and for repeated ones, and to the general search.
         for before in ([], [("ok", "write", "7")] * 2, [("ok", "write", "7"), ("ok", "incr", "null")]):
             assert decide(tmp_path, *before, *calls, model="kv") == matches, (written, read, before)
+
+
+def test_a_register_or_account_is_the_same_with_a_point(tmp_path: Path) -> None:
+    write = ("ok", "txn", '[["w", 5.0, 1]]')
+    assert not decide(tmp_path, write, ("ok", "txn", '[["r", 5, null]]'), model="multi-register")
+    assert decide(tmp_path, write, ("ok", "txn", '[["r", 5, 1]]'), model="multi-register")
+    transfer = ("ok", "transfer", '{"from": 1.0, "to": 2.0, "amount": 3}')
+    assert decide(tmp_path, transfer, ("ok", "read", '{"1": 0, "2": 3}'), model="bank", initial={1: 3, 2: 0})

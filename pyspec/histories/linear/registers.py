@@ -22,6 +22,7 @@ from pyspec.histories.linear.table import (
     seen,
     when,
 )
+from pyspec.histories.operations.events import whole
 
 
 def read(state: Any, op: Operation) -> Iterable[State]:
@@ -221,13 +222,18 @@ class Counter(Values):
 # ------------------------------------------------------------------------------------- several values at once
 
 
+def _name(key: Any) -> str:
+    """The name of a register or an account. As for keys, 5, 5.0 and "5" are the same."""
+    return str(whole(key))
+
+
 def _transaction(state: Any, op: Operation) -> Iterable[State]:
     """Reads and writes of several registers at one instant: `[[read, x, 1], [write, y, 2]]`."""
     registers = dict(state)
     for f, key, value in op.value if op.result in (UNKNOWN, True, None) else op.result:
         if f in ("write", "w"):
-            registers[str(key)] = freeze(value)
-        elif op.outcome == "ok" and not seen(value, registers.get(str(key))):
+            registers[_name(key)] = freeze(value)
+        elif op.outcome == "ok" and not seen(value, registers.get(_name(key))):
             return ()
     return (tuple(sorted(registers.items())),)
 
@@ -242,13 +248,13 @@ class MultiRegister(Table):
 
     def states_to_try(self, operation: Operation) -> Iterable[State]:
         """Includes another value in each of its registers."""
-        return (*self.samples, tuple((str(key), OTHER) for _, key, *_ in operation.value or operation.result or ()))
+        return (*self.samples, tuple((_name(key), OTHER) for _, key, *_ in operation.value or operation.result or ()))
 
     def state_of(self, value: Any) -> State:
         """A map from names to values."""
         if not isinstance(value, Mapping):
             raise ValueError("expected a map from registers to values")
-        return tuple(sorted((str(key), freeze(held)) for key, held in value.items()))
+        return tuple(sorted((_name(key), freeze(held)) for key, held in value.items()))
 
     def looks(self, operation: Operation) -> bool:
         """Whether it writes nothing."""
@@ -257,16 +263,16 @@ class MultiRegister(Table):
 
 def _transfer(state: Any, op: Operation) -> Iterable[State]:
     known, accounts = state[0], dict(state[1])
-    order = {str(name): value for name, value in op.value.items()}
+    order = {_name(name): value for name, value in op.value.items()}
     for name, sign in ((order["from"], -1), (order["to"], 1)):
-        accounts[str(name)] = accounts.get(str(name), 0) + sign * order["amount"]
+        accounts[_name(name)] = accounts.get(_name(name), 0) + sign * order["amount"]
     return when(done(op), (known, tuple(sorted(accounts.items()))))
 
 
 def _balances(state: Any, op: Operation) -> Iterable[State]:
     if op.result in (UNKNOWN, None):
         return (state,)
-    observed = {str(name): balance for name, balance in op.result.items()}
+    observed = {_name(name): balance for name, balance in op.result.items()}
     if state[0]:
         return when(observed == dict(state[1]), state)
     return ((True, tuple(sorted(observed.items()))),)
@@ -290,4 +296,4 @@ class Bank(Table):
         """A map from accounts to balances."""
         if not isinstance(value, Mapping):
             raise ValueError("expected a map from accounts to balances")
-        return True, tuple(sorted((str(name), held) for name, held in value.items()))
+        return True, tuple(sorted((_name(name), held) for name, held in value.items()))
