@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
@@ -95,4 +96,10 @@ def numbers(times: Sequence[Exact]) -> list[float]:
     if len(set(plain)) == len(set(times)):
         return plain
     first = min(times)
-    return [float(time - first) for time in times]
+    moments: dict[Exact, float] = {}
+    last = -math.inf
+    for time in sorted(set(times)):
+        # Two times that rounded to one float would make their operations concurrent, and so allow more orders.
+        last = max(float(time - first), math.nextafter(last, math.inf))
+        moments[time] = last
+    return [moments[time] for time in times]
