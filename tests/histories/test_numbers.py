@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.histories.linear import MODELS, check_history, read_history
 from pyspec.histories.linear.history import UNKNOWN
 from pyspec.histories.operations.formats import read_value
@@ -88,3 +89,15 @@ def test_a_register_or_account_is_the_same_with_a_point(tmp_path: Path) -> None:
     assert decide(tmp_path, write, ("ok", "txn", '[["r", 5, 1]]'), model="multi-register")
     transfer = ("ok", "transfer", '{"from": 1.0, "to": 2.0, "amount": 3}')
     assert decide(tmp_path, transfer, ("ok", "read", '{"1": 0, "2": 3}'), model="bank", initial={1: 3, 2: 0})
+
+
+@pytest.mark.parametrize("amount", ["0.5", '"0.5"'])
+def test_a_fraction_is_not_added_as_nothing(tmp_path: Path, amount: str) -> None:
+    with pytest.raises(SpecError, match="cannot use the arguments"):
+        decide(tmp_path, ("ok", "add", amount), ("ok", "read", "0"), model="counter")
+
+
+@pytest.mark.parametrize("amount", ["2.0", '"2"', '"2.0"'])
+def test_a_whole_amount_is_added(tmp_path: Path, amount: str) -> None:
+    assert decide(tmp_path, ("ok", "add", amount), ("ok", "read", "2"), model="counter")
+    assert not decide(tmp_path, ("ok", "add", amount), ("ok", "read", "0"), model="counter")

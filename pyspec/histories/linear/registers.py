@@ -78,9 +78,23 @@ def get_set(state: Any, op: Operation) -> Iterable[State]:
     return when(seen(op.result, state), freeze(op.value))
 
 
+def _read_amount(op: Operation) -> int | None:
+    """The amount of an addition; None if it is no number. Raises ValueError for a fraction, which counters lack."""
+    amount = number(op.value)
+    if amount is not None and not isinstance(op.value, float):
+        return amount
+    try:
+        decimal = float(op.value)
+    except (TypeError, ValueError):
+        return None
+    if not decimal.is_integer():
+        raise ValueError(f"{op.value} is not a whole number")
+    return int(decimal)
+
+
 def _add(by: int | None, sign: int = 1) -> Rule:
     def step(state: Any, op: Operation) -> Iterable[State]:
-        more = by if by is not None else number(op.value)
+        more = by if by is not None else _read_amount(op)
         old = number(state)
         if old is None or more is None:
             return (state,)
@@ -177,7 +191,7 @@ def _not_begun(state: Any, limit: str) -> bool:
 
 def _by(op: Operation) -> int:
     """Returns the amount that an operation adds to a counter."""
-    return 1 if op.f == "incr" else 0 if op.f in ("get", "read") else number(op.value) or 0
+    return 1 if op.f == "incr" else 0 if op.f in ("get", "read") else _read_amount(op) or 0
 
 
 class Register(Values):
@@ -212,7 +226,7 @@ class KeyValue(Values):
 
 
 class Counter(Values):
-    """A number: incr, decr, add, read."""
+    """A whole number: incr, decr, add, read."""
 
     name = "counter"
     start = 0
