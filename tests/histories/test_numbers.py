@@ -69,6 +69,13 @@ SPELLINGS = [
     ("0", "-0.0", '"0"', '"-0.0"'),
     ("10000000000000000", "1e16", '"10000000000000000"', '"1e+16"'),
 ]
+#: Earlier calls that decide which algorithm runs.
+OPENINGS = [
+    [],  # distinct values
+    [("ok", "write", "7")] * 2,  # repeated values
+    [("ok", "write", "7"), ("ok", "incr", "null")],  # the general search
+    [("ok", "write", "true"), ("ok", "write", "1")],  # the same, without the writes that nobody saw
+]
 
 
 @pytest.mark.parametrize("spellings", SPELLINGS, ids=lambda group: group[1])
@@ -78,8 +85,7 @@ def test_every_algorithm_matches_the_same_spellings(tmp_path: Path, spellings: t
     for written, read in itertools.product(spellings, repeat=2):
         matches = printed not in (written, read) or {written, read} <= {double, printed}
         calls = [(outcome, "write", written), ("ok", "read", read)]
-        # These lead to the algorithms for distinct values and for repeated ones, and to the general search.
-        for before in ([], [("ok", "write", "7")] * 2, [("ok", "write", "7"), ("ok", "incr", "null")]):
+        for before in OPENINGS:
             assert decide(tmp_path, *before, *calls, model="kv") == matches, (written, read, before)
 
 
