@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -74,6 +75,19 @@ def test_newly_generated_runs_are_replayed(election: Path) -> None:
     shutil.rmtree(election / "testdata/runs")
     run.simulate(election / "election.pspec", cover=True, disabled=True, save=election / "testdata/runs")
     assert re.search(r"replayed \d+ runs: [1-9]\d* steps, [1-9]\d* disabled steps", go(election, "test", "-v", "."))
+
+
+@pytest.mark.parametrize("folder", ["testdata/runs", "../runs"], ids=["in the module", "outside it"])
+def test_a_cached_pass_does_not_outlive_its_runs(election: Path, folder: str) -> None:
+    runs = (election / "testdata/runs").rename(election / folder)
+    replace(election / "election_test.go", '"testdata/runs"', f'"{folder}"')
+    for file in runs.iterdir():
+        os.utime(file, (1e9, 1e9))  # Go caches no result that depends on a file of the last seconds
+    go(election, "test", ".")
+    assert ("(cached)" in go(election, "test", ".")) == (folder == "testdata/runs")
+    replace(election / "election.pspec", "action stand", "action run_for_office")
+    assert run.simulate(election / "election.pspec", cover=True, save=runs).ok
+    assert 'Actions has no "run_for_office"' in go(election, "test", ".", passes=False)
 
 
 @pytest.mark.parametrize(

@@ -39,10 +39,14 @@ type Driver struct {
 //
 // It calls start before each run. The arguments of initial are the variables of the run's first state.
 // A folder without runs, or an action that the Driver lacks, fails the test.
+// If dir is outside the module, go test does not cache the result.
 func Run(t *testing.T, dir string, start func(t *testing.T, initial Step) Driver) {
 	t.Helper()
 	names, err := listRuns(dir)
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := preventStalePass(dir); err != nil {
 		t.Fatal(err)
 	}
 	total := newTally()
