@@ -70,3 +70,34 @@ def test_a_ghost_that_depends_on_the_order_of_a_loop(tmp_path: Path) -> None:
 )
 def test_an_assertion_about_other_values(tmp_path: Path, old: str, new: str) -> None:
     assert list_changes(tmp_path, with_body(old), with_body(new)) == [("assertions of", "up")]
+
+
+def with_actions(*bodies: str, names: str = "ab") -> str:
+    """A specification with an action for each name. The n-th sets `x` to n, and then has its body."""
+    lines = ["protocol p", "var x: 0..3 = 1"]
+    for number, (name, body) in enumerate(zip(names, bodies, strict=True), 1):
+        lines += [f"action {name}:", f"    x = {number}", f"    {body}"]
+    return "\n".join(lines) + "\n"
+
+
+ASSERT = "assert x > 0"
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (with_actions(ASSERT, ASSERT), with_actions("pass", ASSERT)),
+        (with_actions(ASSERT, ASSERT), with_actions("pass", ASSERT, names="cd")),
+        (with_actions(ASSERT, "pass"), with_actions("pass", ASSERT)),
+        (with_actions(ASSERT, "pass"), with_actions("pass", ASSERT, names="cd")),
+    ],
+    ids=["removed", "removed and renamed", "moved", "moved and renamed"],
+)
+def test_an_assertion_of_another_action_does_not_replace_one(tmp_path: Path, old: str, new: str) -> None:
+    assert ("assertions of", "a") in list_changes(tmp_path, old, new)
+
+
+@pytest.mark.parametrize("names", ["cd", "ba"])
+def test_actions_with_equal_assertions_may_be_renamed(tmp_path: Path, names: str) -> None:
+    assert list_changes(tmp_path, with_actions(ASSERT, ASSERT), with_actions(ASSERT, ASSERT, names=names)) == []
+    assert list_changes(tmp_path, with_actions(ASSERT, "pass"), with_actions(ASSERT, "pass", names=names)) == []

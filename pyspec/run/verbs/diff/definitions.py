@@ -39,6 +39,8 @@ class DefinitionComparison:
         if old[0].origin is not None and new[0].origin is not None:
             before = _with_premises(before, self.paths[0], old[0], new[0])
             self.of_new = _with_premises(self.of_new, self.paths[1], new[0], old[0])
+        before = _tie_assertions(before, self.old, self.new)
+        self.of_new = _tie_assertions(self.of_new, self.new, self.old)
         self._removed, self._added = find_unmatched(before, self.of_new)
         self.lost_updates = list_lost_updates(self.old, self.new)
         #: Whether the versions are written with other steps or states. They may then differ with other settings.
@@ -109,6 +111,35 @@ def _define_ghosts(old: Definitions, new: Definitions) -> Iterator[list[Definiti
         names = {name: common for name, common in shared.items() if common is not None and common in claimed}
         updates = ghosts.describe(set(names))
         yield [Definition("ghost", "ghost", names[name], {"its updates": tuple(updates[name])}) for name in names]
+
+
+def _tie_assertions(definitions: list[Definition], version: Definitions, other: Definitions) -> list[Definition]:
+    """Adds to assertions which action they are in: after other assignments, the same words claim something else.
+
+    An action is known by its form, or by its name if both versions have that name for a form of their own. One that was
+    both renamed and rewritten has no counterpart, so its assertions count as removed and added.
+    """
+    if not any(definition.group == "assert" for definition in definitions):
+        return definitions
+    own_forms = _tabulate_actions(version)
+    other_forms = _tabulate_actions(other)
+    rewritten = {name for name, form in other_forms.items() if form not in own_forms.values()}
+
+    def tie(definition: Definition) -> Definition:
+        form = own_forms[definition.name]
+        action = definition.name if definition.name in rewritten and form not in other_forms.values() else form
+        return replace(definition, aspects={**definition.aspects, "their action": action})
+
+    return [tie(definition) if definition.group == "assert" else definition for definition in definitions]
+
+
+def _tabulate_actions(version: Definitions) -> dict[str, frozenset[int]]:
+    """The normal forms of the actions, by the names that the user wrote. A TLA+ action may have several."""
+    origin = version.spec.origin
+    forms: dict[str, set[int]] = defaultdict(set)
+    for action in version.spec.actions:
+        forms[origin.name(action.name) if origin else action.name].add(version.forms.of_action(action.name))
+    return {name: frozenset(numbers) for name, numbers in forms.items()}
 
 
 def _describe_imported_budgets(version: Definitions) -> Iterator[tuple[str, Hashable]]:
