@@ -172,3 +172,14 @@ def test_the_example_workflow_writes_the_job_summary(root: Path) -> None:
     script = f'pyspec() {{ "{sys.executable}" -m pyspec "$@" --engine python; }}\n{script}'
     subprocess.run(["bash", "-ec", script], env=os.environ | {"GITHUB_STEP_SUMMARY": "summary.md"}, check=True)
     assert "```mermaid" in Path("summary.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("setting", "runs", "verdicts"),
+    [("", "exhaustive", "exhaustive"), (": limit n < 2", "bounded", "bounded"), (": view n", "exhaustive", "bounded")],
+)
+def test_a_comparison_within_a_bound_is_not_exhaustive(diff: Any, setting: str, runs: str, verdicts: str) -> None:
+    old = f"{OLD}model ci{setting}\n"
+    done = diff(old, old.replace("n < MAX", "n + 1 <= MAX"))
+    evidence = {item["claim"]: item["evidence"] for item in done.json["checked"]}
+    assert (done.code, evidence["new runs"], evidence["lost runs"], evidence["verdicts"]) == (0, runs, runs, verdicts)

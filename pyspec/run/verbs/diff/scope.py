@@ -65,7 +65,12 @@ def of_comparison(
     for side, path in zip(("the old", "the new"), definitions.paths, strict=True):
         skipped += _list_untranslated(path, side)
     skipped += _list_uncovered(definitions)
-    checked = [CheckedClaim(claim, "exhaustive", extent) for claim in claims]
+    # Runs are compared without a view, but the searches for the verdicts use it.
+    has_view = any(version.instance.view is not None for version in (definitions.old, definitions.new))
+    checked = []
+    for claim in claims:
+        is_bounded = behaviour.limited or (claim == "verdicts" and has_view)
+        checked.append(CheckedClaim(claim, "bounded" if is_bounded else "exhaustive", extent))
     checked.append(CheckedClaim("definitions", "exhaustive", "properties, assumptions, fairness and the model"))
     assumptions = [item for item in definitions.of_new if item.group == "assume"]
     assumed = [f"ASSUME {item.name}" if item.kind == "ASSUME" else item.name for item in assumptions]
