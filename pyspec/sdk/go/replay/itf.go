@@ -185,7 +185,11 @@ func decodeVariant(tag string, payload any) (plain.Value, error) {
 	case tag == "Some" && len(fields) == 1 && isMarked(fields["value"]):
 		return decodeValue(fields["value"]) // pyspec wraps these in a record, for readers that need one
 	case tag == "Some":
-		return decodeValue(payload)
+		content, err := decodeValue(payload)
+		if content == nil && err == nil {
+			return "None", nil // options do not nest, so this is a union's case of that name, which is not none
+		}
+		return content, err
 	case !isObject || isMarked(payload):
 		fields = object{"value": payload}
 	}

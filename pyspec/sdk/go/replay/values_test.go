@@ -52,6 +52,7 @@ func TestValues(t *testing.T) {
 		none: {(*int)(nil), 0, "none", []int{}},
 		`{"tag":"Some","value":{"value":` + one + `}}`: {&[]int{1}[0], nil},
 		`{"tag":"Some","value":{"value":"a"}}`:         {struct{ Value string }{"a"}, "a"},
+		`{"tag":"Some","value":` + none + `}`:          {"None", nil},
 		`{"tag":"Idle","value":"U_OF_UNIT"}`:           {"Idle", "Busy"},
 	} {
 		want := parse(t, text)

@@ -183,6 +183,7 @@ fn each_kind_of_value_equals_its_json_and_no_other() {
         (by_tuple, json!([[[1, 2], true]]), json!([[[1, 2], false]]), "v[[1,2]]: the specification has true"),
         (json!({"tag": "None", "value": {"#tup": []}}), json!(null), json!(0), "the specification has null"),
         (json!({"tag": "Some", "value": {"value": int(1)}}), json!(1), json!(null), "the code has null"),
+        (json!({"tag": "Some", "value": {"tag": "None_", "value": "U_OF_UNIT"}}), json!("None"), json!(null), "null"),
         (vote.clone(), json!({"Vote": {"from": "n1"}}), json!({"Vote": {"from": "n2"}}), r#"v["from"]"#),
         (vote, json!({"_": "Vote", "from": "n1"}), json!({"_": "Ask", "from": "n1"}), r#"the code has "Ask""#),
     ] {

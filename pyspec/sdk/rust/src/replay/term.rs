@@ -92,7 +92,11 @@ fn read_variant(tag: &str, content: &Value) -> Result<Term, String> {
         ("Some", Value::Object(fields)) if fields.len() == 1 && is_marked(&content["value"]) => {
             Term::read(&content["value"])
         }
-        ("Some", _) => Term::read(content),
+        ("Some", _) => match Term::read(content)? {
+            // Options do not nest, so this is a union's case of that name, which is not `none`.
+            Term::None => Ok(Term::Text("None".into())),
+            term => Ok(term),
+        },
         (_, Value::Object(fields)) if !is_marked(content) => Ok(Term::case(tag, read_fields(fields)?)),
         _ => Ok(Term::case(tag, vec![(Term::Text("value".into()), Term::read(content)?)])),
     }
