@@ -82,3 +82,17 @@ def test_a_step_property_sees_the_messages_before_and_after_a_move(spec: SpecCur
         )
         found.append(list(abstract.broken_step(before, after, move.changed)))
     assert found == [[], ["bids_grow"]]
+
+
+def test_a_step_property_is_evaluated_on_a_move_that_changes_nothing_that_it_reads(tmp_path: Path) -> None:
+    """Once the best price is 2, every step must raise it. A bid does not."""
+    path = tmp_path / "bids.pspec"
+    path.write_text(SPEC + "step urgent: best == 2 implies best' == 3\n", encoding="utf-8")
+    abstract = Abstract(path, None, {"Bidder": 2}, watched=frozenset({"urgent"}))
+    spec = SpecCursor(abstract, Position(abstract.initial), frozenset())
+    first = abstract.atom("Bidder", "Bidder1")
+    spec.take("any_bid", first, sends=bid(spec, 2))
+    spec.take("close")
+    spec.take("any_bid", first, sends=bid(spec, 3))
+    found = [list(abstract.broken_step(move.before, move.after, move.changed)) for move in spec.moves]
+    assert found == [[], [], ["urgent"]]

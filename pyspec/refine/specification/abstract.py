@@ -65,6 +65,7 @@ class Abstract:
         self.machine = Machine(self.instance)
         self.runners: dict[str, Runner] = {runner.name: runner for runner in self.machine.runners}
         self._named: dict[str, tuple[core.Action, ...]] = {}
+        self._stuttered_at: dict[str, list[Value]] = {}
         self.attribute = {name: attribute for attribute, name in self.machine.State.NAMES.items()}
         messages = {info.type.name: info for info in self.instance.spec.messages}
         self.pools = {name: info.var for name, info in messages.items() if info.network == "set"}
@@ -169,10 +170,27 @@ class Abstract:
     def broken_step(
         self, before: State, after: State, changed: frozenset[str], without: frozenset[str] = frozenset()
     ) -> Iterator[str]:
-        """Yields the violated step properties among those that read a changed variable."""
+        """Yields the step properties that a step violates."""
         for name, reads in self.step_properties:
-            if (reads & changed or not reads) and name not in without and not self.holds(name, before, after):
+            if name in without:
+                continue
+            if reads.isdisjoint(changed):
+                if not self._allows_stuttering(name, reads, before, after):
+                    yield name
+            elif not self.holds(name, before, after):
                 yield name
+
+    def _allows_stuttering(self, name: str, reads: frozenset[str], before: State, after: State) -> bool:
+        """Whether a step property holds for a step that changes nothing that it reads, which `x' > x` does not.
+
+        The result depends only on the values of those variables, so it is reused until one of them changes.
+        """
+        values = [getattr(before, self.attribute[variable]) for variable in reads]
+        if self._stuttered_at.get(name) != values:
+            if not self.holds(name, before, after):
+                return False
+            self._stuttered_at[name] = values
+        return True
 
     def holds(self, name: str, state: State, after: State | None) -> bool:
         """Whether an invariant holds in a state, or a step property from one state to the next."""
