@@ -121,3 +121,16 @@ def test_a_plan_may_be_edited_on_windows_but_its_password_is_a_string(tmp_path: 
     path.write_text(json.dumps({**data, "password": 1234}), encoding="utf-8")
     with pytest.raises(plan.PlanError, match="the password must be a string"):
         plan.load(tmp_path)
+
+
+@pytest.mark.processes
+def test_a_node_counts_as_running_as_soon_as_it_is_started(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Linux shows an empty command line for a moment after `exec`. Here it does so for the first three looks."""
+    looks = []
+    monkeypatch.setattr(cluster, "PROC", tmp_path / "absent")
+    monkeypatch.setattr(cluster, "_in_ps", lambda *process: looks.append(process) or len(looks) > 3)
+    cluster.create(tmp_path, "raft", 1, 0)
+    with cluster.start(tmp_path, "n1") as process:
+        found = cluster.pid_of(tmp_path, "n1")
+        process.kill()
+    assert found == process.pid

@@ -49,7 +49,7 @@ class Rolling(Live):
                 command, cwd=self.source, env=environment, stdout=log, stderr=log, start_new_session=True
             )
         self.children.append(process)
-        (home / "pid").write_text(f"{process.pid}\n", encoding="utf-8")
+        cluster.record_process(self.folder, node, process)
 
     def change(self, node: str, old: bool, kill: bool = False) -> None:
         """Stop or kill a node if it runs, start it in one of the versions, and wait until it answers."""

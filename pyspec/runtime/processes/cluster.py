@@ -22,6 +22,7 @@ from pyspec.runtime.processes import certs, plan
 from pyspec.runtime.processes.plan import ClusterPlan, PlanError
 
 NODE = "pyspec.runtime.processes.node"
+EXEC_SECONDS = 10  # the longest wait for a new process to show its command line
 PROC = Path("/proc")
 READ_PER_SECOND = 10 << 20
 """The assumed speed in bytes per second at which a starting node reads its data on a busy machine."""
@@ -137,8 +138,17 @@ def start(folder: Path, name: str, program: str = NODE) -> subprocess.Popen[byte
         process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True
         )
-    (home / "pid").write_text(f"{process.pid}\n", encoding="utf-8")
+    record_process(folder, name, process)
     return process
+
+
+def record_process(folder: Path, name: str, process: subprocess.Popen[bytes]) -> None:
+    """Write a new node's process id, and return once `pid_of` finds the process or it has ended."""
+    (folder / name / "pid").write_text(f"{process.pid}\n", encoding="utf-8")
+    # Linux shows an empty command line for a moment after `exec`, so the node would count as stopped.
+    limit = time.monotonic() + EXEC_SECONDS
+    while pid_of(folder, name) is None and process.poll() is None and time.monotonic() < limit:
+        time.sleep(0.005)
 
 
 def pid_of(folder: Path, name: str) -> int | None:
