@@ -145,3 +145,15 @@ def test_a_copy_of_dynamo_still_refines_it(library: Path) -> None:
     path = library / "mine.pspec"
     path.write_text(text.replace("dynamo_quorums", "mine") + "refines dynamo_before\n", encoding="utf-8")
     assert check(instantiate(load_spec(path)), only=("refines_dynamo_before",)).verdict == "holds"
+
+
+def test_an_importer_of_mongodb_concerns_sees_linearizable_reads(library: Path) -> None:
+    """A claim about these reads must not hold only because the model has none."""
+    path = library / "mine.pspec"
+    path.write_text(
+        "protocol mine\nimport mongodb_concerns\n"
+        "invariant empty: all n in Node where answers(n, linearizable): shows(n, linearizable) == {}\n"
+        "model ci: Node = 3, Write = 1\n",
+        encoding="utf-8",
+    )
+    assert check(instantiate(load_spec(path))).verdict == "violated"
