@@ -237,11 +237,8 @@ def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: 
 
 @contextmanager
 def _skolems_in_triggers(allowed: bool) -> Iterator[None]:
-    """Sets a parameter that z3 has only globally, and older versions not at all."""
-    try:
-        before = z3.get_param("pi.avoid_skolems") if allowed else None
-    except z3.Z3Exception:
-        before = None
+    """Sets a parameter that z3 has only globally."""
+    before = z3.get_param("pi.avoid_skolems") if allowed else None
     if before is not None:
         z3.set_param("pi.avoid_skolems", False)
     try:
