@@ -222,3 +222,9 @@ def test_the_action_takes_quoted_options_and_expands_none(outputs: Path, root: P
     given = {"RUNNER_TEMP": str(outputs), "SPECS": "*.pspec", "OPTIONS": "-m ci* --engine 'python'"}
     done = subprocess.run(["bash", "-ec", script], env=os.environ | given, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "::error file=steps.pspec,line=6" in done.stdout, done.stderr
+
+
+def test_a_folder_given_to_refine_is_an_error_in_the_report(tmp_path: Path) -> None:
+    report = tmp_path / "report.xml"
+    assert CliRunner().invoke(cli, ["refine", str(tmp_path), "--junit", str(report)]).exception
+    assert "not a Python file" in report.read_text(encoding="utf-8")

@@ -94,6 +94,8 @@ def test_check_names_what_is_out_of_date_or_missing(here: Path, capsys: pytest.C
     assert diagram("lift.pspec", "-o", "out", "--check", "--json") == 1
     made = json.loads(capsys.readouterr().out)
     assert made["exit_code"] == 1 and [f["status"] for f in made["files"]] == ["up to date", "out of date", "missing"]
+    assert not made["ok"]
+    assert [one["file"] for one in made["failures"]] == ["out/lift-machine-door.svg", "out/lift-map.svg"]
     assert {name: (here / name).read_bytes() for name in written(here)} == before
 
 

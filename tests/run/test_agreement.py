@@ -191,6 +191,7 @@ def test_a_missing_specification_is_a_failed_result(agree: Any, verb: str, spec:
     [
         {"engine": "fast"},
         {"max_states": 0},
+        {"memory": "1G"},
         {"max_seconds": float("nan")},
         {"budgets": {"small": -1}},
         {"consts": {"": 1}},

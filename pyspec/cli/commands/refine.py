@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -48,6 +49,8 @@ class RefineGroup(UncutGroup):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         files = [word for word in args if word.partition("::")[0].endswith(".py")]
+        if args and args[0] not in self.commands and os.path.exists(args[0]):
+            files.append(args[0])  # `test` says what is wrong with it, also in the reports
         if files and not set(args) & set(self.commands) and (args[0] in files or args[0].startswith("--")):
             args = [refine_code.command.name or "", *args]
         return super().parse_args(ctx, args or ["--help"])

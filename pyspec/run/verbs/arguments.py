@@ -54,6 +54,8 @@ def _literal(value: object) -> str:
 def positive(**numbers: float | None) -> None:
     """Raises UsageError unless each number is above zero or None."""
     for name, number in numbers.items():
+        if not isinstance(number, int | float | None):
+            raise UsageError(f"{name} must be a number, not {number!r}")
         if number is not None and not number > 0:
             raise UsageError(f"{name} must be above 0, not {number}")
 

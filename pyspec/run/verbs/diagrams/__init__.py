@@ -12,6 +12,7 @@ from pyspec.base.files import write_whole
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.search import tla
 from pyspec.run.verbs.diagrams.maker import LONG, SMALL, Maker
 from pyspec.run.verbs.diagrams.options import Wanted, is_folder
@@ -52,18 +53,28 @@ class Drawn:
     complete: bool = True  # False if a part of a TLA+ model is not translated
 
     @property
+    def result(self) -> RunResult:
+        """A failure for each file that --check found not up to date, and one if the translation is not complete."""
+        outcomes = [
+            Outcome(path, self.protocol, path, "" if status == CURRENT else f"{path} is {status}", code="run")
+            for path, status in self.status.items()
+        ]
+        if not self.complete:
+            problem = "a part of the TLA+ model is not translated"
+            outcomes.append(Outcome("", self.protocol, "translation", problem, code="run", severity=exits.BUDGET))
+        return RunResult(tuple(outcomes))
+
+    @property
     def exit_code(self) -> int:
         """1 if --check found a file that is not up to date, 3 if the translation is not complete, else 0."""
-        if any(status != CURRENT for status in self.status.values()):
-            return exits.FAILED
-        return exits.OK if self.complete else exits.BUDGET
+        return self.result.exit_code
 
     def report(self) -> dict[str, object]:
         """The object of `--json`."""
         files = [{"file": path, "title": title} for path, title in self.files]
         if self.status:
             files = [{**one, "status": self.status[one["file"]]} for one in files]
-        return {"protocol": self.protocol, "files": files, "notes": self.notes, "exit_code": self.exit_code}
+        return {"protocol": self.protocol, "files": files, "notes": self.notes, **self.result.to_json()}
 
 
 def draw(wanted: Wanted) -> Drawn:

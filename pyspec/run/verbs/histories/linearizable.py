@@ -38,6 +38,8 @@ def linearizable(
     `initial` is JSON or EDN text. `html` names a file for the timeline. `max_seconds` applies to each history.
     """
     positive(max_seconds=max_seconds)
+    if not isinstance(initial, str | None):
+        raise UsageError(f"initial must be JSON or EDN text, not {type(initial).__name__}")
     files = history_files(histories)
     if html is not None and len(files) > 1:
         raise UsageError("--html takes only one history")
