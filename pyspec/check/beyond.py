@@ -50,7 +50,8 @@ def go_on(instance: Instance, result: CheckResult, again: Again, most: int | Non
         )
         if second.stopped_by is None and second.distinct < limit:
             found = {p.name: p for p in second.properties if p.verdict in ("holds", "violated")}
-            result = replace(result, properties=tuple(found.get(p.name, p) for p in result.properties))
+            properties = tuple(found.get(p.name, p) for p in result.properties)
+            result = replace(result, properties=properties, limited=result.limited or second.limited)
             if any(p.verdict == "violated" for p in found.values()):
                 break
     return result

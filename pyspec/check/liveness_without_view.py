@@ -34,5 +34,6 @@ def with_liveness(instance: Instance, names: tuple[str, ...], result: CheckResul
         error=second.error,
         error_trace=second.error_trace,
         stopped_by=second.stopped_by,
+        limited=result.limited or second.limited,
         peak_bytes=max(result.peak_bytes, second.peak_bytes),
     )

@@ -148,6 +148,22 @@ def test_a_view_does_not_narrow_what_is_said_about_liveness(monkeypatch: pytest.
     assert (found.verdict, found.stopped_by) == ("incomplete", "states"), "the states without the view are more"
 
 
+@pytest.mark.parametrize("check", [engine.check, search.check])
+def test_a_limit_that_only_the_search_without_the_view_meets_is_reported(check: Any) -> None:
+    text = """protocol p
+var x: 0..1 = 0
+var n: 0..9 = 0
+fair action flip:
+    x = 1 - x
+    n += 1
+liveness l: eventually x == 1
+model ci:
+    view x
+    limit n < 5
+"""
+    assert check(instantiate(load_text(text))).limited
+
+
 def test_the_graph_respects_the_budgets() -> None:
     found = engine.check(counters("fair action"), memory=100_000_000)
     assert {p.verdict for p in found.properties} <= {"unknown", "holds"}
