@@ -1,6 +1,7 @@
 """Message pools that a specification only tests for membership: a state with more messages subsumes one with fewer.
 
-It explains every log that the other explains, so the other need not be followed.
+It explains every log that the other explains, so the other need not be followed. Only such pools may forget
+old messages.
 """
 
 from __future__ import annotations
@@ -8,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from pyspec.conform.rules.typed import TypedMapping
+from pyspec.conform.rules.typed import TypedMapping, TypedRule
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import children, functions_called
@@ -22,15 +23,28 @@ HEAVY = 32
 
 
 def growing(model: FastModel, mapping: TypedMapping) -> frozenset[str]:
-    """Returns the message sets that are monotonic: the actions and the mapping only receive from them, add to them, and
-    require messages to be in them.
+    """Returns the monotonic message sets that never reach their capacity."""
+    monotonic = find_monotonic(model.instance.spec, mapping)
+    return frozenset(name for name in monotonic if _never_full(model.pools[name].type, model.keep.get(name, 0)))
+
+
+def find_monotonic(spec: core.Spec, mapping: TypedMapping) -> frozenset[str]:
+    """Returns the message sets that actions and mapping only receive from, add to, and require messages to be in.
+
+    Only these may forget old messages. In another set, a test that a message was never sent would then pass.
     """
-    spec = model.instance.spec
-    pools = {var.name for var in spec.vars if var.kind == "pool" and _never_full(var.type, model.keep)}
+    pools = {var.name for var in spec.vars if var.kind == "pool" and isinstance(var.type, ty.Set)}
     wanted = frozenset(_wanted(mapping))
     for body in _used(spec, {function.name for function in mapping.functions}):
         pools -= _looked_at(body, wanted)
     return frozenset(pools)
+
+
+def find_tested(spec: core.Spec, rule: TypedRule) -> set[str]:
+    """Returns the variables that the actions and a rule's conditions read, other than to receive or to send."""
+    conditions = {one.function.name for way in rule.ways for one in (*way.before, *way.after)}
+    bodies = _used(spec, conditions)
+    return {name for body in bodies for name in _looked_at(body, frozenset(), with_membership=True)}
 
 
 def _never_full(of: ty.Type, keep: int) -> bool:
@@ -56,15 +70,18 @@ def _used(spec: core.Spec, roots: Iterable[str]) -> Iterator[core.Action | core.
     yield from (function for function in spec.functions if function.name in called and function not in starts)
 
 
-def _looked_at(body: core.Action | core.Function, wanted: frozenset[str]) -> set[str]:
-    """Returns the variables that a function or action reads, other than the monotonic uses of a set."""
+def _looked_at(body: core.Action | core.Function, wanted: frozenset[str], with_membership: bool = False) -> set[str]:
+    """Returns the variables that a function or action reads, other than the monotonic uses of a set.
+
+    With `with_membership`, a guard that requires a message to be in a set counts as a read.
+    """
     found: set[str] = set()
     todo: list[Any] = [*_wants(body.body)] if isinstance(body, core.Function) and body.name in wanted else [body]
     while todo:
         node = todo.pop()
         if isinstance(node, core.Param) and isinstance(node.domain, core.StateVar):
             continue
-        if isinstance(node, core.When):
+        if isinstance(node, core.When) and not with_membership:
             todo += _wants(node.cond)
         elif isinstance(node, core.Assign) and isinstance(node.value, core.Op) and _adds(node):
             todo += node.value.args[1:]  # of the union: what is added
@@ -133,4 +150,4 @@ class Covering:
         return all(one is other or one >= other for one, other in pairs)
 
 
-__all__ = ["Covering", "growing"]
+__all__ = ["Covering", "find_monotonic", "find_tested", "growing"]

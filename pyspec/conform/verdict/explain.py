@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from pyspec.conform.following.plan import Check, RulePlan, Slots, WayPlan
+from pyspec.conform.following.pools import find_tested
 from pyspec.conform.following.search import Event, Search
 from pyspec.conform.log.lines import ABSENT, Line
 from pyspec.conform.rules.typed import Binding, StepForm
@@ -103,7 +104,7 @@ def explain(session: Context, search: Search) -> Rejection:
     cause, diagnosis = what_would_help(session, search, kept)
     gone = _forgotten(session, search)
     unsure = len(search.states) > MOST_STATES or any(_lacks_a_message(why) for miss in misses for why in miss.reasons)
-    lacking = gone > 0 and unsure
+    lacking = gone > 0 and (unsure or _tests_forgotten(session, search))
     if lacking:
         keep = session.text.log.keep
         diagnosis.append(f"{gone:,} older messages have been forgotten ([log] keep = {keep}; keep = 0 keeps all)")
@@ -157,6 +158,14 @@ def _forgotten(session: Context, search: Search) -> int:
     """Returns the largest number of dropped messages of any one type."""
     pools = [session.model.attributes[name] for name in session.model.pools]
     return max((getattr(state, pool).forgotten for state in search.states for pool in pools), default=0)
+
+
+def _tests_forgotten(session: Context, search: Search) -> bool:
+    """Whether a guard, or a condition on a rejected event, looks for a message in a set that has dropped some."""
+    model = session.model
+    rules = [event.plan.typed for event in search.failed if event.plan is not None]
+    tested = {name for rule in rules for name in find_tested(model.instance.spec, rule) if name in model.pools}
+    return any(getattr(state, model.attributes[name]).forgotten for state in search.states for name in tested)
 
 
 def _kind(session: Context, line: Line) -> str:

@@ -33,7 +33,7 @@ from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
 from pyspec.conform.following.course import Taken, course
 from pyspec.conform.following.plan import Check, Problems, RulePlan
-from pyspec.conform.following.pools import Covering, growing
+from pyspec.conform.following.pools import Covering, find_monotonic, growing
 from pyspec.conform.following.search import Event, Limits, Search
 from pyspec.conform.log.decode import Naming
 from pyspec.conform.log.feed import Feed, feed
@@ -115,7 +115,8 @@ class TraceMapping:
         made = {key: fast.instance for key, fast in self._models.items()}
         found = sized(self.typed, seen or Seen(), model, sizes, flaws, made)
         if found.key not in self._models:
-            self._models[found.key] = FastModel(found.instance, self.text.log.keep)
+            keep = dict.fromkeys(find_monotonic(found.instance.spec, self.typed), self.text.log.keep)
+            self._models[found.key] = FastModel(found.instance, keep)
         return Session(self, found, self._models[found.key], limits)
 
     def validate(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import linecache
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from pyspec.base.diagnostics import error
@@ -21,10 +21,11 @@ Run = Callable[..., Iterable[State]]
 
 
 class FastModel:
-    """The fast stepper for an instance."""
+    """The fast stepper for an instance. The pools in `keep` retain that many messages, and the others all."""
 
-    def __init__(self, instance: Instance, keep: int = 0) -> None:
-        self.instance, self.keep = instance, keep
+    def __init__(self, instance: Instance, keep: Mapping[str, int] | None = None) -> None:
+        self.instance = instance
+        self.keep = keep or {}
         self.generated = generate(instance)
         self.names = self.generated.names
         self._file = f"<fast model of {instance.spec.name}>"
@@ -71,7 +72,7 @@ class FastModel:
             attribute = self.attributes[var.name]
             value = getattr(state, attribute)
             if var.kind == "pool":
-                value = Pool(isinstance(var.type, ty.Bag), self.keep).plus(value)
+                value = Pool(isinstance(var.type, ty.Bag), self.keep.get(var.name, 0)).plus(value)
             elif isinstance(value, tuple) and isinstance(var.type, ty.Seq):
                 value = long(value)
             setattr(state, attribute, value)
