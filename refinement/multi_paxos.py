@@ -111,6 +111,7 @@ class PaxosMapping(OrderedMapping):
                 spec.take("phase1a", prepare["bal"])
         if s.role == LEADER and before.role != LEADER:
             spec.take("become_leader", self.ballot(s.ballot), frozenset(map(self.atom, s.promises)))
+            self.require_proposals(spec, step)
         for record in (record for effect in step.effects if isinstance(effect, Persist) for record in effect.records):
             if isinstance(record, Promised):
                 spec.take("on_Prepare", me, Rec("Prepare", ("bal",), (self.ballot(record.ballot),)))
@@ -128,6 +129,18 @@ class PaxosMapping(OrderedMapping):
             votes = [m["bal"] for m in said if (m["slot"], m["command"]) == wanted]
             if 2 * max(map(votes.count, votes), default=0) <= len(self.nodes):
                 raise Refused(f"{step.node} executes in slot {slot} what was not decided", [])
+
+    def require_proposals(self, spec: SpecCursor, step: Step) -> None:
+        """Refuses a new leader that omits a proposal of `become_leader` in a slot that no promise reports as decided.
+
+        Sending less is safe, so no step would show the omission. But an empty slot blocks all later ones.
+        """
+        ballot = self.ballot(step.after.ballot)
+        due = {
+            m["slot"] for m in spec.sent.pool("network.Accept") if m["bal"] == ballot and m["slot"] > step.after.taken
+        }
+        if omitted := due - {sent.message.vote.slot for sent in gateway.sent(step, Accept)}:
+            raise Refused(f"{step.node} leads without a proposal in slot {min(omitted)}", [])
 
     def check_invariants(self, spec: SpecCursor, step: Step) -> Iterator[str]:
         """Checks that a leader counts only replies of its ballot, and confirms reads with a fresh majority."""

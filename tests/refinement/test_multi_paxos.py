@@ -161,7 +161,20 @@ def old_votes_come_late() -> None:
     script.late(Accepted)
 
 
+def a_new_leader_meets_a_gap() -> None:
+    """n1 proposes twice, and only the second proposal reaches n2, which takes over with n3."""
+    script = Script()
+    script.give("n1", "campaign")
+    script.among("n1", "n2", "n3")
+    script.give("n1", "propose", "propose")
+    sent = [item for item in script.place.world.network if item[1] == "n2" and isinstance(item[2], Accept)]
+    script.take(small.Deliver(*max(sent, key=lambda item: item[2].vote.slot)))
+    script.give("n2", "campaign")
+    script.among("n2", "n3")
+
+
 SCRIPTS = {
+    "leaves_gaps": a_new_leader_meets_a_gap,
     "reads_unproved": a_deposed_leader_is_asked,
     "installs_old_snapshot": an_old_snapshot_comes_late,
     "counts_old_votes": old_votes_come_late,
