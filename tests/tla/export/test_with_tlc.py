@@ -30,7 +30,7 @@ pytestmark = [needs_tlc, pytest.mark.slow]
 
 native = partial(engine.check, threads=1)
 
-#: The settings for the `ci` models for which TLC needs minutes each, as for any with over 25,000 states.
+#: The settings for the `ci` models for which TLC needs many minutes each.
 SMALLER = {
     "binlog": "MAX = 1",
     "crdt_counter": "Replica.crashes <= 0",
