@@ -37,6 +37,17 @@ PROVED = (
     "zab_core",
 )
 QUICK = ("fenced_lock", "two_phase_commit")
+#: Lemmas that can each be left out, one at a time. They stay because a release declared their names.
+REDUNDANT = {
+    "raft_core": {"no_second_election", "acks_of_this_term_hold", "later_entries_are_dead"},
+    "zab_core": {
+        "epochs_grow_in_broadcasts",
+        "overtaken_epochs_are_dead",
+        "pledges_are_stepwise",
+        "later_than_broadcast_is_dead",
+        "deliveries_of_sources",
+    },
+}
 #: Lemmas that a reader might take for true.
 FALSE = {
     "fenced_lock": (
@@ -151,4 +162,4 @@ def test_no_lemma_is_there_for_nothing(name: str) -> None:
         return prove(less, (), options)
 
     found = needs(spec, proved, Options(max_seconds=3600), lambda _: None, small)
-    assert [one.lemma for one in found if one.needed is False] == []
+    assert {one.lemma for one in found if one.needed is False} <= REDUNDANT.get(name, set())
