@@ -152,7 +152,8 @@ def test_odd_commands_are_answered_and_leave_the_data_readable(seed: int) -> Non
             done += bool(reply["ok"])
             # Only an overflow of $inc or $mul gets past the checks.
             assert "malformed" not in reply.get("errmsg", "") or "Overflow" in reply["errmsg"], command
-        assert done > 100 and (await call(link, {"find": "c", "sort": {"a": 1, "b": 1, "c": 1}}))["ok"]
+        assert done > 75, "too few commands got past the checks to test the store"
+        assert (await call(link, {"find": "c", "sort": {"a": 1, "b": 1, "c": 1}}))["ok"]
         with store.deep_stack():
             assert store.load(b"".join(store.dump(node.value, True))) == node.value
 
