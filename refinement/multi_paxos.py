@@ -11,7 +11,7 @@ from impl import multi_paxos as code
 from impl.multi_paxos import LEADER, Accept, Accepted, Alive, Ballot, Prepare, Promise, Promised, State, Vote, Voted
 from impl.shared.ordered import Answer, Ask
 from impl.shared.sessions import Entry, Kind
-from pyspec.model.data.values import Map, Rec, Value
+from pyspec.model.data.values import Map, Rec, Value, sort_key
 from pyspec.refine.mapping import Exemption, Step, View
 from pyspec.refine.mapping.limits import RANDOM
 from pyspec.refine.specification.cursor import Refused, SpecCursor
@@ -140,7 +140,7 @@ class PaxosMapping(OrderedMapping):
             m["slot"] for m in spec.sent.pool("network.Accept") if m["bal"] == ballot and m["slot"] > step.after.taken
         }
         if omitted := due - {sent.message.vote.slot for sent in gateway.sent(step, Accept)}:
-            raise Refused(f"{step.node} leads without a proposal in slot {min(omitted)}", [])
+            raise Refused(f"{step.node} leads without a proposal in slot {min(omitted, key=sort_key)}", [])
 
     def check_invariants(self, spec: SpecCursor, step: Step) -> Iterator[str]:
         """Checks that a leader counts only replies of its ballot, and confirms reads with a fresh majority."""
