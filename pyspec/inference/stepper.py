@@ -9,11 +9,11 @@ why they can be cached, and computed in a state whose other nodes are still at t
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from pyspec.base.lazy import cached_property
 from pyspec.inference.access import Access, Analysis, only_awaited
 from pyspec.inference.arguments import NO_HINTS, Hints, arguments
 from pyspec.inference.flat import flat_model
@@ -52,7 +52,7 @@ class Rule:
     access: Access
     writes: frozenset[str]
 
-    @functools.cached_property
+    @cached_property
     def has_numbers(self) -> bool:
         """Whether a parameter is an integer."""
         return any(isinstance(param.type, ty.Int | ty.Range) for param in self.action.params)

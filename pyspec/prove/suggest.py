@@ -21,9 +21,10 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import partial
 
 from pyspec.base.deadline import OutOfTime
+from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance

@@ -16,7 +16,6 @@ from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_lo
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cached_property
 from itertools import count
 from operator import attrgetter
 from random import Random
@@ -25,6 +24,7 @@ from weakref import WeakKeyDictionary
 
 from greenlet import getcurrent, greenlet
 
+from pyspec.base.lazy import cached_property
 from pyspec.sim.cleanup import trace_current_stack, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process

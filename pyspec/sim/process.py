@@ -9,12 +9,12 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import cached_property
 from itertools import count
 from random import Random
 from types import FrameType
 from typing import Any, NoReturn
 
+from pyspec.base.lazy import cached_property
 from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
 from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, Origin, SimulationError, Unsupported

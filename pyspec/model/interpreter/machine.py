@@ -7,11 +7,11 @@ import linecache
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
-from functools import cached_property
 from types import CodeType, TracebackType
 from typing import Any, TypeVar
 
 from pyspec.base.diagnostics import error
+from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core.walk import variables_written

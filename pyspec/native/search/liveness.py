@@ -15,8 +15,9 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import partial
 
+from pyspec.base.lazy import cached_property
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.cut_runs import obligations_of_form, within_limit
 from pyspec.check.graph import LIVENESS, Explored

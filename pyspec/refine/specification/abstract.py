@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import cache, cached_property
+from functools import cache
 from pathlib import Path
 
 from pyspec.base import implementations
+from pyspec.base.lazy import cached_property
 from pyspec.base.user_modules import LoadError
 from pyspec.lang import core, load_spec
 from pyspec.lang.core.action_names import find_actions
