@@ -68,7 +68,10 @@ class PhasedSchedule:
     def phases(self) -> Iterator[Choice]:
         """Yields the choices of phase after phase, sometimes changing the partition or the delayed message type."""
         nodes, random = self.world.bounds.nodes, self.random
-        while (first := self.trigger()) is not None:
+        if (first := self.trigger()) is None:  # the drawn weights exclude every way to begin
+            self.weights |= {kind: max(weights) for kind, weights in TRIGGER_WEIGHTS.items()}
+            first = self.trigger()
+        while first is not None:
             if random.random() < 0.4:
                 size = random.randint(1, max(1, len(nodes) // 2)) if random.random() < self.partition_rate else 0
                 self.side = frozenset(random.sample(nodes, size))
@@ -79,6 +82,7 @@ class PhasedSchedule:
             yield from self.start_phase(first)
             short = random.randint(0, random.choice((0, 4, 12)))
             yield from self.propagate(LONGEST if random.random() < self.completion_rate else short)
+            first = self.trigger()
 
     def trigger(self) -> Choice | None:
         """Picks a trigger that has an effect, often at the same node as the last trigger."""
