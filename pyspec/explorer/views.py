@@ -19,6 +19,7 @@ from pyspec.explorer.unfolding import MOST_NODES, Unfolding
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.ask import FILE
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Bag, Map, Value, ordered, show
 from pyspec.model.instances.instance import describe_constants
 from pyspec.model.traces.text import show_in
@@ -231,9 +232,12 @@ def here(session: Session) -> Html:
     """Notes on the current position: violated properties, the last command's message, and the log line."""
     found = []
     for name in session.path.broken():
-        _, why = session.path.why(name)
+        try:
+            title, why = f"{name} is violated here", session.path.why(name)[1]
+        except EvaluationError as problem:
+            title, why = f"{name} cannot be evaluated here", [problem.message]
         lines = tag("ul", [tag("li", line) for line in why[:8]])
-        found.append(tag("div", tag("strong", f"{name} is violated here"), lines, class_="violated"))
+        found.append(tag("div", tag("strong", title), lines, class_="violated"))
     if session.said:
         found.append(tag("p", [join(line, tag("br")) for line in session.said.splitlines()], class_="said"))
     if line := session.lines.get(session.path.at):

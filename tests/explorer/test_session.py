@@ -11,6 +11,7 @@ import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.check.walker import WalkError
+from pyspec.explorer import views
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.session import Session
 from tests.explorer.runs import is_a_run
@@ -128,3 +129,9 @@ def test_an_edited_file_is_read_again(tmp_path: Path) -> None:
     with pytest.raises(SpecError):
         session.reload()
     assert session.path.at == 2
+
+
+def test_a_property_that_cannot_be_evaluated_is_shown_with_its_error() -> None:
+    text = "protocol pair\nvar seen: set[0..1] = {0}\naction add:\n    seen += {1}\ninvariant zero: only(seen) == 0\n"
+    shown = views.here(Session(Source("pair.pspec", text)).take("add"))
+    assert "zero cannot be evaluated here" in shown and "has 2 elements" in shown
