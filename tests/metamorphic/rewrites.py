@@ -51,7 +51,8 @@ def rename_state(subject: Subject, random: Random) -> Subject:
 def _rename(subject: Subject, declaration: str, random: Random) -> Subject:
     for name in dict.fromkeys(re.findall(declaration, "\n".join(subject.declarations))):
         prefix = random.choice("az")
-        subject = subject.substitute(rf"(?<![\w$]){name}\b", f"{prefix.upper() if name.istitle() else prefix}_{name}")
+        renamed = f"{prefix.upper() if name.istitle() else prefix}_{name}"
+        subject = subject.substitute(rf"(?<![\w$])(?<!clocks ){name}\b", renamed)  # `clocks tick` is a keyword
     return subject
 
 
