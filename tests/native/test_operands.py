@@ -47,3 +47,34 @@ action count_members:
 invariant few: count != 4
 """
     assert violated(text) == {"few"}
+
+
+@pytest.mark.parametrize("first", ["Only", "set[Only, 0]", "0..0"])
+def test_a_field_of_no_bits_may_stand_above_a_full_word(first: str) -> None:
+    value = {"Only": "only_one", "set[Only, 0]": "{}", "0..0": "0"}[first]
+    text = f"""protocol full
+enum Only: only_one
+record Pair(first: {first}, high: 0..4_294_967_295, low: 0..4_294_967_295)
+var pair: Pair = Pair({value}, 7, 0)
+var seen: set[Pair, 3] = {{}}
+action count:
+    when pair.low < 2
+    seen += {{pair}}
+    pair = Pair(pair.first, pair.high, pair.low + 1)
+invariant kept: all one in seen: one.first == pair.first and one.high == 7
+invariant small: pair.low < 2
+"""
+    assert violated(text) == {"small"}
+
+
+def test_the_only_case_of_a_union_may_fill_a_word() -> None:
+    text = """protocol full
+union Packet: Both(high: 0..4_294_967_295, low: 0..4_294_967_295)
+var packet: Packet = Both(7, 1)
+var seen: bool = false
+action look:
+    when packet is Both
+    seen = true
+invariant unseen: not seen
+"""
+    assert violated(text) == {"unseen"}

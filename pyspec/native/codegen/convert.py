@@ -10,6 +10,9 @@ from pyspec.native.codegen.emitter import KINDS, Em, V
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
+#: A field of no bits has this stride if the fields below it fill a word. C would truncate the literal to 0.
+WORD = 1 << 64
+
 
 def convert(em: Em, value: V, to: Dom, span: Span) -> V:
     """Converts a value to another domain of its type. A value that does not fit is an evaluation error at `span`."""
@@ -124,6 +127,8 @@ def get_part(em: Em, value: V, index: int) -> V:
         return em.load(item, f"{value.text}.f{index}")
     stride, size = dom.strides[index], item.card or 0
     text = f"({value.text} / {stride}ULL)" if stride > 1 else value.text
+    if stride >= WORD:
+        text = "((U)0)"
     if index > 0 or item.rep == "struct":  # the first component needs no mask
         text = f"({text} % {max(size, 1)}ULL)" if dom.dense else f"({text} & MASK({d.bits_for(size)}))"
     if item.rep == "struct":
@@ -142,6 +147,7 @@ def make_prod(em: Em, dom: d.DProd, parts: list[V]) -> V:
     terms = [
         em.types.code(p.dom, p.text) + (f" * {stride}ULL" if stride > 1 else "")
         for p, stride in zip(parts, dom.strides, strict=True)
+        if stride < WORD
     ]
     return V(f"({' + '.join(terms) or '0'})", dom) if len(terms) < 2 else em.temp(dom, " + ".join(terms))
 

@@ -54,6 +54,8 @@ def is_case(value: V, index: int) -> str:
     assert isinstance(dom, d.DSum)
     if dom.rep == "struct":
         return f"({value.text}.tag == {index})"
+    if dom.payload == 64:  # there is no other case, and C leaves a shift by 64 undefined
+        return "1"
     if not dom.dense:
         return f"({widen_for_shift(value, dom.payload)} >> {dom.payload} == {index})"
     first, size = dom.bases[index], dom.cases[index].card or 0
