@@ -140,7 +140,9 @@ def search_proved(session: Session, question: Question) -> None:
     if question.must_not_pass:
         raise Disagreement("a wrong input is PROVED")
     names = {claim.name for claim in changed.claims if claim.provable}
-    instances = [consts] if fixed_size else [[], *([scale] for scale in subject.scales)]
+    skipped = "\n".join(one["claim"] for one in result.to_json()["skipped"])
+    covered = [(name, value) for name, value in subject.scales if f"other values than {name} = " not in skipped]
+    instances = [consts] if fixed_size else [[], *([scale] for scale in covered)]
     _require_no_violation(session, subject.keep_claims(names), instances, names)
     if subject.limited:
         # A proof uses neither the limit nor the range of `int`, so it covers the states beyond them.
