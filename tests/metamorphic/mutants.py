@@ -47,11 +47,12 @@ def weaken_claim(subject: Subject, random: Random) -> tuple[Subject, Subject]:
         declarations=(*subject.declarations, "var alarm: bool = false", "def excuse(): false", *_MONITOR),
         claims=(*subject.claims, Claim("calm", "invariant calm: not alarm or excuse()")),
     )
+    atom = random.choice(subject.atoms)
     weaker = [
         old.substitute(r"def excuse\(\): false", "def excuse(): alarm"),
         old.substitute("if fault_seen:", "if fault_seen and alarm:"),
         old.substitute("calm: not alarm", "calm: alarm or not alarm"),
-        replace(old, declarations=(*old.declarations, f"assume wish: eventually {random.choice(subject.atoms)}")),
+        replace(old, declarations=(*old.declarations, f"assume wish: eventually (alarm or {atom})")),
     ]
     for action in re.findall(r"(?m)^(?:strongly )?fair (action \w+)", "\n".join(subject.declarations)):
         weaker.append(old.substitute(rf"^(strongly )?fair {action}\b", action))

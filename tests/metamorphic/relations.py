@@ -241,9 +241,10 @@ def diff_rewritten(session: Session, question: Question) -> None:
     """`diff` finds no new or lost run after a rewrite."""
     if not question.same_counts and session.subject.language == "tla":
         raise NotCompared("the behaviours may differ")
-    result = _diff(session, question, session.subject, session.rewrite(question))
+    rewritten = session.rewrite(question)
+    result = _diff(session, question, session.subject, rewritten)
     if result.newly_possible or result.no_longer_possible:
-        if session.check(session.write(session.rewrite(question))).forges_by_steps != session.reference.forges_by_steps:
+        if session.check(session.write(rewritten)).forges_by_steps != session.reference.forges_by_steps:
             raise NotCompared("the properties make forging a step in one version only")
         raise Disagreement("`diff` finds a new or lost run after a rewrite")
     if result.exit_code == exits.WRONG or result.verdict == "unknown":
