@@ -17,6 +17,7 @@ from tests.metamorphic.questions import Disagreement, NotCompared, Question, Ses
 from tests.metamorphic.subjects import Subject
 
 PAIRS_PER_SEED = 8
+MAX_GENERATED = 50_000  # forged sets can give a model of few states so many steps that one pair takes minutes
 MAX_DRAWS = 30  # a pair that does not apply to a specification is drawn again
 
 
@@ -77,7 +78,8 @@ def run_seed(seed: int, folder: Path, tally: Tally, wanted: Sequence[str] = (), 
     plain = session.reference
     if plain.refused:
         tally.not_compared[f"invalid: {plain.errors[0][:5]}"] += 1
-    kind = "invalid" if plain.refused else "valid" if plain.finished else "too large"
+    small = plain.finished and not (plain.counts and plain.counts[1] > MAX_GENERATED)
+    kind = "invalid" if plain.refused else "valid" if small else "too large"
     tally.specifications[kind] += 1
     if kind != "valid":
         return
