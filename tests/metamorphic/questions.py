@@ -179,6 +179,10 @@ def compare_checks(
     has_premises = question.exported and subject.has_temporal_assumption
     if has_premises and "unknown" in session.check(session.write(subject)).verdicts.values():
         raise NotCompared("the assumptions may have no behaviour")
+    if question.fairness_assumed and subject.limited and answer.exit_code != exits.OK:
+        # If no fair behaviour stays within the limit, only `fair` still decides what holds without fairness.
+        undecided = {*answer.names_with("unknown")} & {*plain.names_with("holds")}
+        plain = replace(plain, verdicts=plain.verdicts | dict.fromkeys(undecided, "unknown"))
     # `enabled` is a claim of progress, also in an invariant.
     safety = plain.safety - {claim.name for claim in subject.claims if "enabled(" in claim.text}
     require_agreement(replace(plain, safety=safety), replace(answer, safety=safety), question)
