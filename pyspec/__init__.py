@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     Class = TypeVar("Class", bound=type)
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 moved.install()
 
 
