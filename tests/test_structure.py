@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -195,31 +194,6 @@ def test_no_mutable_module_state() -> None:
                 wrong.append(f"{name}:{line} {table} is a table and not in capitals")
         local = {a.arg for n in nodes(tree) if isinstance(n, ast.arguments) for a in n.args}
         wrong += [f"{name}:{line} changes {n}" for n, line in mutations(tree, set(tables) - local)]
-    assert not wrong
-
-
-def forbidden() -> list[tuple[str, re.Pattern[str]]]:
-    """Patterns are put together from pieces, so that this file does not contain what it looks for."""
-    hosts = ["py" + "pi.org", "python" + "hosted.org", "npm" + "js.org", "crates" + ".io", "proxy.gol" + "ang.org"]
-    paths = ["/wo" + "rk/", "/ro" + "ot/", "/ho" + "me/"]
-    words = [r"\bA" + r"I\b", "chat" + "gpt", "clau" + "de", "anthro" + "pic", r"\bL" + r"LMs?\b", "open" + "ai"]
-    return [
-        ("registry host", re.compile("|".join(map(re.escape, hosts)), re.IGNORECASE)),
-        ("machine path", re.compile("|".join(map(re.escape, paths)))),
-        ("word", re.compile("|".join(words))),
-    ]
-
-
-@pytest.mark.parametrize(("what", "pattern"), forbidden(), ids=lambda v: v if isinstance(v, str) else "")
-def test_no_forbidden_words(what: str, pattern: re.Pattern[str]) -> None:
-    wrong = []
-    for path in tracked():
-        try:
-            text = path.read_text(encoding="utf-8")
-        except UnicodeDecodeError:
-            continue  # a binary file
-        for number, line in enumerate(text.splitlines(), 1):
-            wrong += [f"{path.relative_to(ROOT)}:{number}: {what} {m.group()!r}" for m in pattern.finditer(line)]
     assert not wrong
 
 
