@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
-from pyspec.check.graph import LIVENESS
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import variables_read

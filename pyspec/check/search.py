@@ -23,14 +23,14 @@ from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check import laws
 from pyspec.check.canonical import Canonical, affordable_sorts
-from pyspec.check.graph import LIVENESS, Explored, Undefined
-from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
 from pyspec.check.out_of_time import search_in_time
-from pyspec.check.partial_graph import Pauses, Violations, find_violations, interpret
-from pyspec.check.prefixes import with_prefixes
 from pyspec.check.renaming import REPEATED, evaluated_properties, find_failures, rename
+from pyspec.check.temporal.graph import LIVENESS, Explored, Undefined
+from pyspec.check.temporal.liveness_without_view import with_liveness
+from pyspec.check.temporal.partial_graph import Pauses, Violations, find_violations, interpret
+from pyspec.check.temporal.prefixes import with_prefixes
 from pyspec.lang import core
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from pyspec.check.options import SearchOptions
-from pyspec.check.scenarios import list_goals
+from pyspec.check.scenario.scenarios import list_goals
 from pyspec.check.search import check as check_here
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
@@ -39,7 +39,7 @@ class Searcher:
         return engine.check(instance, only=(name,), max_seconds=self.max_seconds, progress=self._progress)
 
     def reach(self, instance: Instance) -> CheckResult:
-        """Searches for the goals of a scenario's product (`pyspec.check.scenarios.GoalSearch`)."""
+        """Searches for the goals of a scenario's product (`pyspec.check.scenario.scenarios.GoalSearch`)."""
         options = SearchOptions(only=list_goals(instance), max_seconds=self.max_seconds, threads=1)
         found = check_here(instance, options, max_states=NEAR_STATES, progress=self._progress)
         return engine.check(instance, options, progress=self._progress) if found.stopped_by == "states" else found

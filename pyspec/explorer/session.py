@@ -21,7 +21,7 @@ from pyspec.base.source import Source
 from pyspec.base.words import plural
 from pyspec.check.ask import Answer, Asker
 from pyspec.check.claims import BUDGETS
-from pyspec.check.scenarios import choose_shown_flaws, find_scenario, run_scenario
+from pyspec.check.scenario.scenarios import choose_shown_flaws, find_scenario, run_scenario
 from pyspec.check.walker import Move, Walk, WalkError
 from pyspec.draw import Diagram, message_chart, state_picture
 from pyspec.draw.outdated import open_trace

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Collection, Mapping
 
-from pyspec.check.gauges import Gauge
+from pyspec.check.sizing.gauges import Gauge
 from pyspec.tla.notation import Notation
 from pyspec.tla.translate import result as forms
 

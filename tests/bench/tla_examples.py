@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from pyspec import run
-from pyspec.check.graph import LIVENESS
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.cli.main import guarded
 from pyspec.tla.config import parse_config
 from tests.tla.tlc import run_tlc

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 import pytest
 
-from pyspec.check.behaviour import Behaviour, compare
-from pyspec.check.inclusion import unmatched_run
-from pyspec.check.projection import Projection
+from pyspec.check.diff.behaviour import Behaviour, compare
+from pyspec.check.diff.inclusion import unmatched_run
+from pyspec.check.diff.projection import Projection
 from pyspec.check.search import Budget
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from pyspec.check.growth import bounded
 from pyspec.check.search import check
-from pyspec.check.unbounded import endless
+from pyspec.check.sizing.growth import bounded
+from pyspec.check.sizing.unbounded import endless
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult

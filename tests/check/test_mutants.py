@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from pyspec.check.mutant_steps import with_own_steps
-from pyspec.check.mutants import mutants
+from pyspec.check.mutation.mutant_steps import with_own_steps
+from pyspec.check.mutation.mutants import mutants
 from pyspec.check.options import SearchOptions
 from pyspec.check.search import check
 from pyspec.lang import load_text

@@ -6,7 +6,7 @@ import pytest
 
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
-from pyspec.check.scenarios import run_scenario
+from pyspec.check.scenario.scenarios import run_scenario
 from pyspec.lang import load_text
 from tests.check.scenario_oracle import draw_case
 

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check import ltl_formulas as ltl
 from pyspec.check import search
-from pyspec.check.ltl_problem import Atoms
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.ltl_problem import Atoms
 from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
@@ -261,7 +261,7 @@ def test_a_constant_condition_protects_a_formula(check: Check) -> None:
 
 
 def test_a_formula_with_too_many_instances_is_unknown(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pyspec.check.ltl_problem.MOST_PREDICATES", 10)
+    monkeypatch.setattr("pyspec.check.temporal.ltl_problem.MOST_PREDICATES", 10)
     result = check(SYNCHRONY + "liveness wide: all i in 0..20: eventually x == i\n", only=("wide",))
     assert result.verdict == "unknown"
 

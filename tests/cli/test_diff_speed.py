@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from pyspec.check.behaviour import Behaviour, compare
+from pyspec.check.diff.behaviour import Behaviour, compare
+from pyspec.check.diff.projection import Projection
+from pyspec.check.diff.same_core import have_same_core
 from pyspec.check.options import SearchOptions
-from pyspec.check.projection import Projection
-from pyspec.check.same_core import have_same_core
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.native.search.comparison import Fallback, compare_natively

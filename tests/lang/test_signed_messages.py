@@ -7,7 +7,7 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.check import search
-from pyspec.check.mutants import mutants, unmutated
+from pyspec.check.mutation.mutants import mutants, unmutated
 from pyspec.lang import load_text
 from pyspec.lang.desugar import silence
 from pyspec.lang.queries.lints import lint

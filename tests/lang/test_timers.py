@@ -10,7 +10,7 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
-from pyspec.check.mutants import mutants
+from pyspec.check.mutation.mutants import mutants
 from pyspec.lang import load_text
 from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.clocks import URGENT

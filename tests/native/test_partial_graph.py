@@ -3,8 +3,9 @@
 import pytest
 
 from pyspec import run
-from pyspec.check import partial_graph, search
-from pyspec.check.lasso import confirmed
+from pyspec.check import search
+from pyspec.check.temporal import partial_graph
+from pyspec.check.temporal.lasso import confirmed
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine

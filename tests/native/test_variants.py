@@ -2,7 +2,7 @@
 
 import pytest
 
-from pyspec.check.mutants import mutants
+from pyspec.check.mutation.mutants import mutants
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.instances.variants import alike, combine

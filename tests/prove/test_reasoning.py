@@ -9,7 +9,7 @@ import pytest
 import z3
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check.mutants import mutants
+from pyspec.check.mutation.mutants import mutants
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search.engine import check

@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check.graph import LIVENESS
 from pyspec.check.search import check
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import load_spec
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State

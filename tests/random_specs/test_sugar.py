@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pyspec.check import search
-from pyspec.check.graph import Explored
+from pyspec.check.temporal.graph import Explored
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine

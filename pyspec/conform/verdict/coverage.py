@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check.mutants import mutants
+from pyspec.check.mutation.mutants import mutants
 from pyspec.check.search import check
 from pyspec.conform.following.plan import Slots, WayPlan
 from pyspec.conform.following.search import Search

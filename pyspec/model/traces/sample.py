@@ -1,4 +1,4 @@
-"""A sample of the states of an unfinished search, from which `pyspec.check.explosion` explains its size."""
+"""A sample of the states of an unfinished search, from which `pyspec.check.sizing.explosion` explains its size."""
 
 from __future__ import annotations
 

@@ -9,9 +9,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
-from pyspec.check.graph import LIVENESS
-from pyspec.check.ltl_formulas import TooLarge
-from pyspec.check.ltl_problem import Atom, Atoms, Problem
+from pyspec.check.temporal.graph import LIVENESS
+from pyspec.check.temporal.ltl_formulas import TooLarge
+from pyspec.check.temporal.ltl_problem import Atom, Atoms, Problem
 from pyspec.lang import core
 from pyspec.lang.core import types as t
 from pyspec.lang.desugar.fairness import Member, fairness_of

@@ -6,7 +6,7 @@
  * of an "eventually always" gets an extra edge labelled with that formula. The payload of an edge has a bit for each step
  * predicate of the temporal properties, if there is one, and then the number of its action.
  *
- * A partial graph has only the first states of the log, and a step to any other is BLOCKED (check/partial_graph.py).
+ * A partial graph has only the first states of the log, and a step to any other is BLOCKED (partial_graph.py).
  *
  * Stuttering steps can be omitted because staying in a state is considered anyway: cycles.c treats one state without a
  * cycle as a component, and product.c has a position for it. A missing edge could hide a cycle, so a successor within

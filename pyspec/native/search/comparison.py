@@ -5,7 +5,7 @@ one version has is then a run of both, followed by one step that the other lacks
 and one search of the common steps decides both directions. If both versions are symmetric in a sort, so are the common
 steps and the differences, and one state of each orbit is enough.
 
-`pyspec.check.behaviour` is the reference, and takes over whatever this module does not decide.
+`pyspec.check.diff.behaviour` is the reference, and takes over whatever this module does not decide.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from itertools import islice
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.resources import machine_memory, memory_limit
-from pyspec.check.behaviour import Behaviour, ExtraRun, FailedRun
-from pyspec.check.joint import BOTH, NEW, OLD, CannotJoin, Joint, join_versions
-from pyspec.check.monitors import LostUpdate, find_unseen
+from pyspec.check.diff.behaviour import Behaviour, ExtraRun, FailedRun
+from pyspec.check.diff.joint import BOTH, NEW, OLD, CannotJoin, Joint, join_versions
+from pyspec.check.diff.monitors import LostUpdate, find_unseen
+from pyspec.check.diff.projection import Side
 from pyspec.check.options import SearchOptions
-from pyspec.check.projection import Side
 from pyspec.check.search import Budget
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State

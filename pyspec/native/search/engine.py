@@ -14,12 +14,12 @@ from typing import Any
 from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.resources import processors
-from pyspec.check.liveness_without_view import with_liveness
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.out_of_time import record_counts, search_in_time
-from pyspec.check.partial_graph import Decide, Pauses, Violations
-from pyspec.check.prefixes import with_prefixes
 from pyspec.check.renaming import REPEATED, UnconfirmedError
+from pyspec.check.temporal.liveness_without_view import with_liveness
+from pyspec.check.temporal.partial_graph import Decide, Pauses, Violations
+from pyspec.check.temporal.prefixes import with_prefixes
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine

@@ -21,10 +21,10 @@ from itertools import count
 from pyspec.base.deadline import phase, uninterrupted
 from pyspec.base.resources import memory_limit, peak_memory, processors, resident_memory
 from pyspec.base.words import plural
-from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
 from pyspec.check.shorten import shorten_to_error
 from pyspec.check.simulate import Walks, result_of
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine

@@ -6,8 +6,8 @@ import math
 from dataclasses import replace
 
 from pyspec.base.diagnostics import error
-from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, overall
 from pyspec.native.search import liveness

@@ -5,7 +5,7 @@ builds the graph, for up to LARGEST states. Beyond that the verdict is `unknown`
 violation.
 
 "Holds" needs the whole graph of a complete search. Of a partial graph, callers keep only the violations
-(`pyspec.check.partial_graph`).
+(`pyspec.check.temporal.partial_graph`).
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from functools import partial
 
 from pyspec.base.lazy import cached_property
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
-from pyspec.check.cut_runs import obligations_of_form, within_limit
-from pyspec.check.graph import LIVENESS, Explored
-from pyspec.check.lasso import confirmed
-from pyspec.check.ltl_problem import unknown, with_overlaps
-from pyspec.check.partial_graph import Violations, find_violations, interpret
+from pyspec.check.temporal.cut_runs import obligations_of_form, within_limit
+from pyspec.check.temporal.graph import LIVENESS, Explored
+from pyspec.check.temporal.lasso import confirmed
+from pyspec.check.temporal.ltl_problem import unknown, with_overlaps
+from pyspec.check.temporal.partial_graph import Violations, find_violations, interpret
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.state import State

@@ -12,10 +12,10 @@ import time
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.resources import peak_memory
 from pyspec.check import laws
-from pyspec.check.graph import Undefined
 from pyspec.check.options import SearchOptions
-from pyspec.check.partial_graph import Violations
 from pyspec.check.search import diagnostic_of
+from pyspec.check.temporal.graph import Undefined
+from pyspec.check.temporal.partial_graph import Violations
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any
 
-from pyspec.check.ltl_formulas import Case, Formula, truth
-from pyspec.check.ltl_tableau import START, Tableau
+from pyspec.check.temporal.ltl_formulas import Case, Formula, truth
+from pyspec.check.temporal.ltl_tableau import START, Tableau
 from pyspec.native.search.fairgraph import (
     ANY,
     BATCH,
@@ -78,7 +78,7 @@ class Products:
             return self._search(product, responses, untils)
 
     def survey(self, case: Case) -> bytes:
-        """The flags of `pyspec.check.cut_runs` for each state. Raises NoGraph or TooLarge."""
+        """The flags of `pyspec.check.temporal.cut_runs` for each state. Raises NoGraph or TooLarge."""
         flags = c.create_string_buffer(self.graph.size()[0])
         with self._product(case, whole=True) as (product, _, _):
             if fault := self.lib.product_survey(product.handle, flags):

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace
 
-from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions, rewritten

@@ -71,7 +71,7 @@ def of_property(result: PropertyResult) -> PropertyReport:
 
 def of_result(result: CheckResult, file: str) -> EngineReport:
     """Returns a search result as plain data."""
-    from pyspec.check.growth import bounded
+    from pyspec.check.sizing.growth import bounded
     from pyspec.model.traces.result import by_weight
 
     report: EngineReport = {

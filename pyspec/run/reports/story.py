@@ -71,7 +71,7 @@ def reductions(report: Report) -> list[str]:
     if report["limited"]:
         out.append("states beyond the model's limit were checked but not expanded")
     if report.get("viewed"):
-        from pyspec.check.graph import LIVENESS
+        from pyspec.check.temporal.graph import LIVENESS
 
         out.append("states with the same view count as one: behaviours may be missed")
         if any(p["kind"] in LIVENESS for p in report["properties"]):

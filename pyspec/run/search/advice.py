@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.words import count, plural
-from pyspec.check.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
-from pyspec.check.gauges import Gauge, write_limit
-from pyspec.check.graph import LIVENESS
-from pyspec.check.shrinking_lines import SampledLimit, choose_limit, lower_constants, write_view
-from pyspec.check.unbounded import Climb, find_growing
+from pyspec.check.sizing.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
+from pyspec.check.sizing.gauges import Gauge, write_limit
+from pyspec.check.sizing.shrinking_lines import SampledLimit, choose_limit, lower_constants, write_view
+from pyspec.check.sizing.unbounded import Climb, find_growing
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.widening import Widening
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance

@@ -106,7 +106,7 @@ class Campaign:
         The control leaves out expected violations, and goals that the bounds may put out of reach. With overrides it
         also leaves out liveness, unless the flaw names it: liveness rules out symmetry reduction.
         """
-        from pyspec.check.graph import LIVENESS
+        from pyspec.check.temporal.graph import LIVENESS
 
         model = self.base.model or flaw.model
         request = replace(self.base, model=model, bounds_of=flaw.name if flaw.overrides else None)

@@ -24,7 +24,7 @@ from pyspec.run.search.runner import Request, execute, execute_native, load
 from pyspec.run.search.shards import Shard
 
 if TYPE_CHECKING:
-    from pyspec.check.mutants import Mutant
+    from pyspec.check.mutation.mutants import Mutant
     from pyspec.check.widening import Widening
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
@@ -91,7 +91,7 @@ def search_mutants(
     request: Request, more: tuple[str, ...], shard: Shard, jobs: int | None = None
 ) -> list[MutantResult]:
     """The outcome of each mutant, in source order. A mutant is searched in further models until it is killed."""
-    from pyspec.check.mutants import mutants
+    from pyspec.check.mutation.mutants import mutants
     from pyspec.model.instances.instance import choose_model
 
     spec = load(request.path)
@@ -148,8 +148,8 @@ def _require_time_left() -> None:
 
 def _compared(request: Request, plain: Plain, spec: Spec, mutants: dict[int, Mutant]) -> dict[int, str]:
     """The fates of those mutants whose behaviours can be compared with the original's: "equivalent" or "survived"."""
-    from pyspec.check.equivalence import equivalent
-    from pyspec.check.mutants import unmutated
+    from pyspec.check.mutation.equivalence import equivalent
+    from pyspec.check.mutation.mutants import unmutated
 
     if not mutants:
         return {}

@@ -265,7 +265,7 @@ def search(
 def _list_notes(
     request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
 ) -> list[str]:
-    from pyspec.check.unbounded import endless
+    from pyspec.check.sizing.unbounded import endless
 
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
     notes += result.notes
@@ -378,7 +378,7 @@ def apply_without(request: Request, spec: core.Spec) -> Request:
 
 def asks_liveness(spec: core.Spec, request: Request) -> bool:
     """Whether a liveness property is among those to check."""
-    from pyspec.check.graph import LIVENESS
+    from pyspec.check.temporal.graph import LIVENESS
 
     return any(p.kind in LIVENESS and (request.only is None or p.name in request.only) for p in spec.properties)
 

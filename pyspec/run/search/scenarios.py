@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.claims import BUDGETS
-from pyspec.check.scenarios import GoalSearch, ScenarioRun, list_goals, run_scenario
+from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, list_goals, run_scenario
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance, choose_model, describe_constants
 from pyspec.model.traces.result import CheckResult, Verdict, overall

@@ -11,8 +11,8 @@ from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.claims import scope_of_cover, scope_of_walks
-from pyspec.check.graph import LIVENESS
 from pyspec.check.simulate import result_of
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.testgen.folder import replace_runs
 from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.check.testgen.specification import SpecificationSystem

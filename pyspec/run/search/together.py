@@ -6,8 +6,8 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
-from pyspec.check.graph import LIVENESS
 from pyspec.check.options import SearchOptions
+from pyspec.check.temporal.graph import LIVENESS
 from pyspec.model.instances.variants import aligned, may_align
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Span
-from pyspec.check import ltl_formulas as ltl
-from pyspec.check.ltl_formulas import Formula
-from pyspec.check.ltl_problem import MOST_PREDICATES
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.ltl_formulas import Formula
+from pyspec.check.temporal.ltl_problem import MOST_PREDICATES
 from pyspec.tla.general.compiler import Compiler, Mode, Place
 from pyspec.tla.general.lazy import each
 from pyspec.tla.general.levels import ACTION, STATE, TEMPORAL, Held

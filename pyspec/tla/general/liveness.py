@@ -10,11 +10,11 @@ import itertools
 from collections.abc import Sequence
 from functools import cache, partial
 
-from pyspec.check import ltl_formulas as ltl
-from pyspec.check.cut_runs import Obligation, within_limit
-from pyspec.check.liveness import UNFAIR, Graph, Lasso
-from pyspec.check.ltl_formulas import Formula, TooLarge
-from pyspec.check.ltl_product import Products
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.cut_runs import Obligation, within_limit
+from pyspec.check.temporal.liveness import UNFAIR, Graph, Lasso
+from pyspec.check.temporal.ltl_formulas import Formula, TooLarge
+from pyspec.check.temporal.ltl_product import Products
 from pyspec.model.traces.result import PropertyResult
 from pyspec.tla.general.judging import Finished, Judge, Move, Run
 from pyspec.tla.general.levels import ACTION

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.check import ltl_formulas as ltl
-from pyspec.check.ltl_formulas import Formula
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.ltl_formulas import Formula
 from pyspec.tla.config import Config, Name
 from pyspec.tla.general import expressions, operators, steps
 from pyspec.tla.general.compiler import Compiler, Place

@@ -1,4 +1,4 @@
-/* The product of the state graph with the automaton of a temporal formula: see pyspec/check/ltl_product.py.
+/* The product of the state graph with the automaton of a temporal formula: see pyspec/check/temporal/ltl_product.py.
  *
  * The product is itself a graph for cycles.c, which handles the fairness of actions; product_accepts adds the automaton's
  * and the formula's conditions. A position is an edge of the state graph, or `edges + s` for the stuttering step of state s.
@@ -7,7 +7,7 @@
 
 #define MOST_SUCCESSORS 1024
 enum { ROW_STATE, ROW_STEP, ROW_ENABLED, ROW_SECOND };
-enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4, STRANDS = 8 }; /* as in pyspec/check/cut_runs.py */
+enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4, STRANDS = 8 }; /* as in pyspec/check/temporal/cut_runs.py */
 
 /* Writes the successors of an automaton state on a letter. Returns twice their number, plus 1 if the state accepts the letter
  * repeated forever; or -1. */

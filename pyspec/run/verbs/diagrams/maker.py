@@ -198,7 +198,7 @@ class Maker:
 
     def scenario_chart(self, name: str) -> Diagram:
         """Draws a run that fits a scenario; if there is none, the part of it that is possible."""
-        from pyspec.check.scenarios import choose_shown_flaws, find_scenario, run_scenario
+        from pyspec.check.scenario.scenarios import choose_shown_flaws, find_scenario, run_scenario
         from pyspec.run.search.runner import Request, execute
         from pyspec.run.search.scenarios import describe_block, make_goal_search
 

@@ -26,8 +26,8 @@ from pyspec.run.verbs.diff.scope import UNDECIDED, Verdicts
 from pyspec.run.verbs.results import Result, failing_as
 
 if TYPE_CHECKING:
-    from pyspec.check.behaviour import ExtraRun
-    from pyspec.check.definitions import DefinitionChange
+    from pyspec.check.diff.behaviour import ExtraRun
+    from pyspec.check.diff.definitions import DefinitionChange
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
 
@@ -124,9 +124,9 @@ def _settable(spec: Spec) -> set[str]:
 
 def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
     """The report without its verdict. Versions with `unchanged` sources, or with the same core, are not searched."""
-    from pyspec.check.behaviour import Behaviour, ExtraRun
-    from pyspec.check.projection import Projection
-    from pyspec.check.same_core import have_same_core
+    from pyspec.check.diff.behaviour import Behaviour, ExtraRun
+    from pyspec.check.diff.projection import Projection
+    from pyspec.check.diff.same_core import have_same_core
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
@@ -196,7 +196,7 @@ def _are_same_modules(old: _Version, new: _Version) -> bool:
     """Whether the versions are TLA+ models that differ only in comments, layout and local names."""
     if old.spec.origin is None or new.spec.origin is None:
         return False
-    from pyspec.check.same_core import have_same_translation
+    from pyspec.check.diff.same_core import have_same_translation
     from pyspec.tla.same_model import have_same_text
 
     # Neither test is enough. A translation lacks parts of the original, and the text does not show that a local name
@@ -266,7 +266,7 @@ def _changes(old: Verdicts, new: Verdicts) -> JsonObject:
 
 
 def _result(report: JsonObject, out: Transcript) -> DiffRun:
-    from pyspec.check.definitions import DefinitionChange
+    from pyspec.check.diff.definitions import DefinitionChange
 
     findings = list(diff_report.outcomes_of(report))
     place = {**report, "file": report["new"]["file"]}

@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 
-from pyspec.check.behaviour import Behaviour
-from pyspec.check.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
-from pyspec.check.ghost_updates import GhostUpdates
-from pyspec.check.monitors import list_lost_updates
-from pyspec.check.normal_forms import NormalForms
+from pyspec.check.diff.behaviour import Behaviour
+from pyspec.check.diff.definitions import Definition, DefinitionChange, Definitions, describe_changes, find_unmatched
+from pyspec.check.diff.ghost_updates import GhostUpdates
+from pyspec.check.diff.monitors import list_lost_updates
+from pyspec.check.diff.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.run.reports.schema import JsonObject

@@ -10,8 +10,8 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from pyspec.check.behaviour import Behaviour, FailedRun, compare
-from pyspec.check.projection import Projection, Side
+from pyspec.check.diff.behaviour import Behaviour, FailedRun, compare
+from pyspec.check.diff.projection import Projection, Side
 from pyspec.check.search import diagnostic_of
 from pyspec.check.widening import DefaultCapacities, Widening
 from pyspec.model.instances.instance import Instance

@@ -11,8 +11,8 @@ from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 
 if TYPE_CHECKING:
-    from pyspec.check.behaviour import Behaviour
-    from pyspec.check.projection import Projection
+    from pyspec.check.diff.behaviour import Behaviour
+    from pyspec.check.diff.projection import Projection
     from pyspec.lang.core import Spec
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
 

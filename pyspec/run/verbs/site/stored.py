@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from pyspec.check.claims import BUDGETS
-from pyspec.check.scenarios import find_scenario
+from pyspec.check.scenario.scenarios import find_scenario
 from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.session import Session

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from pyspec.base.source import NOWHERE
 from pyspec.base.words import plural
-from pyspec.check.scenario_product import POSITION, build_product, is_forging, read_action_name
+from pyspec.check.scenario.scenario_product import POSITION, build_product, is_forging, read_action_name
 from pyspec.lang import core
 from pyspec.lang.core.type_walk import messages_in
 from pyspec.lang.core.walk import expressions, variables_named

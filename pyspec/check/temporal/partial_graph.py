@@ -13,8 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from pyspec.base.deadline import GRACE, OutOfTime
-from pyspec.check.graph import Explored, Undefined
 from pyspec.check.options import SearchOptions
+from pyspec.check.temporal.graph import Explored, Undefined
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.interpreter.machine import Machine

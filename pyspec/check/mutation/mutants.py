@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from pyspec.base.source import Span
-from pyspec.check.mutant_steps import with_own_steps
+from pyspec.check.mutation.mutant_steps import with_own_steps
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.walk import functions_called

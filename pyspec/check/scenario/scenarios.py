@@ -15,7 +15,7 @@ from typing import Literal
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.check import search as python_engine
 from pyspec.check.options import SearchOptions
-from pyspec.check.scenario_product import (
+from pyspec.check.scenario.scenario_product import (
     POSITION,
     add_unwritten_steps,
     build_product,
@@ -24,8 +24,8 @@ from pyspec.check.scenario_product import (
     name_goal,
     read_action_name,
 )
-from pyspec.check.scenario_reasons import explain_block
-from pyspec.check.scenario_vacuity import explain_unfit, find_vacuity
+from pyspec.check.scenario.scenario_reasons import explain_block
+from pyspec.check.scenario.scenario_vacuity import explain_unfit, find_vacuity
 from pyspec.check.widening import DefaultCapacities, Widening
 from pyspec.lang import core
 from pyspec.model.data.state import State

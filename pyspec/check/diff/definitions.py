@@ -14,8 +14,8 @@ from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Se
 from dataclasses import dataclass
 from typing import Literal
 
-from pyspec.check.action_forms import ActionReader
-from pyspec.check.normal_forms import TAKEN, Binders, NormalForms
+from pyspec.check.diff.action_forms import ActionReader
+from pyspec.check.diff.normal_forms import TAKEN, Binders, NormalForms
 from pyspec.lang import core
 from pyspec.lang.core.calls import declared_name
 from pyspec.lang.core.temporal import ASSUMING, OR_STUTTER, operands

@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 
-from pyspec.check.fair import Fair, Label
+from pyspec.check.temporal.fair import Fair, Label
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value

@@ -19,8 +19,8 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple, Protocol
 
-from pyspec.check import ltl_formulas as ltl
-from pyspec.check.ltl_formulas import Case, Formula
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.ltl_formulas import Case, Formula
 from pyspec.lang import core
 from pyspec.lang.core.temporal import ASSUMING
 from pyspec.model.traces.result import PropertyResult

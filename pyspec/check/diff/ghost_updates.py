@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Set
 
 from pyspec.base.lazy import cached_property
-from pyspec.check.action_forms import ActionReader
-from pyspec.check.normal_forms import NormalForms
+from pyspec.check.diff.action_forms import ActionReader
+from pyspec.check.diff.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.lang.core.walk import descendants, tabulate_reads, variables_read_by_table, variables_written
 

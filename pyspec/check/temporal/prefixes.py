@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from pyspec.check.liveness_without_view import Again
+from pyspec.check.temporal.liveness_without_view import Again
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.fairness import FairSpec

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from pyspec.check.growth import pick_unused_name
+from pyspec.check.sizing.growth import pick_unused_name
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import variables_read

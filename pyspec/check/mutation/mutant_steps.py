@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from pyspec.check.equivalence import changed_actions
+from pyspec.check.mutation.equivalence import changed_actions
 from pyspec.lang import core as c
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL

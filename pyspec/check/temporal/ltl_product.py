@@ -12,10 +12,10 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 
-from pyspec.check.cut_runs import CONTINUES, INITIAL, LEAVES, STRANDS
-from pyspec.check.liveness import Graph, Lasso, components, cycle_through, fair_parts
-from pyspec.check.ltl_formulas import Case, Formula, TooLarge, truth
-from pyspec.check.ltl_tableau import START, Tableau
+from pyspec.check.temporal.cut_runs import CONTINUES, INITIAL, LEAVES, STRANDS
+from pyspec.check.temporal.liveness import Graph, Lasso, components, cycle_through, fair_parts
+from pyspec.check.temporal.ltl_formulas import Case, Formula, TooLarge, truth
+from pyspec.check.temporal.ltl_tableau import START, Tableau
 
 #: Bounds the memory of the product in Python. Beyond it the search raises TooLarge, and the property is not decided.
 MOST_NODES = 5_000_000
@@ -67,7 +67,7 @@ class Product:
         return any(itertools.starmap(self._accepts_stuttering, last))
 
     def survey(self) -> bytes:
-        """The flags of `pyspec.check.cut_runs` for each state. Raises TooLarge."""
+        """The flags of `pyspec.check.temporal.cut_runs` for each state. Raises TooLarge."""
         self._build()
         sources: list[list[int]] = [[] for _ in self.nodes]  # found first, since `_accepting` cuts edges
         for node, edges in enumerate(self.graph.edges):

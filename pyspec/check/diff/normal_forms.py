@@ -17,7 +17,7 @@ from collections.abc import Callable, Container, Hashable, Iterable, Iterator, M
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from pyspec.check.projection import match_variables
+from pyspec.check.diff.projection import match_variables
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from pyspec.check.action_forms import ActionReader
-from pyspec.check.definitions import Definitions
-from pyspec.check.ghost_updates import GhostUpdates
+from pyspec.check.diff.action_forms import ActionReader
+from pyspec.check.diff.definitions import Definitions
+from pyspec.check.diff.ghost_updates import GhostUpdates
 from pyspec.lang import core
 from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.walk import descendants, variables_written

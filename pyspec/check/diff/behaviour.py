@@ -12,12 +12,12 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from pyspec.base.deadline import OutOfTime, time_limit
-from pyspec.check.definitions import name_fairness
-from pyspec.check.fair import Fair, Label
-from pyspec.check.inclusion import Inclusion, unmatched_run
-from pyspec.check.monitors import LostUpdate, find_unseen
-from pyspec.check.projection import Projection, Side
+from pyspec.check.diff.definitions import name_fairness
+from pyspec.check.diff.inclusion import Inclusion, unmatched_run
+from pyspec.check.diff.monitors import LostUpdate, find_unseen
+from pyspec.check.diff.projection import Projection, Side
 from pyspec.check.search import Budget
+from pyspec.check.temporal.fair import Fair, Label
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance

@@ -12,12 +12,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
 
-from pyspec.check.cut_runs import obligations_of_form, within_limit
-from pyspec.check.fair import Fair, Label
-from pyspec.check.liveness import UNFAIR, Graph, Lasso, counterexample, never_ending, shortest
-from pyspec.check.ltl_formulas import Case, TooLarge
-from pyspec.check.ltl_problem import Atoms, unknown, with_overlaps
-from pyspec.check.ltl_product import Products
+from pyspec.check.temporal.cut_runs import obligations_of_form, within_limit
+from pyspec.check.temporal.fair import Fair, Label
+from pyspec.check.temporal.liveness import UNFAIR, Graph, Lasso, counterexample, never_ending, shortest
+from pyspec.check.temporal.ltl_formulas import Case, TooLarge
+from pyspec.check.temporal.ltl_problem import Atoms, unknown, with_overlaps
+from pyspec.check.temporal.ltl_product import Products
 from pyspec.lang import core
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError

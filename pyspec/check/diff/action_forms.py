@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping, Set
 
-from pyspec.check.normal_forms import Binders, NormalForms
+from pyspec.check.diff.normal_forms import Binders, NormalForms
 from pyspec.lang import core
 from pyspec.lang.core.walk import variables_written
 

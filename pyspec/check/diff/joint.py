@@ -12,7 +12,7 @@ from collections.abc import Container
 from dataclasses import dataclass, replace
 from typing import Any
 
-from pyspec.check.same_core import strip_names
+from pyspec.check.diff.same_core import strip_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import functions_called

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.check.explosion import Contribution
-from pyspec.check.gauges import Gauge, list_gauges, read_initial_sizes
-from pyspec.check.growth import pick_unused_name
-from pyspec.check.unbounded import Climb
+from pyspec.check.sizing.explosion import Contribution
+from pyspec.check.sizing.gauges import Gauge, list_gauges, read_initial_sizes
+from pyspec.check.sizing.growth import pick_unused_name
+from pyspec.check.sizing.unbounded import Climb
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import sorts_in, type_parts

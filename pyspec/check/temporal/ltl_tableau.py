@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import reduce
 from operator import or_
 
-from pyspec.check.ltl_formulas import FALSE, TRUE, Formula, TooLarge, is_plain, joined
+from pyspec.check.temporal.ltl_formulas import FALSE, TRUE, Formula, TooLarge, is_plain, joined
 
 #: Of one state on one letter. It is the size of a buffer in the native runtime/common/product.c.
 MOST_SUCCESSORS = 1024

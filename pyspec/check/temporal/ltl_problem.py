@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
-from pyspec.check import ltl_formulas as ltl
-from pyspec.check.cut_runs import Obligation, Runs, assumes_limits, within_limit
-from pyspec.check.lasso import confirmed
-from pyspec.check.ltl_formulas import Case, Formula, TooLarge
+from pyspec.check.temporal import ltl_formulas as ltl
+from pyspec.check.temporal.cut_runs import Obligation, Runs, assumes_limits, within_limit
+from pyspec.check.temporal.lasso import confirmed
+from pyspec.check.temporal.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
@@ -99,7 +99,7 @@ class Problem:
             return unknown(prop, f"liveness: {problem}")
 
     def _obligations(self) -> Iterator[Obligation]:
-        """The claims that need fair runs. A safety formula is decided on all prefixes, by `pyspec.check.prefixes`."""
+        """The claims that need fair runs. A safety formula is decided on all prefixes, by `prefixes.py`."""
         # The prefixes are checked for the formula as written. One that only simplifies to a safety formula, as
         # `eventually false` does, is not decided there.
         waits = has_eventuality(self.prop.body)

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.claims import list_hidden
-from pyspec.check.gauges import Gauge, list_gauges, read_initial_sizes, write_limit
-from pyspec.check.growth import find_overflow
+from pyspec.check.sizing.gauges import Gauge, list_gauges, read_initial_sizes, write_limit
+from pyspec.check.sizing.growth import find_overflow
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
