@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from pyspec.check.statemodel import StateModel
     from pyspec.explorer.notebook import Exploration
     from pyspec.model.data.values import Value
-    from pyspec.model.traces.result import Assessment, CheckResult
+    from pyspec.model.traces.result import Assessment
 
     Class = TypeVar("Class", bound=type)
 
@@ -45,7 +45,6 @@ def load(
     from pyspec.base.source import Source
     from pyspec.check.ask import Asker
     from pyspec.check.statemodel import StateModel
-    from pyspec.check.widening import Widening
     from pyspec.lang import load_spec, load_text
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import instantiate
@@ -57,18 +56,18 @@ def load(
         raise TypeError("load takes either a path or text=")
     path = None if path is None else locate(path, folders=False)
     chosen = (flaws,) if isinstance(flaws, str) else tuple(flaws)
+    native = engine.check if engine.available() else None
     if tla.is_tla(path):
         from pyspec.run.search.tla_model import TlaStateModel
 
         path = tla.model(path, overrides.pop("config", None), overrides.pop("libraries", ()))
-        return TlaStateModel(path, model, overrides, chosen, _native if engine.available() else None)
+        return TlaStateModel(path, model, overrides, chosen, native)
     spec = load_spec(path) if path is not None else load_text(text or "")
     instance = instantiate(spec, model, overrides, chosen)
     source = read(Path(path)) if path is not None else Source("<text>", text or "")
     asker = Asker(source, model, overrides, chosen)
     loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
-    native = _native if engine.available() else None
-    return StateModel(instance, native, asker, partial(_assess, spec, loaded), Widening(spec, instance, overrides))
+    return StateModel(instance, native, asker, partial(_assess, spec, loaded))
 
 
 def stateful(path: str | Path, /, **options: Any) -> Callable[[type], Any]:
@@ -173,12 +172,6 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return __all__
-
-
-def _native(*arguments: object, **options: object) -> CheckResult:
-    from pyspec.native.search import engine
-
-    return engine.check(*arguments, **options)  # type: ignore[arg-type]
 
 
 def _assess(*arguments: Any) -> Assessment:

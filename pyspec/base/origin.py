@@ -103,9 +103,18 @@ class Origin(ABC):
     def from_python(self, variable: str, value: object, *, of_one_key: bool) -> object:
         """Converts plain Python data in the shape of the original to the shape of the generated variable."""
 
-    @abstractmethod
+    @property
+    def room(self) -> Any:
+        """The guessed bounds, as a `pyspec.check.rounds.Room`; None if they cannot be widened."""
+        return None
+
+    def find_hidden_error(self, max_states: int | None, max_seconds: float | None) -> Diagnostic | None:
+        """An error of the original that a search of the translation passes over; a warning if one may remain."""
+        return None
+
     def searched(self, instance: Any, overrides: Any, search: Callable[[Any], Any]) -> Any:
-        """The result of `search(instance)`. It is repeated with wider bounds while a guessed bound overflows."""
+        """The form that `pyspec.check.driver.repeat` had for translations in 0.3.0."""
+        return search(instance)
 
     @abstractmethod
     def in_original_terms(self, result: Any, *, with_omissions: bool = True) -> Any:

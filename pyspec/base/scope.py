@@ -62,6 +62,16 @@ class VerdictScope:
     assumed: tuple[str, ...] = ()
     skipped: tuple[SkippedClaim, ...] = ()
 
+    @property
+    def unexcused(self) -> tuple[SkippedClaim, ...]:
+        """What was asked for and not checked."""
+        return tuple(omission for omission in self.skipped if not omission.excused)
+
+    @property
+    def is_complete(self) -> bool:
+        """The rule for a pass: besides finding no violation, a run must have checked all that was asked for."""
+        return not self.unexcused
+
     def to_json(self) -> ScopeFields:
         """Returns the fields `checked`, `assumed` and `skipped` of a report."""
         return {

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Source, Span
+from pyspec.check.widening import widen_like
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.ask import ASKED, FILE, with_goal, with_value
@@ -15,7 +17,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Value, show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Override
-from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model
 from pyspec.model.traces.explain import because
 
 
@@ -43,7 +45,7 @@ class Asker:
         Raises SpecError if the expression is invalid, and EvaluationError if it is undefined in this state.
         """
         atoms = _elements(instance)
-        asked = self._instance(with_value(self.source, text, {name: atom.type for name, atom in atoms.items()}))
+        asked = self._add_function(text, instance)
         functions = {function.name: function for function in asked.spec.functions}
         body = functions[ASKED].body
         scope = Scope(state.values(), after.values() if after else None, functions, dict(atoms))
@@ -56,28 +58,40 @@ class Asker:
 
         Raises SpecError if the expression is wrong.
         """
-        return self._instance(with_goal(self.source, text))
+        return self._instantiate(partial(with_goal, text=text))
 
     def goal_from(self, text: str, instance: Instance, state: State) -> Instance:
         """Like `goal`, but the search starts from `state`, and sort elements may be used by name.
 
         Raises SpecError if the expression is invalid.
         """
-        atoms = _elements(instance)
-        made = self._instance(with_value(self.source, text, {name: atom.type for name, atom in atoms.items()}))
-        function = next(one for one in made.spec.functions if one.name == ASKED)
-        if not isinstance(function.result, ty.Bool):
-            raise error(
-                "E0301", f"expected a bool, found {type_text(function.result)}", Span(FILE, 1, 1, 1, len(text) + 1)
-            )
-        values = tuple(core.Lit(of, atoms[name]) for name, of in function.params)
-        goal = core.Property("reachable", ASKED, core.Call(function.result, ASKED, values))
-        begun = tuple(replace(v, init=core.Lit(v.type, state.values()[v.name]), choices=None) for v in made.spec.vars)
-        spec = replace(made.spec, vars=begun, init_where=(), properties=(*made.spec.properties, goal))
-        return replace(made, spec=spec, symmetric=())  # a fixed start state and named elements break symmetry
+        made = self._add_function(text, instance)
+        result = _find_asked(made).result
+        if not isinstance(result, ty.Bool):
+            raise error("E0301", f"expected a bool, found {type_text(result)}", Span(FILE, 1, 1, 1, len(text) + 1))
+        return made.derive(partial(_add_goal_from, state, _elements(instance)))
 
-    def _instance(self, spec: core.Spec) -> Instance:
-        return instantiate(spec, choose_model(spec, self.model), dict(self.overrides), self.flaws)
+    def _add_function(self, text: str, instance: Instance) -> Instance:
+        """The instance with a function `asked__` for the expression, whose parameters are the sort elements."""
+        names = {name: atom.type for name, atom in _elements(instance).items()}
+        return widen_like(self._instantiate(partial(with_value, text=text, names=names)), instance)
+
+    def _instantiate(self, load: Callable[[Source], core.Spec]) -> Instance:
+        spec = load(self.source)
+        return InstanceRecipe(spec, choose_model(spec, self.model), self.overrides, self.flaws, load=load).make()
+
+
+def _find_asked(instance: Instance) -> core.Function:
+    return next(function for function in instance.spec.functions if function.name == ASKED)
+
+
+def _add_goal_from(state: State, atoms: Mapping[str, Atom], made: Instance) -> Instance:
+    function = _find_asked(made)
+    values = tuple(core.Lit(of, atoms[name]) for name, of in function.params)
+    goal = core.Property("reachable", ASKED, core.Call(function.result, ASKED, values))
+    begun = tuple(replace(v, init=core.Lit(v.type, state.values()[v.name]), choices=None) for v in made.spec.vars)
+    spec = replace(made.spec, vars=begun, init_where=(), properties=(*made.spec.properties, goal))
+    return replace(made, spec=spec, symmetric=())  # a fixed start state and named elements break symmetry
 
 
 def _elements(instance: Instance) -> dict[str, Atom]:

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import Any, Protocol
+from dataclasses import dataclass, field, replace
+from typing import Any, Protocol, Self
 
 #: Called periodically with the distinct states, generated states, depth, and states left to expand.
 Progress = Callable[[int, int, int, int], object]
+
+
+class NativeUnavailable(Exception):
+    """The native engine cannot run a model on this machine. The message says why."""
+
+    code = "E0902"
+    hint: str | None = None
 
 
 class Ranks(Protocol):
@@ -46,6 +53,17 @@ class SearchOptions:
     explain: bool = False  # take a sample of the states if the search does not finish
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
+
+    @property
+    def folder(self) -> str | None:
+        """The folder in which the search is saved; it holds one search."""
+        return self.checkpoint or (self.resume if isinstance(self.resume, str) else None)
+
+    def deduct(self, seconds: float) -> Self:
+        """The options for a further search, after these seconds of the time limit are spent."""
+        if self.max_seconds is None:
+            return self
+        return replace(self, max_seconds=max(self.max_seconds - seconds, 0.001))  # an engine reads 0 as no limit
 
 
 USUAL = SearchOptions()

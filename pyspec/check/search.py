@@ -351,9 +351,8 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
         return result
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
-        left = None if options.max_seconds is None else options.max_seconds - spent
         to_the_end = options.whole or options.keep_going
-        return check(whole, options, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=to_the_end)
+        return check(whole, options.deduct(spent), symmetry=False, only=names, keep_going=False, whole=to_the_end)
 
     if instance.view is None:
         return with_prefixes(instance, result, again)
@@ -388,8 +387,7 @@ def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> Che
 
 
 def _repeat_without_symmetry(instance: Instance, options: SearchOptions, first: CheckResult) -> CheckResult:
-    left = None if options.max_seconds is None else options.max_seconds - first.seconds
-    result = check(instance, options, symmetry=False, max_seconds=left)
+    result = check(instance, options.deduct(first.seconds), symmetry=False)
     return replace(result, seconds=first.seconds + result.seconds, notes=(*result.notes, REPEATED))
 
 

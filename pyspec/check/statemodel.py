@@ -9,10 +9,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
 
+from pyspec.check import driver
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_walks
-from pyspec.check.search import check
-from pyspec.check.simulate import simulate
+from pyspec.check.options import SearchOptions
+from pyspec.check.rounds import SearchedInstance
+from pyspec.check.stepping import GrowingMachine
 from pyspec.check.widening import Widening
 from pyspec.lang import core
 from pyspec.lang.core.action_names import find_actions
@@ -21,7 +23,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.given import parse_value
 from pyspec.model.instances.instance import Instance, describe_constants
-from pyspec.model.interpreter.machine import Args, Machine, Runner
+from pyspec.model.interpreter.machine import Args, Runner
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.replay import replay, step_of
 from pyspec.model.traces.result import Assessment, CheckResult
@@ -71,15 +73,14 @@ class StateModel:
         native: Engine | None = None,
         asker: Asker | None = None,
         assessor: Assessor | None = None,
-        widening: Widening | None = None,
+        widening: Widening | None = None,  # of 0.3.0; the instance now knows how to widen itself
     ) -> None:
         self.instance = instance
         self.asker = asker
-        self.machine = Machine(instance)
+        self.machine = GrowingMachine(instance)
         self._native = native
         self._assessor = assessor
-        self._widening = widening
-        self._runners = {runner.name: runner for runner in self.machine.runners}
+        self._runners = self.machine.runners_by_name
 
     def __repr__(self) -> str:
         return f"<{self.instance.spec.name}, model {self.instance.model.name}>"
@@ -159,7 +160,7 @@ class StateModel:
 
     def explain(self, name: str, *states: State) -> str:
         """Explain the value of a property in the last of these states."""
-        return "\n".join(explain(self._property(name), list(states), self.instance))
+        return "\n".join(explain(self._property(name), list(states), self.machine.instance))
 
     def state(self, **values: Value) -> State:
         """The state with these values, given by attribute name; the others are those of the first initial state."""
@@ -174,7 +175,7 @@ class StateModel:
             after = self.step(state, action, **args)
             runner, given, state = self._steps(state, action, args)[0]
             steps.append(step_of(runner, given, after))
-        return Trace(tuple(steps), instance=self.instance)
+        return Trace(tuple(steps), instance=self.machine.instance)
 
     def replay(self, states: Sequence[State]) -> Trace:
         """The trace through these states; EngineDisagreement if they do not follow one another."""
@@ -187,32 +188,27 @@ class StateModel:
 
         Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
         """
-        if engine == "python" or (engine == "auto" and self._native is None):
-            engine = "python"
-            result = self._search(check, options)
-        elif self._native is None:
-            raise ValueError("there is no C compiler on this machine: use engine='python'")
-        else:
-            result = self._search(self._native, options)
+        result = self._search(self.instance, engine, options).result
+        engine = engine if self._native else "python"
         return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
-        result = self._search(simulate, {"runs": runs, "steps": depth, "seed": seed})
-        scope = scope_of_walks(self.instance, result, runs, seed)
-        passed = result.verdict != "violated" and all(omission.excused for omission in scope.skipped)
-        return replace(result, assess=partial(Assessment, passed, (), scope))
+        result, instance = driver.walk(self.instance, runs, depth, SearchOptions(seed=seed))
+        scope = scope_of_walks(instance, result, runs, seed)
+        return replace(
+            result, assess=partial(Assessment, result.verdict != "violated" and scope.is_complete, (), scope)
+        )
 
-    def _search(self, engine: Engine, options: Mapping[str, Any]) -> CheckResult:
-        """Runs an engine, and again while it exceeds a default capacity, unless the search is saved or distributed."""
-        if self._widening is None or any(options.get(name) for name in ("checkpoint", "resume", "ranks")):
-            return engine(self.instance, **options)
-
-        def search_once(instance: Instance, _: object, spent: float) -> CheckResult:
-            most = options.get("max_seconds")
-            return engine(instance, **({**options, "max_seconds": max(most - spent, 0.001)} if most else options))
-
-        return self._widening.search(search_once)
+    def _search(self, instance: Instance, engine: str, options: Mapping[str, Any]) -> SearchedInstance:
+        if engine == "python" or (engine == "auto" and self._native is None):
+            return driver.search(instance, SearchOptions(**options))
+        if self._native is None:
+            raise ValueError("there is no C compiler on this machine: use engine='python'")
+        options = dict(options)
+        is_required = not options.pop("fallback", True)
+        engines = driver.EngineChoice(partial(self._native, fallback=False), is_required)
+        return driver.search(instance, SearchOptions(**options), engines)
 
     # --------------------------------------------------------------------------------------------- names
 

@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check.ask import Answer, Asker
 from pyspec.check.search import diagnostic_of
+from pyspec.check.stepping import GrowingMachine
 from pyspec.lang import core
 from pyspec.lang.queries.ask import ASKED
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.replay import step_of, violates
 from pyspec.model.traces.result import CheckResult, PropertyResult
@@ -27,6 +27,8 @@ from pyspec.model.traces.trace import Failing, Step, Trace
 
 Search = Callable[[Instance, str], CheckResult]
 SAFETY = frozenset({"invariant", "initially", "step", "refines"})  # kinds that one state, or one step, can violate
+#: The time for searching a TLA+ module again without types. Somebody is waiting.
+CONFIRM_SECONDS = 30.0
 
 
 class WalkError(ValueError):
@@ -46,7 +48,7 @@ class Walk:
     """A path through a model with a position on it. Steps after the position are kept until another one is taken."""
 
     def __init__(self, instance: Instance, search: Search, asker: Asker | None = None) -> None:
-        self.machine = Machine(instance)
+        self.machine = GrowingMachine(instance)
         self._search = search
         self._asker = asker
         self._starts = self.machine.initial()
@@ -227,6 +229,7 @@ class Walk:
 
     def follow(self, trace: Trace) -> None:
         """Replace the path with a trace of this model, and move to its start."""
+        self.machine.grow_like(trace.instance or self.instance)
         steps = [step for step in trace.steps if step.state is not None]
         self.steps = [self._own(step) for step in steps]
         self.at = 0
@@ -260,7 +263,8 @@ class Walk:
             if result.error is not None:
                 raise WalkError(f"the search ended at an evaluation error: {result.error.code} {result.error.message}")
             assert found is not None
-            return found
+            return self._confirm_absence(found)
+        self.machine.grow_like(found.trace.instance or self.instance)
         ahead = [self._own(step) for step in found.trace.steps[1:]]
         self.steps = [*self.steps[: self.at + 1], *ahead]
         self.loop_start = None
@@ -284,9 +288,22 @@ class Walk:
             raise WalkError(f"the search ended at an evaluation error, and the path leads to it: {problem_text}")
         if found is None:
             raise WalkError(f"{name} is not a property that a search can decide")
-        if found.trace is not None:
-            self.follow(found.trace)
+        if found.trace is None:
+            return self._confirm_absence(found)
+        self.follow(found.trace)
         return found
+
+    def _confirm_absence(self, found: PropertyResult) -> PropertyResult:
+        """That a translation has no such run is a verdict on its original only if that fails nowhere on the way."""
+        origin = self.instance.spec.origin
+        if origin is None or found.verdict not in ("holds", "violated"):
+            return found
+        problem = origin.find_hidden_error(None, CONFIRM_SECONDS)
+        if problem is None:
+            return found
+        if problem.severity == "warning":
+            return replace(found, verdict="unknown")
+        raise WalkError(f"the module has an evaluation error, which `pyspec check` shows: {problem.message}")
 
     def _before(self) -> State:
         found = self.steps[self.at - 1].state

@@ -1,4 +1,4 @@
-"""Repeats a search with larger default capacities while it exceeds one that the author did not write.
+"""Finds the larger default capacities that a search needs. `rounds.py` repeats it with those.
 
 A default capacity is no part of the specification: it only makes a collection fit into a packed state. So a larger one
 removes an error and changes no step. The exception is a type whose values are enumerated, such as that of a parameter.
@@ -13,11 +13,11 @@ from __future__ import annotations
 import heapq
 import itertools
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.check.out_of_time import keep_counts
+from pyspec.check.rounds import FixedRoom, Room, SearchedInstance, SearchRounds
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
@@ -26,9 +26,9 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Bag, Map, Rec, Value
 from pyspec.model.instances.given import DEFAULT_CAPACITY, Override
-from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.instance import Instance, InstanceRecipe
 from pyspec.model.interpreter.machine import Machine, Runner
-from pyspec.model.traces.result import CheckResult, overall
+from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.trace import Trace
 
 #: A capacity for some of "seq", "bag" and "set".
@@ -45,64 +45,71 @@ _KINDS: dict[type, str] = {ty.Seq: "seq", ty.Bag: "bag", ty.Set: "set"}
 
 
 @dataclass(frozen=True)
-class Widening:
-    """The instance of a specification with `overrides`, as it is written, from which wider ones are made."""
+class Widening(Room):
+    """The instance of a specification with `overrides`, from which wider ones are made."""
 
     spec: core.Spec
     instance: Instance
     overrides: Mapping[str, Override]
 
+    @classmethod
+    def of(cls, instance: Instance) -> Widening:
+        """For an instance that has its recipe."""
+        assert instance.recipe is not None
+        return cls(instance.recipe.spec, instance, instance.recipe.overrides)
+
+    @property
+    def _recipe(self) -> InstanceRecipe:
+        instance = self.instance
+        return instance.recipe or InstanceRecipe(self.spec, instance.model, self.overrides, instance.flaws)
+
     def widen(self, capacities: DefaultCapacities) -> Instance:
         """The instance with these default capacities, except for those that the author has set."""
-        settings = [
-            core.Setting("capacity", kind, core.Lit(ty.Int(), capacity))
-            for kind, capacity in capacities.items()
-            if self._is_default(kind)
-        ]
-        if not settings:
+        defaults = {kind: capacity for kind, capacity in capacities.items() if self._is_default(kind)}
+        wider = {**self.instance.widened, **defaults}
+        if wider == self.instance.widened:
             return self.instance
-        model = replace(self.instance.model, settings=(*self.instance.model.settings, *settings))
-        return instantiate(self.spec, model, self.overrides, self.instance.flaws)
+        return replace(self._recipe, capacities=wider).make()
 
     def make_roomy(self) -> Instance:
         """The instance with the largest default capacities, for each kind of collection that can be widened."""
         kinds = [] if self.spec.origin else [kind for kind in MAX_CAPACITY if self._try_widening(_largest([kind]))]
         return self.widen(_largest(kinds))
 
+    def enlarge(self, instance: Instance, error: Diagnostic, trace: Trace | None) -> Instance | None:
+        """The instance with the default capacities that avoid an error; None if none do."""
+        needed = self._find_need(error, trace, instance, instance.widened)
+        if not needed or _find_exceeded(needed):
+            return None
+        return self.widen({**instance.widened, **needed})
+
+    def conclude(self, rounds: Sequence[SearchedInstance]) -> SearchedInstance:
+        """The last round that widening has helped, with a note on its capacities."""
+        result, instance = rounds[-1]
+        earlier = rounds[-2].result.error if len(rounds) > 1 else None
+        if result.error and earlier and result.error.message == earlier.message:
+            result, instance = rounds[-2]  # the author wrote this capacity, and it only equals the default
+        elif result.error and self._find_full(result.error, instance, instance.widened):
+            result = replace(result, notes=(*result.notes, self._explain_overflow(result.error, instance)))
+        return SearchedInstance(note_widening(result, instance), instance)
+
+    def _explain_overflow(self, error: Diagnostic, instance: Instance) -> str:
+        """Says why `enlarge` left a default capacity as it is."""
+        place = _read_overflow(error)[0]
+        largest = _largest(self._find_full(error, instance, instance.widened))
+        if self._try_widening({**instance.widened, **largest}) is None:
+            note = f"the capacity of {place} is not widened: that default also decides which values are tried"
+            return f"{note}, as for a parameter of such a type"
+        most = min(largest.values())
+        note = f"{place} may grow without end: a run takes it beyond {most} elements, where widening stops"
+        if any(var.name == place for var in instance.spec.vars):
+            note += f"; if it is bounded, write `capacity {place} = ...` in the model"
+        return note
+
     def search(self, search: WideningSearch, start: DefaultCapacities | None = None) -> CheckResult:
-        """The result of a search that exceeds no default capacity, or of one whose collection grows without end."""
-        capacities = dict(start or {})
-        instance = self.widen(capacities)
-        result = search(instance, capacities, 0.0)
-        while (error := result.error) and self._find_full(error, instance, capacities):
-            place = _read_overflow(error)[0]
-            if not (needed := self._find_need(error, result.error_trace, instance, capacities)):
-                note = f"the capacity of {place} is not widened: that default also decides which values are tried"
-                result = replace(result, notes=(*result.notes, f"{note}, as for a parameter of such a type"))
-                break
-            if most := _find_exceeded(needed):
-                note = f"{place} may grow without end: a run takes it beyond {most} elements, where widening stops"
-                if any(var.name == place for var in instance.spec.vars):
-                    note += f"; if it is bounded, write `capacity {place} = ...` in the model"
-                result = replace(result, notes=(*result.notes, note))
-                break
-            if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
-                verdict = overall([prop.verdict for prop in result.properties], failed=False, stopped=True)
-                result = replace(result, error=None, error_trace=None, verdict=verdict)
-                break
-            wider = capacities | needed
-            instance = self.widen(wider)
-            again = keep_counts(result, search(instance, wider, result.seconds))
-            if again.error is not None and again.error.message == error.message:
-                break  # the author wrote this capacity, and it only equals the default
-            capacities = wider
-            compiling = result.compile_seconds + again.compile_seconds
-            result = replace(again, seconds=result.seconds + again.seconds, compile_seconds=compiling)
-        if not capacities:
-            return result
-        lines = " and ".join(f"`capacity {kind} = {capacity}`" for kind, capacity in capacities.items())
-        note = f"a default capacity was too small, so the search was repeated; {lines} in the model saves that"
-        return replace(result, widened=tuple(capacities.items()), notes=(*result.notes, note))
+        """The form that `driver.repeat` had in 0.3.0."""
+        rounds = SearchRounds(self, self.widen(start or {}))
+        return rounds.run(lambda sized, _: search(sized, sized.widened, rounds.seconds)).result
 
     def find_room(self, error: Diagnostic, trace: Trace, capacities: DefaultCapacities) -> DefaultCapacities:
         """The default capacities that must replace these to avoid an error; empty if none can."""
@@ -126,7 +133,7 @@ class Widening:
         return dict.fromkeys(kinds, 1 << (size - 1).bit_length())
 
     def _is_default(self, kind: str) -> bool:
-        is_set = any((setting.kind, setting.name) == ("capacity", kind) for setting in self.instance.model.settings)
+        is_set = any((setting.kind, setting.name) == ("capacity", kind) for setting in self._recipe.model.settings)
         return not is_set and f"capacity {kind}" not in self.overrides
 
     def _find_full(self, error: Diagnostic, instance: Instance, capacities: DefaultCapacities) -> list[str]:
@@ -147,7 +154,7 @@ class Widening:
         """Whether these capacities would give a variable another type than it has in the instance."""
         try:
             return self.widen(capacities).var(place).type != instance.var(place).type
-        except SpecError:  # too many values to enumerate; `search` says so, and widens nothing
+        except SpecError:  # too many values to enumerate; `conclude` says so, and widens nothing
             return True
 
     def _try_widening(self, capacities: DefaultCapacities) -> Instance | None:
@@ -157,6 +164,35 @@ class Widening:
         except SpecError:  # too many values to enumerate
             return None
         return wider if _list_enumerated(wider) == _list_enumerated(self.instance) else None
+
+
+def find_room(instance: Instance) -> Room:
+    """The bounds that pyspec chose for an instance: the guesses of a translation, or else the default capacities."""
+    if instance.spec.origin is not None:
+        room: Room | None = instance.spec.origin.room
+        return room or FixedRoom()
+    return Widening.of(instance) if instance.recipe else FixedRoom()
+
+
+def widen_like(instance: Instance, other: Instance) -> Instance:
+    """The instance with at least the room of another one of the same model."""
+    larger = {kind: size for kind, size in other.widened.items() if size > instance.widened.get(kind, 0)}
+    if larger and instance.recipe is not None:
+        return Widening.of(instance).widen(larger)
+    return find_room(instance).update(instance)
+
+
+def note_widening(result: CheckResult, instance: Instance) -> CheckResult:
+    """Records in a result the default capacities that were raised for its instance."""
+    if not instance.widened or dict(result.widened) == instance.widened:
+        return result
+    notes = [note for note in result.notes if note != _write_note(dict(result.widened))]
+    return replace(result, widened=tuple(instance.widened.items()), notes=(*notes, _write_note(instance.widened)))
+
+
+def _write_note(capacities: DefaultCapacities) -> str:
+    lines = " and ".join(f"`capacity {kind} = {capacity}`" for kind, capacity in capacities.items())
+    return f"a default capacity was too small, so the search was repeated; {lines} in the model saves that"
 
 
 def _find_exceeded(capacities: DefaultCapacities) -> int:

@@ -19,7 +19,7 @@ from pyspec.lang import core, load_spec
 from pyspec.lang.queries.projection import MODEL, Projection, load_projected, parse_projection
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
-from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model, instantiate
 from pyspec.model.traces.charts.fields import fields_of
 from pyspec.model.traces.trace import Step, Trace
 
@@ -130,10 +130,23 @@ def state_graph(
 ) -> Diagram:
     """The state graph of a model, whole or projected (see `pyspec.lang.queries.projection`). Raises SpecError,
     EvaluationError, and NotExact if a limit was reached."""
-    spec, name, projection = prepare(os.fspath(path), by, model, overrides)
-    instance = instantiate(spec, MODEL if projection else model, overrides, flaws)
+    instance, name, projection = instantiate_projected(os.fspath(path), by, model, overrides, flaws)
     graph = Graphing(instance, name, projection, max_states, max_seconds)
     return graph.diagram(stutter=stutter, most=max_nodes)
+
+
+def instantiate_projected(
+    path: str, by: str | None, model: str | None, given: Mapping[str, Value], flaws: tuple[str, ...]
+) -> tuple[Instance, str, Projection | None]:
+    """Like `prepare`, with the instance in place of the specification."""
+    spec, name, projection = prepare(path, by, model, given)
+    if projection is None:
+        return instantiate(spec, model, given, flaws), name, None
+    # The path of a TLA+ model is always read with its current bounds.
+    recipe = InstanceRecipe(
+        spec, choose_model(spec, MODEL), given, flaws, load=lambda _: prepare(path, by, model, given)[0]
+    )
+    return recipe.make(), name, projection
 
 
 def prepare(
@@ -161,6 +174,7 @@ class Graphing:
         self.explored = explore(instance, max_states, max_seconds)
         if not self.explored.complete:
             raise NotExact(self.explored)
+        instance = self.explored.instance
         spec = instance.spec
         if projection is None:
             labels = tuple(var.name for var in spec.vars)

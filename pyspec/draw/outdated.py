@@ -17,6 +17,7 @@ from itertools import islice
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
+from pyspec.check.stepping import GrowingMachine
 from pyspec.check.walker import SAFETY
 from pyspec.draw.saved import Json, Misfit, Saved, trace_of, value_of
 from pyspec.lang import core
@@ -150,7 +151,7 @@ def _replay(made: Json, instance: Instance) -> Trace | None:
     # With more variables, a loop need not close and a step need not fail.
     if made.get("loop_start") is not None or steps[-1].get("state") is None:
         return None
-    machine = Machine(instance)
+    machine = GrowingMachine(instance)
     with suppress(EvaluationError):
         starts = (state for state in machine.initial() if _state_includes(state, steps[0]["state"]))
         runs = {state: [Step(None, (), state)] for state in islice(starts, MAX_RUNS)}
@@ -162,7 +163,7 @@ def _replay(made: Json, instance: Instance) -> Trace | None:
             )
             runs = dict(islice(extended, MAX_RUNS))
         if runs:
-            trace = Trace(tuple(next(iter(runs.values()))), instance=instance)
+            trace = Trace(tuple(next(iter(runs.values()))), instance=machine.instance)
             return replace(trace, failing=_confirm_failing(made.get("failing"), machine, trace))
     return None
 

@@ -13,6 +13,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.limits import load_json
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
+from pyspec.check.stepping import make_room_for
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.unparse import type_text
@@ -130,7 +131,7 @@ def trace_of(made: Json, instance: Instance, path: str = "the trace") -> Trace:
         raise _no_trace(path)
     failed = _read_failing(made.get("failing"), instance)
     start = made["steps"][0].get("label")
-    found = Trace(tuple(steps), loop if isinstance(loop, int) else None, failed, instance)
+    found = make_room_for(Trace(tuple(steps), loop if isinstance(loop, int) else None, failed, instance))
     return replace(found, start=start) if isinstance(start, str) else found
 
 

@@ -22,6 +22,7 @@ from pyspec.explorer.html import Html, join, tag
 from pyspec.explorer.session import Session
 from pyspec.model.data.values import show
 from pyspec.model.instances.given import Override
+from pyspec.model.instances.instance import NO_MODEL
 
 
 class Exploration(Session):
@@ -37,7 +38,8 @@ def explore(model: StateModel) -> Exploration:
     if asker is None:
         raise WalkError("this model has no source text: create it with pyspec.load")
     consts = tuple((name, _given(value)) for name, value in asker.overrides.items())
-    return Exploration(asker.source, Choice(model.instance.model.name, consts, asker.flaws))
+    name = model.instance.model.name
+    return Exploration(asker.source, Choice(None if name == NO_MODEL else name, consts, asker.flaws))
 
 
 def _given(value: Override) -> str:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 
+from pyspec.check import driver
 from pyspec.check.options import SearchOptions
 from pyspec.check.scenario.scenarios import list_goals
-from pyspec.check.search import check as check_here
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
@@ -31,23 +32,27 @@ class Searcher:
     def __call__(self, instance: Instance, name: str) -> CheckResult:
         """Checks one property; the result has a shortest trace if there is one."""
         self.distinct, self.stopped = 0, False
-        found = check_here(instance, SearchOptions(only=(name,), max_seconds=NEAR))
-        if found.stopped_by is None and found.verdict != "unknown":
-            return found
-        if self.stopped:
-            return found
-        return engine.check(instance, only=(name,), max_seconds=self.max_seconds, progress=self._progress)
+        options = SearchOptions(only=(name,), max_seconds=self.max_seconds, progress=self._progress)
+        return driver.search(instance, options, replace(self._choose_engines(), head_seconds=NEAR)).result
 
     def reach(self, instance: Instance) -> CheckResult:
         """Searches for the goals of a scenario's product (`pyspec.check.scenario.scenarios.GoalSearch`)."""
-        options = SearchOptions(only=list_goals(instance), max_seconds=self.max_seconds, threads=1)
-        found = check_here(instance, options, max_states=NEAR_STATES, progress=self._progress)
-        return engine.check(instance, options, progress=self._progress) if found.stopped_by == "states" else found
+        goals = list_goals(instance)
+        options = SearchOptions(only=goals, max_seconds=self.max_seconds, threads=1, progress=self._progress)
+        return driver.search(instance, options, replace(self._choose_engines(), head_states=NEAR_STATES)).result
 
     def classify(self, instance: Instance, expressions: tuple[core.Expr, ...]) -> Classes:
         """Groups all states by the values of expressions. Raises the exceptions of `pyspec.native.search.classes`."""
         self.distinct, self.stopped = 0, False
         return classify(instance, expressions, self.max_seconds, lambda distinct: self._progress(distinct, 0, 0, 0))
+
+    def make_room(self, instance: Instance) -> Instance:
+        """The instance with room for all its states."""
+        options = SearchOptions(max_seconds=self.max_seconds, progress=self._progress)
+        return driver.make_room(instance, options, self._choose_engines())
+
+    def _choose_engines(self) -> driver.EngineChoice:
+        return driver.EngineChoice(partial(engine.check, fallback=False))
 
     def stop(self) -> None:
         """Stops the running search without a result."""
@@ -65,11 +70,8 @@ class InterpretingSearcher(Searcher):
 
     on_progress: Callable[[int], object] | None = None
 
-    def __call__(self, instance: Instance, name: str) -> CheckResult:
-        return check_here(instance, only=(name,), max_seconds=self.max_seconds, progress=self._progress)
-
-    def reach(self, instance: Instance) -> CheckResult:
-        return check_here(instance, only=list_goals(instance), max_seconds=self.max_seconds, progress=self._progress)
+    def _choose_engines(self) -> driver.EngineChoice:
+        return driver.INTERPRETER
 
     def classify(self, instance: Instance, expressions: tuple[core.Expr, ...]) -> Classes:
         raise NoClasses("the graph is not complete yet: a browser unfolds only a part at a time")

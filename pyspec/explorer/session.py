@@ -13,6 +13,7 @@ import copy
 import random
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
@@ -36,7 +37,7 @@ from pyspec.lang.desugar.elaborate import elaborate
 from pyspec.lang.modules.link import link, read
 from pyspec.lang.queries.projection import MODEL, load_projected, parse_projection
 from pyspec.model.data.state import State
-from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model
 from pyspec.model.traces.result import PropertyResult
 from pyspec.model.traces.scenario_text import write_scenario
 from pyspec.model.traces.trace import Trace
@@ -309,10 +310,11 @@ class Session:
         block = choose_model(self.spec, choice.model)
         base = block.name if block in self.spec.models else None
         sizes = {name: int(value) for name, value in choice.consts if value.isdecimal()}
-        spec = load_projected(self.source, projection, base, sizes)
+        load = partial(load_projected, projection=projection, model=base, sizes=sizes)
+        spec = load(self.source)
         chosen = replace(choice, model=MODEL)
         path = [state.values() for state in self.trace().states()]
-        instance = instantiate(spec, chosen.block(spec), dict(choice.consts), choice.flaws)
+        instance = InstanceRecipe(spec, chosen.block(spec), dict(choice.consts), choice.flaws, load=load).make()
         self.graph = Unfolding(instance, projection, path, self.searcher)
         return self.graph
 

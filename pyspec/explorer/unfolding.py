@@ -6,9 +6,11 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from pyspec.base.words import plural
+from pyspec.check.stepping import GrowingMachine
 from pyspec.draw import Diagram
 from pyspec.draw.diagrams.quotient import LABEL_WIDTH, NODE_WIDTH, columns
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -23,14 +25,13 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
 from pyspec.model.traces.replay import EngineDisagreement, replay, step_of
 from pyspec.model.traces.text import show_in
 from pyspec.model.traces.trace import Step, Trace
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import CannotBuild
-from pyspec.native.search.classes import Classes, NoClasses
+from pyspec.native.search.classes import Classes, FailedStep, NoClasses
 
 SECONDS = 0.8  # the time limit for unfolding once
 MOST_NODES = 60  # more are unreadable
@@ -61,9 +62,11 @@ class Unfolding:
         path: Iterable[dict[str, Value]] = (),
         search: Searcher | None = None,
     ) -> None:
-        self.instance, self.projection, self.machine = instance, projection, Machine(instance)
+        self.projection = projection
+        self.machine = GrowingMachine(instance)
         self._search = search or Searcher()
         self._path: list[State] = []
+        self._failure = ""  # the first evaluation error
         self._all = 0  # the total number of states, once the native engine has classified them
         self.columns = columns(instance.spec, projection.labels, instance.view)
         self.parts: list[Part] = []
@@ -75,6 +78,11 @@ class Unfolding:
             for number in self._add(state, None):
                 self.parts[number].initial = True
         self.stand([self.machine.state(values) for values in path])
+
+    @property
+    def instance(self) -> Instance:
+        """The instance that is unfolded."""
+        return self.machine.instance
 
     # ---------------------------------------------------------------------------------------------- growing
 
@@ -102,9 +110,15 @@ class Unfolding:
         self._unfold_near(seconds)
         if not self.complete:
             try:
-                self._adopt(self._search.classify(self.instance, self._expressions()))
+                self._adopt(self._classify())
             except (CannotEmit, CannotBuild) as problem:
                 raise NoClasses(f"the native engine cannot run: {problem}") from None
+
+    def _classify(self) -> Classes:
+        with suppress(FailedStep):
+            return self._search.classify(self.instance, self._expressions())
+        self.machine.grow_like(self._search.make_room(self.instance))
+        return self._search.classify(self.instance, self._expressions())
 
     def _unfold_near(self, seconds: float) -> None:
         end = time.monotonic() + seconds
@@ -182,8 +196,8 @@ class Unfolding:
                         for pair in zip(sources, targets):
                             if pair[0] != pair[1]:
                                 self.edges.setdefault(pair, {})[runner.name] = None
-            except EvaluationError:
-                continue
+            except EvaluationError as problem:
+                self._failure = self._failure or f"{runner.name} fails in some state: {problem.message}"
 
     def trace_to(self, number: int) -> Trace:
         """A trace to the first state that was found in a node."""
@@ -212,6 +226,8 @@ class Unfolding:
         """Describes how much of the graph has been explored."""
         waiting = len({state for part in self.parts for state in part.waiting})
         seen = self._all or len(self._reached)
+        if not waiting and self._failure:
+            return f"{seen:,} states, without the steps that fail. {self._failure}."
         if not waiting:
             return f"Exact: all {seen:,} states and their steps."
         return f"{seen:,} states found, {waiting:,} of them not expanded yet: unfold the nodes with +."

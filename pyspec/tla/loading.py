@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import lru_cache
@@ -13,10 +13,12 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.lazy import cached_property
 from pyspec.base.origin import Translated
 from pyspec.base.source import Span
+from pyspec.check.options import SearchOptions
+from pyspec.check.rounds import FixedRoom, Room, SearchedInstance, SearchRounds
 from pyspec.lang import core, load
 from pyspec.model.data.recursion import MOST_DEPTH
-from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.traces.result import CheckResult, Verdict, overall
+from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.traces.result import CheckResult
 from pyspec.tla import bounds as guessing
 from pyspec.tla import stored, values
 from pyspec.tla.config import Config
@@ -275,24 +277,64 @@ class ModelOrigin(Notation):
         """Worker processes get the notation only: the parser's trees cannot be pickled."""
         return {**vars(self), "_model": None}
 
+    @property
+    def room(self) -> GuessedBounds | None:
+        """The guessed bounds, unless the translation has none."""
+        return GuessedBounds(self._model, self._fit) if self._model else None
+
+    def find_hidden_error(self, max_states: int | None, max_seconds: float | None) -> Diagnostic | None:
+        """An error of the module that a search of the translation passes over; a warning if one may remain."""
+        from pyspec.tla.general.checking import check
+
+        if self._model is None or (doubt := self._model.find_doubt()) is None:
+            return None
+        options = SearchOptions(keep_going=True, max_states=max_states, max_seconds=max_seconds)
+        try:
+            _, result, _ = check(self._model.files, self._model.config, options, [])
+        except SpecError:
+            return doubt
+        return result.error or (doubt if result.stopped_by else None)
+
     def searched(
         self, instance: Instance, overrides: Mapping[str, object], search: Callable[[Instance], CheckResult]
     ) -> CheckResult:
-        """The result of `search(instance)`. It is repeated with wider bounds while a guessed bound overflows."""
-        if self._model and self._model.source(self._fit).origin is not self:  # an earlier search has widened them
-            instance = instantiate(self._model.spec(self._fit), None, overrides)
-        result, rounds = search(instance), 0
-        while self._model and result.error and self._model.widen(result.error, result.error_trace):
-            if result.stopped_by:  # a budget is spent, and the overflow is no error of the specification
-                return replace(result, error=None, error_trace=None, verdict=_without_error(result))
-            result, rounds = search(instantiate(self._model.spec(self._fit), None, overrides)), rounds + 1
-        if self._model and result.error and result.error.code.startswith("E06"):
+        """The form that `pyspec.check.driver.repeat` had for translations in 0.3.0."""
+        return SearchRounds(self.room or FixedRoom(), instance).run(lambda sized, _: search(sized)).result
+
+
+class GuessedBounds(Room):
+    """The ranges and capacities of a translation. All instances of a model share them."""
+
+    def __init__(self, model: Imported, fit: str) -> None:
+        self._model = model
+        self._fit = fit
+
+    def update(self, instance: Instance) -> Instance:
+        """The instance with the current bounds, which an earlier search may have widened."""
+        source = self._model.source(self._fit)
+        recipe = instance.recipe
+        if recipe is None or source.origin is instance.spec.origin:
+            return instance
+        spec = recipe.load(source) if recipe.load else self._model.spec(self._fit)
+        return replace(recipe, spec=spec, model=choose_model(spec, recipe.model.name)).make()
+
+    def enlarge(self, instance: Instance, error: Diagnostic, trace: Trace | None) -> Instance | None:
+        """The instance of a translation with room for what an error names; None if no guess caused the error."""
+        current = self.update(instance)
+        if current is not instance:
+            return current
+        if instance.recipe is None or not self._model.widen(error, trace):
+            return None
+        return self.update(instance)
+
+    def conclude(self, rounds: Sequence[SearchedInstance]) -> SearchedInstance:
+        """The last round, with the module's own error if it has one. Raises SpecError if the translation failed."""
+        result, instance = rounds[-1]
+        if result.error and result.error.code.startswith("E06"):
             translation = self._model.translation(self._model.bounds(self._fit))
             result = replace(result, error=self._model.confirm(result.error, result.error_trace, translation))
-        times = "once" if rounds == 1 else f"{rounds} times"
-        again = f"a guess of the translation was wrong: the search was repeated {times}"
-        return replace(result, notes=(*result.notes, again)) if rounds else result
-
-
-def _without_error(result: CheckResult) -> Verdict:
-    return overall([one.verdict for one in result.properties], failed=False, stopped=True)
+        if repeats := len(rounds) - 1:
+            times = "once" if repeats == 1 else f"{repeats} times"
+            note = f"a guess of the translation was wrong: the search was repeated {times}"
+            result = replace(result, notes=(*result.notes, note))
+        return SearchedInstance(result, instance)

@@ -169,11 +169,11 @@ def test_a_budget_that_ended_the_search_for_pinned_counts_is_not_kept(pyspec_com
 def test_a_warning_about_a_missing_compiler_does_not_outlive_it(
     pyspec_command: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def no_compiler(*_: object) -> None:
+    def no_compiler(*_: object, **__: object) -> None:
         raise CannotBuild("no compiler")
 
     with monkeypatch.context() as without:
-        without.setattr(runner, "execute_native", no_compiler)
+        without.setattr("pyspec.native.search.engine.check", no_compiler)
         without.setattr("pyspec.native.search.engine.available", lambda: False)
         assert pyspec_command("check spec.pspec --strict", CHAIN + "invariant small: x <= 40\n").code == 1
         assert pyspec_command("check spec.pspec --json").json["cached"]

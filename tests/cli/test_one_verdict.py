@@ -298,11 +298,9 @@ def test_a_report_does_not_overwrite_a_specification(pyspec_command: Any) -> Non
 
 #: Compiling forty models would take longer than all other tests here.
 WITHOUT_COMPILING = """
-import dataclasses
-from pyspec.run.search import runner
-runner.execute_native = lambda request, instance, *_: runner.execute_python(
-    dataclasses.replace(request, max_states=50), instance, None
-)
+from pyspec.check import search
+from pyspec.native.search import engine
+engine.check = lambda instance, options, **_: search.check(instance, options, max_states=50)
 from pyspec.run.search.together import Together
 Together.of = lambda *_: None
 """

@@ -10,10 +10,11 @@ from __future__ import annotations
 import difflib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic, error
-from pyspec.check import search as python_engine
+from pyspec.check import driver
 from pyspec.check.options import SearchOptions
 from pyspec.check.scenario.scenario_product import (
     POSITION,
@@ -80,7 +81,7 @@ def choose_shown_flaws(scenario: core.Scenario) -> tuple[str, ...]:
 
 def search_in_python(instance: Instance) -> CheckResult:
     """A `GoalSearch` with the interpreter, without a budget."""
-    return python_engine.check(instance, SearchOptions(only=list_goals(instance)))
+    return driver.search(instance, SearchOptions(only=list_goals(instance))).result
 
 
 def list_goals(instance: Instance) -> tuple[str, ...]:
@@ -128,7 +129,7 @@ class _ScenarioSearcher:
         self._model = model
         self._flaws = flaws
         self._search = search
-        self._plain = Widening(spec, instantiate(spec, model, {}, flaws), {})
+        self._plain = Widening.of(instantiate(spec, model, {}, flaws))
         self._capacities: DefaultCapacities = {}
         self._states = 0
 
@@ -181,12 +182,10 @@ class _ScenarioSearcher:
 
     def _search_product(self, lines: Sequence[core.ScenarioLine], start: State | None) -> CheckResult:
         product, model = build_product(self._spec, self._model, lines)
-        widening = Widening(product, instantiate(product, model, {}, self._flaws), {})
-
-        def search_once(instance: Instance, capacities: DefaultCapacities, spent: float) -> CheckResult:
-            return self._search(instance if start is None else _start_at(instance, start))
-
-        result = widening.search(search_once, self._capacities)
+        instance = Widening.of(instantiate(product, model, {}, self._flaws)).widen(self._capacities)
+        if start is not None:
+            instance = instance.derive(partial(_start_at, state=start))
+        result = self._search(instance)
         self._capacities = dict(result.widened)
         self._states += result.distinct
         return result

@@ -13,8 +13,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.check import driver
 from pyspec.check.mutation.mutants import mutants
-from pyspec.check.search import check
+from pyspec.check.options import SearchOptions
 from pyspec.conform.following.plan import Slots, WayPlan
 from pyspec.conform.following.search import Search
 from pyspec.conform.verdict.context import Context
@@ -113,8 +114,9 @@ class Coverage:
         changed = [m for m in mutants(spec) if "dropped" in m.what and (m.owner, m.span.line) in sites]
         found = []
         for mutant in changed:
+            share = SearchOptions(max_seconds=max_seconds / len(changed))
             try:
-                result = check(instantiate(mutant.spec), max_seconds=max_seconds / len(changed))
+                result = driver.search(instantiate(mutant.spec), share).result
             except SpecError:
                 continue
             violated = any(prop.verdict == "violated" for prop in result.properties) or result.error is not None

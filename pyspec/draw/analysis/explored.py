@@ -11,8 +11,11 @@ import time
 from array import array
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, overload
 
+from pyspec.check import driver
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
@@ -117,6 +120,10 @@ class Explored:
 def explore(instance: Instance, max_states: int = 50_000, max_seconds: float = 30.0) -> Explored:
     """Explores an instance until it is complete or reaches either bound. Raises EvaluationError."""
     deadline = time.monotonic() + max_seconds
+    return driver.explore(instance, partial(_explore_once, max_states=max_states, deadline=deadline))
+
+
+def _explore_once(instance: Instance, max_states: int, deadline: float) -> Explored:
     found = interpret(instance, min(max_states, SMALL), deadline)
     if found.complete or found.stopped_by == "time" or max_states <= SMALL:
         return found
@@ -140,7 +147,11 @@ def interpret(instance: Instance, max_states: int, deadline: float) -> Explored:
         if len(states) > max_states or (at % 64 == 0 and time.monotonic() > deadline):
             found.complete, found.stopped_by = False, "states" if len(states) > max_states else "time"
             break
-        _expand(found, numbers, outside, at)
+        try:
+            _expand(found, numbers, outside, at)
+        except EvaluationError as problem:
+            problem.trace = found.trace_to(at)  # shows the driver whether a collection grows without end
+            raise
         at += 1
     return found
 

@@ -5,14 +5,18 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 
+from pyspec.base.diagnostics import SpecError
+from pyspec.check import driver
+from pyspec.check.options import SearchOptions
 from pyspec.draw.analysis.explored import SMALL, interpret
 from pyspec.draw.analysis.loops import Probes, Seen, with_probes
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom, Map
 from pyspec.model.instances.instance import Instance
 from pyspec.native.data.domains import CannotEmit
+from pyspec.native.search import engine
 from pyspec.native.search.build import CannotBuild
 from pyspec.native.search.explore import explore
 
@@ -40,9 +44,10 @@ class Observed:
 def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen]]) -> Observed:
     """Explores an instance until every wanted change was seen, the model is exhausted, or MOST states are expanded."""
     found = Observed({name: set() for name in names})
-    instance, probes = with_probes(instance, wanted)
+    probes = with_probes(instance, wanted)[1]
+    instance = instance.derive(lambda plain: with_probes(plain, wanted)[0])
     try:
-        small = interpret(instance, SMALL, float("inf"))
+        small = driver.explore(instance, partial(interpret, max_states=SMALL, deadline=float("inf")))
     except EvaluationError:
         return found
     actions = [runner.name for runner in small.machine.runners]
@@ -55,26 +60,33 @@ def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen
     if found.complete or found.covers(wanted):
         return found
     try:
-        _native(instance, found, wanted, probes)
-    except (CannotBuild, CannotEmit):
+        if _native(small.instance, found, wanted, probes):
+            engines = driver.EngineChoice(partial(engine.check, fallback=False))
+            wider = driver.make_room(small.instance, SearchOptions(max_states=MOST + 1), engines)
+            _native(wider, found, wanted, probes)
+    except (CannotBuild, CannotEmit, SpecError):
         return found
     return found
 
 
-def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], probes: Probes) -> None:
-    """Observes with the native engine, with symmetry reduction: all states of an orbit have the same changes."""
+def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], probes: Probes) -> bool:
+    """Observes with the native engine, with symmetry reduction: all states of an orbit have the same changes.
+
+    Returns whether an evaluation error ended the search too early.
+    """
     whole = dataclasses.replace(instance, view=None)
     with explore(whole, symmetry=True, max_states=MOST + 1) as graph:
         values = cache(lambda words: [graph.value(name, words) for name in found.met])  # most states recur
         for number, steps in enumerate(graph.changes(list(found.met))):
             if number >= MOST:
-                return
+                return False
             for before, edge in steps:
                 for (name, met), old, new in zip(found.met.items(), values(before), values(edge.words)):
                     met.update(_transitions(name, old, new, edge.action, probes))
             if number % 512 == 0 and found.covers(wanted):
-                return
+                return False
         found.complete = graph.complete
+        return not graph.complete and graph.distinct <= MOST
 
 
 def _transitions(name: str, old: object, new: object, action: str, probes: Probes) -> list[Seen]:

@@ -1,6 +1,7 @@
 """Run-time errors of a specification. Like a violated property, they end a search with a trace."""
 
 from dataclasses import dataclass
+from typing import Any
 
 from pyspec.base.source import NOWHERE, Span
 
@@ -32,6 +33,7 @@ class EvaluationError(Exception):
     span: Span = NOWHERE
     knob: str | None = None
     hint: str | None = None
+    trace: Any = None  # the run to the state in which it happened, if the traversal adds it
 
     def __str__(self) -> str:
         return f"{EVALUATION_ERRORS[self.kind][0]} {self.message}"

@@ -5,11 +5,12 @@ from __future__ import annotations
 import dataclasses
 import difflib
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.source import Source
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import bodies, descendants, variables_written
@@ -53,6 +54,21 @@ class Instance:
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
     #: The settings that were given in place of the model's, as `NAME = VALUE`. Only captions use them.
     overridden: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
+    recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
+
+    @property
+    def widened(self) -> Mapping[str, int]:
+        """The default capacities that were raised, by kind of collection."""
+        return self.recipe.capacities if self.recipe else {}
+
+    def derive(self, change: Callable[[Instance], Instance]) -> Instance:
+        """Applies a change, which is applied again whenever the result is widened."""
+        changed = dataclasses.replace(change(self))
+        if self.recipe is not None:
+            recipe = dataclasses.replace(self.recipe, changes=(*self.recipe.changes, change))
+            object.__setattr__(changed, "recipe", recipe)
+        return changed
 
     @property
     def meant_to_fire(self) -> list[core.Action]:
@@ -74,12 +90,51 @@ class Instance:
         return kind
 
 
+@dataclass(frozen=True)
+class InstanceRecipe:
+    """All that an instance was made from, so that it can be made again with more room. See `instantiate`."""
+
+    spec: core.Spec
+    model: core.Model
+    overrides: Mapping[str, Override]
+    flaws: tuple[str, ...] = ()
+    most_elements: int = MOST_ELEMENTS
+    searched: bool = True
+    capped: bool = True
+    #: Capacities for some of "seq", "bag" and "set", in place of the defaults.
+    capacities: Mapping[str, int] = field(default_factory=dict)
+    changes: tuple[Callable[[Instance], Instance], ...] = ()
+    #: Makes `spec` from its source, if that adds something such as a goal. A wider translation has a new source.
+    load: Callable[[Source], core.Spec] | None = None
+
+    def make(self) -> Instance:
+        """Makes the instance. Raises SpecError."""
+        spec = self.spec
+        block = self.model
+        if self.capacities:
+            added = (core.Setting("capacity", kind, core.Lit(ty.Int(), size)) for kind, size in self.capacities.items())
+            block = dataclasses.replace(block, settings=(*block.settings, *added))
+        check_flaws(spec, self.flaws)
+        try:
+            make = Concretizer(spec, Given(spec, block, self.overrides, self.capped), self.flaws, self.most_elements)
+            with phase("putting the sizes and constants into the specification"):
+                instance = _instantiate(make, block, self.flaws, self.searched)
+        except RecursionError:
+            raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
+        overridden = tuple(f"{name} = {value}" for name, value in self.overrides.items())
+        instance = dataclasses.replace(instance, overridden=overridden)
+        for change in self.changes:
+            instance = change(instance)
+        object.__setattr__(instance, "recipe", self)
+        return instance
+
+
 def choose_model(spec: core.Spec, model: core.Model | str | None) -> core.Model:
     """The named model. The default is `ci`, else the first, else an empty one."""
     if isinstance(model, core.Model):
         return model
     named = {block.name: block for block in spec.models}
-    if model is None:
+    if model is None or (model == NO_MODEL and not named):
         return core.find_default_model(spec.models) or core.Model(NO_MODEL, ())
     if model not in named:
         close = difflib.get_close_matches(model, named, 1)
@@ -105,15 +160,7 @@ def instantiate(
     may have too many values to enumerate. If `capped` is false, no collection gets a default capacity.
     """
     block = choose_model(spec, model)
-    check_flaws(spec, flaws)
-    try:
-        make = Concretizer(spec, Given(spec, block, overrides or {}, capped), flaws, most_elements)
-        with phase("putting the sizes and constants into the specification"):
-            instance = _instantiate(make, block, flaws, searched)
-    except RecursionError:
-        raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
-    overridden = tuple(f"{name} = {value}" for name, value in (overrides or {}).items())
-    return dataclasses.replace(instance, overridden=overridden)
+    return InstanceRecipe(spec, block, dict(overrides or {}), flaws, most_elements, searched, capped).make()
 
 
 def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:

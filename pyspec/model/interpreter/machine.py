@@ -52,18 +52,25 @@ class Machine:
     """
 
     def __init__(self, instance: Instance, only: Collection[str] | None = None, permuted: tuple[str, ...] = ()) -> None:
-        self.instance = instance
         self._only = only
         self._permuted = permuted
+        self._load_instance(instance)
+
+    def _load_instance(self, instance: Instance, state_class: type[State] | None = None) -> None:
+        self.instance = instance
         self.generated: Generated = self._generate()
         self._file = f"<model of {instance.spec.name} {instance.model.name}>"
-        self._space = self._load()
+        space = self._load()
+        if state_class is not None:
+            space["State"] = state_class
+        self._space = space
         names = self.generated.names
         self.State: type[State] = self._space["State"]
         self.State.NAMES = {attribute: name for name, attribute in names.attributes().items()}
         self.State.TYPES = {var.name: var.type for var in instance.spec.vars}
         self.State.ORIGIN = instance.spec.origin
         self.runners = tuple(self._runner(action) for action in instance.spec.actions)
+        self.runners_by_name = {runner.name: runner for runner in self.runners}
         self._properties = {prop.name: prop for prop in instance.spec.properties if prop.kind in PREDICATES}
         self._stateful = stateful(instance.spec)
         self._limits = [self._space[names.of("limit", str(position))] for position in range(len(instance.limits))]

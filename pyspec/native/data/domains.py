@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
+from pyspec.check.options import NativeUnavailable
 from pyspec.lang.core import types as t
 
 INT_MIN, INT_MAX = -(2**63), 2**63 - 1
@@ -28,7 +29,7 @@ LARGEST = 4096  # ... of a constant one
 LOOSE = 1 << 20  # the capacity of any larger one; its items are on the heap (runtime/heap.h)
 
 
-class CannotEmit(Exception):
+class CannotEmit(NativeUnavailable):
     """The model uses something that cannot be compiled, so the Python engine must run it."""
 
     span: Span = NOWHERE  # of the unsupported expression

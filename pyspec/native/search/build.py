@@ -29,6 +29,7 @@ from pathlib import Path
 
 from pyspec.base.cache import BLOCK, added, cache_dir, folder_for_module, used
 from pyspec.base.deadline import GRACE, POLL, OutOfTime, is_overdue, phase, seconds_left
+from pyspec.check.options import NativeUnavailable
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 COMMON = '#include "common/all.c"\n'
@@ -47,8 +48,11 @@ LEAST_COMPILING = 2.0
 _LITERAL_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|/\*.*?\*/|//[^\n]*""", re.DOTALL)
 
 
-class CannotBuild(Exception):
+class CannotBuild(NativeUnavailable):
     """There is no working C compiler."""
+
+    code = "E0901"
+    hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`"
 
 
 @dataclass(frozen=True)

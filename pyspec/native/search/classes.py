@@ -36,6 +36,10 @@ class NoClasses(Exception):
     """The classes could not be found; the message says why."""
 
 
+class FailedStep(NoClasses):
+    """A step has an evaluation error, which may be the overflow of a default capacity."""
+
+
 @dataclass(frozen=True)
 class StateClass:
     """The states in which the expression has one value: their number, the first one, and the member for which it has
@@ -95,7 +99,7 @@ def _find_states(search: Search, end: float, progress: Callable[[int], object]) 
     if state.stop:
         raise NoClasses(f"the search stopped early, after {state.distinct:,} states")
     if search.finding(len(search.made.properties) + 1) is not None:
-        raise NoClasses("an evaluation error ended the search")
+        raise FailedStep("an evaluation error ended the search")
 
 
 class _Classifier:

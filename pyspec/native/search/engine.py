@@ -12,11 +12,13 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.deadline import seconds_left, uninterrupted
-from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.resources import processors
+from pyspec.check.driver import warn_of_fallback
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.out_of_time import record_counts, search_in_time
 from pyspec.check.renaming import REPEATED, UnconfirmedError
+from pyspec.check.search import check as interpret
 from pyspec.check.temporal.liveness_without_view import with_liveness
 from pyspec.check.temporal.partial_graph import Decide, Pauses, Violations
 from pyspec.check.temporal.prefixes import with_prefixes
@@ -145,7 +147,7 @@ def _check(
     except (CannotEmit, CannotBuild) as problem:
         if folder or not fallback:
             raise
-        return _in_python(instance, options, str(problem))
+        return warn_of_fallback(interpret(instance, options), problem)
     except Unsaved as problem:
         raise error("E0908", f"nothing to resume in {folder}: {problem}") from None
     except OSError as problem:
@@ -155,9 +157,8 @@ def _check(
         return result
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
-        left = asked.max_seconds and max(asked.max_seconds - spent, 0.001)
         to_the_end = asked.whole or asked.keep_going
-        second = replace(asked, symmetry=False, max_seconds=left, only=names, keep_going=False, whole=to_the_end)
+        second = replace(asked.deduct(spent), symmetry=False, only=names, keep_going=False, whole=to_the_end)
         return check(
             whole, replace(second, checkpoint=None, resume=None), fallback=fallback or instance.view is not None
         )
@@ -171,8 +172,7 @@ def _repeat_without_symmetry(instance: Instance, options: SearchOptions, fallbac
     """Searches again from the start. That search is not saved, since the folder belongs to the one with symmetry."""
     if options.checkpoint and options.ranks is None:
         discard(Path(options.checkpoint))
-    left = options.max_seconds and max(options.max_seconds - spent, 0.001)
-    second = replace(options, symmetry=False, max_seconds=left, checkpoint=None, resume=None)
+    second = replace(options.deduct(spent), symmetry=False, checkpoint=None, resume=None)
     result = _check(instance, second, fallback, None)
     return replace(result, seconds=spent + result.seconds, notes=(*result.notes, REPEATED))
 
@@ -187,16 +187,6 @@ def _unwritten(problem: OSError) -> SpecError:
 def _threads(instance: Instance, asked: int | None) -> int:
     """The number of threads. With a view the result depends on discovery order, so only one thread is used."""
     return 1 if instance.view is not None else asked or processors()
-
-
-def _in_python(instance: Instance, options: SearchOptions, reason: str) -> CheckResult:
-    """Falls back to the Python engine, with a warning that gives the reason."""
-    from pyspec.check import search
-
-    result = search.check(instance, options)
-    hint = "it gives the same answers, a few hundred times more slowly"
-    warning = Diagnostic("W0902", f"the Python search ran: {reason}", hint=hint, severity="warning")
-    return replace(result, warnings=(*result.warnings, warning))
 
 
 def _search(

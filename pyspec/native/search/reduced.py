@@ -42,8 +42,7 @@ def reduced(instance: Instance, options: SearchOptions, search: Search) -> Check
         properties = (*asked, *(core.Property("lemma", name, body) for name, body in more.items()))
         watched = replace(instance, spec=replace(instance.spec, properties=properties))
         result = search(watched, replace(options, only=only and (*only, *more)))
-        if options.max_seconds is not None:
-            full = replace(full, max_seconds=max(options.max_seconds - result.seconds, 0.001))
+        full = full.deduct(result.seconds)
         why = "there is an evaluation error" if more and result.error else _why_unreliable(result, steps)
         if why is None:
             result = replace(result, properties=tuple(p for p in result.properties if p.name not in more))

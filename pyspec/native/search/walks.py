@@ -50,6 +50,21 @@ class _Walks(c.Structure):
     )  # fmt: skip
 
 
+def take_walks(runs: int, steps: int, instance: Instance, options: SearchOptions) -> CheckResult:
+    """`simulate`, as an engine of `pyspec.check.driver.walk`."""
+    try:
+        return simulate(
+            instance,
+            runs=runs,
+            steps=steps,
+            seed=options.seed,
+            max_seconds=options.max_seconds,
+            threads=options.threads,
+        )
+    except RecursionError:
+        raise CannotEmit("expressions or statements are nested too deeply") from None
+
+
 def simulate(
     instance: Instance,
     *,

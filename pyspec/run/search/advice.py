@@ -51,7 +51,7 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
     levels = _list_levels(sample)
     factor = _find_factor(sample)
     # A default capacity would widen itself, so its overflow is no sign of growth.
-    growing = find_growing(spec, Widening(spec, instance, dict(request.consts)).make_roomy())
+    growing = find_growing(spec, Widening.of(instance).make_roomy())
     # The levels of an infinite model also grow ever more slowly, if they grow like a polynomial.
     is_slowing = not growing and len(levels) == 5 and factor is not None and factor <= MAX_FACTOR
     estimate = Growth(list(sample.totals)).estimate() if is_slowing else None

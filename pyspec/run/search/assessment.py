@@ -29,7 +29,7 @@ def assess(
     if result.stopped_by:
         report = _of_unfinished(request, spec, result)
     else:
-        report = runner.without_idle_flaws(request, runner.search(request, spec, None, done=result), spec)
+        report = runner.without_idle_flaws(request, runner.search_and_report(request, spec, None, done=result), spec)
         report = runner.with_scenarios(request, report, None, spec)
     return Assessment(exit_code(report) == exits.OK, expectations_in(report), VerdictScope.from_json(report))
 

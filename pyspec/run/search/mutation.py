@@ -12,6 +12,7 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,12 +21,12 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.processes import worker_pool
 from pyspec.base.resources import processors
 from pyspec.base.text import lines_of, read_text
-from pyspec.run.search.runner import Request, execute, execute_native, load
+from pyspec.check.options import SearchOptions
+from pyspec.run.search.runner import Request, choose_engines, execute, load
 from pyspec.run.search.shards import Shard
 
 if TYPE_CHECKING:
     from pyspec.check.mutation.mutants import Mutant
-    from pyspec.check.widening import Widening
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
@@ -154,26 +155,23 @@ def _compared(request: Request, plain: Plain, spec: Spec, mutants: dict[int, Mut
     if not mutants:
         return {}
     specs = (unmutated(spec), *(mutant.spec for mutant in mutants.values()))
-    original, *changed = (_instantiate(request, one).widen(dict(plain.widened)) for one in specs)
+    original, *changed = (_instantiate(request, one, plain.widened) for one in specs)
     answers = zip(mutants, equivalent(original, changed, COMPARED), strict=True)
     return {i: "equivalent" if same else "survived" for i, same in answers if same is not None}
 
 
-def _instantiate(request: Request, spec: Spec) -> Widening:
-    """The instance that a request asks for, from which wider ones can be made. Raises SpecError."""
+def _instantiate(request: Request, spec: Spec, widened: tuple[tuple[str, int], ...] = ()) -> Instance:
+    """The instance that a request asks for, with these default capacities. Raises SpecError."""
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
 
-    overrides = dict(request.consts)
-    return Widening(spec, instantiate(spec, request.model, overrides, request.flaws), overrides)
+    return Widening.of(instantiate(spec, request.model, dict(request.consts), request.flaws)).widen(dict(widened))
 
 
 def _plain(request: Request, spec: Spec) -> Plain:
-    widening = _instantiate(request, spec)
+    instance = _instantiate(request, spec)
     began = time.process_time()
-    result = widening.search(
-        lambda sized, *_: execute(replace(request, max_seconds=seconds_left(request.max_seconds)), sized, None)
-    )
+    result = execute(request, instance, None)
     _require_time_left()
     if result.verdict != "holds":
         raise error("E0710", f"{spec.name} does not hold ({result.verdict}) even without mutation; fix that first")
@@ -195,7 +193,7 @@ def _try(job: tuple[Request, Plain, Sequence[Mutant]]) -> list[_Searched]:
 def _instance(request: Request, plain: Plain, mutant: Mutant) -> Instance | MutantResult:
     """The mutant with the capacities that the original needs, so that a batch can be compiled together."""
     try:
-        return _instantiate(request, mutant.spec).widen(dict(plain.widened))
+        return _instantiate(request, mutant.spec, plain.widened)
     except SpecError as wrong:
         return _named(request, mutant, "killed", wrong.diagnostics[0].code)
 
@@ -220,7 +218,7 @@ def _fate(
     from pyspec.model.data.operators import TOO_MANY_SUBSETS
 
     try:
-        result = _widen_overflow(request, plain, mutant, _search_and_walk(request, instance, shared))
+        result = _search_and_walk(request, instance, shared)
     except SpecError as wrong:
         code = wrong.diagnostics[0].code  # E09 is an engine's failure, such as a full disk, not the mutant's
         return _Searched(_named(request, mutant, "unfinished" if code.startswith("E09") else "killed", code))
@@ -237,41 +235,28 @@ def _fate(
     return _Searched(_named(request, mutant, fate), result.distinct)
 
 
-def _widen_overflow(request: Request, plain: Plain, mutant: Mutant, first: CheckResult) -> CheckResult:
-    """Repeats a search that exceeded a default capacity, as `check` would: such a capacity is no claim."""
-    if first.error is None:
-        return first
-    start = dict(plain.widened)
-    return _instantiate(request, mutant.spec).search(
-        lambda wider, capacities, _: first if capacities == start else _search_and_walk(request, wider, None), start
-    )
-
-
 def _search_and_walk(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
-    result = _search(request, instance, shared)
+    from pyspec.check import driver
+    from pyspec.native.search import engine
+
+    def check_variant(sized: Instance, options: SearchOptions) -> CheckResult:
+        # A wider instance has another layout than the batch.
+        return engine.check(sized, options, fallback=False, shared=shared if sized is instance else None)
+
+    engines = driver.EngineChoice(check_variant) if shared else choose_engines(request)
+    result, widened = driver.search(instance, request, engines)
     if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
-        return _deeper(instance) or result
+        return _deeper(widened) or result
     return result
-
-
-def _search(request: Request, instance: Instance, shared: tuple[Compiled, int] | None) -> CheckResult:
-    from pyspec.native.search.engine import CannotEmit
-
-    try:
-        return execute_native(request, instance, None, shared) if shared else execute(request, instance, None)
-    except CannotEmit:
-        return execute(request, instance, None)
 
 
 def _deeper(instance: Instance) -> CheckResult | None:
     """A violation that random walks find beyond the depth of an unfinished search."""
-    from pyspec.native.search import walks
-    from pyspec.native.search.engine import CannotEmit
+    from pyspec.check import driver
+    from pyspec.native.search.walks import take_walks
 
-    try:
-        result = walks.simulate(instance, runs=WALKS, steps=STEPS, max_seconds=LEAST, threads=1)
-    except CannotEmit:
-        return None
+    engines = driver.EngineChoice(partial(take_walks, WALKS, STEPS))
+    result = driver.walk(instance, WALKS, STEPS, SearchOptions(max_seconds=LEAST, threads=1), engines).result
     return result if result.verdict == "violated" else None
 
 

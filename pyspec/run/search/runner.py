@@ -1,4 +1,7 @@
-"""Runs one search request: looks in the cache, loads the specification, picks the engine, compares expectations."""
+"""Runs one search request: looks in the cache, loads the specification, searches, and compares expectations.
+
+The route is `run`, `cached_or_search`, `search_and_report`, `driver.search`, and then an engine's `check`.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import refusing_after, uninterrupted
-from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.run.reports.diagnostics import to_json
@@ -25,6 +28,7 @@ from pyspec.run.search.request import Request as Request
 from pyspec.run.search.tla_general import search_either_way
 
 if TYPE_CHECKING:
+    from pyspec.check.driver import EngineChoice
     from pyspec.check.options import Progress
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
@@ -127,7 +131,7 @@ def with_scenarios(request: Request, report: Report, progress: ProgressLine | No
     """Adds the scenarios to a report. The whole has its own record in the cache, since flaws need only the search."""
     if not report.get("scenarios"):
         return report
-    is_cacheable = request.use_cache and is_complete(report) and not checkpoint_folder(request) and not request.guided
+    is_cacheable = request.use_cache and is_complete(report) and not request.folder and not request.guided
     name = cache.key(request.path, {"with": "scenarios", **request.decides()}) if is_cacheable else None
     if name and report["cached"] and (stored := load_cached(name)):
         return {**stored, "cached": True}
@@ -157,23 +161,21 @@ def cached_or_search(
     request: Request, progress: ProgressLine | None, spec: core.Spec | None, together: Together | None = None
 ) -> Report:
     """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
-    is_cacheable = request.use_cache and not checkpoint_folder(request) and not request.guided
+    is_cacheable = request.use_cache and not request.folder and not request.guided
     name = cache.key(request.path, request.decides()) if is_cacheable else None
     if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
         return {**stored, "cached": True}
-
-    def search_typed() -> Report:
-        nonlocal spec
-        spec = spec or load(request.path)
-        return search(request, spec, progress, together)
-
     with refusing_after(request.max_seconds):
-        report = search_either_way(request, search_typed, progress)
+        if isinstance(request.path, ForeignPath):
+            report = search_either_way(request, partial(search_and_report, request, spec, progress, together), progress)
+        else:
+            spec = spec or load(request.path)
+            report = search_and_report(request, spec, progress, together)
     # Budgets are not in the key, so only a report that no budget has affected may be stored.
     if name and is_complete(report) and not _cut_short(request, report):
         if spec is not None:
             remember(name, report, spec)
-        elif name.sources == sources.resolve(request.path):  # a TLA+ model without a translation, still unchanged
+        elif name.sources == sources.resolve(request.path):  # a TLA+ model that is still unchanged
             cache.store(name, report, name.sources.files)
     return report
 
@@ -198,9 +200,9 @@ def _cut_short(request: Request, report: Report) -> bool:
     return bool(budget) and any(p["verdict"] in ("incomplete", "unknown") for p in report["properties"])
 
 
-def search(
+def search_and_report(
     request: Request,
-    spec: core.Spec,
+    spec: core.Spec | None,
     progress: ProgressLine | None,
     together: Together | None = None,
     done: CheckResult | None = None,
@@ -209,28 +211,24 @@ def search(
 
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
+    from pyspec.check import driver
     from pyspec.check.claims import scope_of_search
+    from pyspec.check.rounds import SearchedInstance
     from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
-    from pyspec.run.search.capacities import search_widening
 
+    spec = spec or load(request.path)
     given = request
     request = in_generated_names(request, spec)
     instance, first, expects = (together and together.prepared.get(request)) or prepare_search(request, spec)
     request = apply_without(request, spec)
     full_only = request.symmetry and not first.symmetry
-    usable = done is not None and not (full_only and done.symmetry)  # a reduced search has other counts
-    widening = Widening(spec, instance, dict(request.consts))
-    if usable and done is not None and done.widened:
-        widening = replace(widening, instance=widening.widen(dict(done.widened)))
-
-    def search_once(asked: Request, sized: Instance) -> CheckResult:
-        is_done = usable and sized is widening.instance
-        return execute_on(asked, sized, progress, together, done if is_done else None, expects)
-
-    result = search_widening(widening, first, checkpoint_folder(first), search_once)
-    instance = widening.widen(dict(result.widened))
+    if done is None or (full_only and done.symmetry):  # a reduced search has other counts
+        searched = driver.search(instance, replace(first, progress=progress), choose_engines(first, together))
+    else:
+        searched = SearchedInstance(done, Widening.of(instance).widen(dict(done.widened)))
+    result, instance = driver.search_beyond(searched, first, choose_engines(first), _list_expected(expects))
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
     lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
@@ -262,6 +260,10 @@ def search(
     return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
 
+def _list_expected(expects: Sequence[core.Expect]) -> set[str]:
+    return {expect.name for expect in expects if expect.kind == "violated"}
+
+
 def _list_notes(
     request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
 ) -> list[str]:
@@ -275,7 +277,7 @@ def _list_notes(
             notes += endless(spec, instance)
     if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
         notes += ["no reduction by symmetry: liveness is decided on the graph of all states"]
-    if result.stopped_by and (folder := checkpoint_folder(request)) and (Path(folder) / "checkpoint").exists():
+    if result.stopped_by and (folder := request.folder) and (Path(folder) / "checkpoint").exists():
         notes += [f"the search is saved: continue with --resume {folder}"]
     return notes
 
@@ -295,7 +297,7 @@ def _compare_expects(
         never = [e for e in expects if needs_symmetry(e)]
         compared += [of_expectation(e, e.kind, e.number, "no reduction by symmetry", met=False) for e in never]
     pinned = [e for e in expects if needs_symmetry(e) is False]
-    if not reduced or not pinned or (report["stopped_by"] and checkpoint_folder(request)):
+    if not reduced or not pinned or (report["stopped_by"] and request.folder):
         return {**report, "expectations": compared}
     second = of_result(execute(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
     compared += expectations(pinned, second, symmetric=False)
@@ -383,11 +385,6 @@ def asks_liveness(spec: core.Spec, request: Request) -> bool:
     return any(p.kind in LIVENESS and (request.only is None or p.name in request.only) for p in spec.properties)
 
 
-def checkpoint_folder(request: Request) -> str | None:
-    """The folder in which the search is to be saved; it holds one search."""
-    return request.checkpoint or (request.resume if isinstance(request.resume, str) else None)
-
-
 def without_checkpoint(request: Request) -> Request:
     """The request for a further search, which must keep out of the folder of the first."""
     return replace(request, checkpoint=None, resume=None)
@@ -399,6 +396,41 @@ def bounds(spec: core.Spec, model: core.Model, flaw_name: str | None) -> core.Mo
     return replace(model, settings=(*model.settings, *flaw.overrides)) if flaw else model
 
 
+def choose_engines(request: Request, together: Together | None = None) -> EngineChoice:
+    """The engines that a request allows. `together` shares compiled code."""
+    from pyspec.check.driver import INTERPRETER, EngineChoice
+
+    if request.engine == "python":
+        return INTERPRETER
+    from pyspec.native.search import engine
+
+    native = together.check if together else partial(engine.check, fallback=False)
+    if request.engine == "native":
+        return EngineChoice(native, is_required=True)
+    if request.soon:
+        return EngineChoice(native, head_states=SOON_STATES, head_seconds=SOON_SECONDS)
+    return EngineChoice(native, head_states=request.head_states)
+
+
+def execute(
+    request: Request, instance: Instance, progress: Progress | None, together: Together | None = None
+) -> CheckResult:
+    """The driver's result for an instance that the caller has made, without a report or the cache."""
+    from pyspec.check import driver
+
+    return driver.search(instance, replace(request, progress=progress), choose_engines(request, together)).result
+
+
+# Names from earlier releases.
+
+search = search_and_report
+
+
+def checkpoint_folder(request: Request) -> str | None:
+    """`request.folder`."""
+    return request.folder
+
+
 def execute_on(
     request: Request,
     instance: Instance,
@@ -407,104 +439,23 @@ def execute_on(
     done: CheckResult | None = None,
     expects: Sequence[core.Expect] = (),
 ) -> CheckResult:
-    """Runs the search. If a lemma, a refinement or an expected violation ends it, checks the other properties."""
-    from pyspec.check.beyond import finish_after_expected, go_on, has_assertions, only_expected
+    """`execute`, and then `driver.search_beyond`."""
+    from pyspec.check.driver import search_beyond
+    from pyspec.check.rounds import SearchedInstance
 
-    result = done or execute(request, instance, progress, together)
-    if request.keep_going:
-        return result
-    # Further searches share the time limit; never 0, which could be read as no limit.
-    left = None if request.max_seconds is None else max(request.max_seconds - result.seconds, 0.001)
-
-    def again(names: tuple[str, ...], states: int, whole: bool = request.whole) -> CheckResult:
-        further = replace(without_checkpoint(request), only=names, max_states=states, max_seconds=left, whole=whole)
-        return execute(further, instance, None)
-
-    expected = {expect.name for expect in expects if expect.kind == "violated"}
-    if only_expected(result, expected):
-        asserts = has_assertions(instance)
-        result = finish_after_expected(result, expected, partial(again, whole=asserts), request.max_states, asserts)
-        if checkpoint_folder(request) and any(prop.verdict == "incomplete" for prop in result.properties):
-            note = "the search beyond the expected violation was not saved; add --keep-going to save it"
-            return replace(result, notes=(*result.notes, note))
-        return result
-    return result if checkpoint_folder(request) else go_on(instance, result, again, request.max_states)
-
-
-def execute(
-    request: Request, instance: Instance, progress: Progress | None, together: Together | None = None
-) -> CheckResult:
-    """Runs the engine that was asked for; `auto` is the native one unless it cannot run this model on this machine.
-
-    The search of a translation is repeated if it overflows a guessed bound.
-    """
-    if instance.spec.origin is None:
-        return _execute(request, instance, progress, together)
-    from pyspec.check.out_of_time import keep_counts
-
-    rounds: list[CheckResult] = []
-
-    def once(bounded: Instance) -> CheckResult:
-        spent = rounds[-1].seconds if rounds else 0.0
-        left = request.max_seconds and max(request.max_seconds - spent, 0.001)
-        result = _execute(replace(request, max_seconds=left), bounded, progress, None)
-        result = keep_counts(rounds[-1], result) if rounds else result
-        rounds.append(replace(result, seconds=spent + result.seconds))
-        return rounds[-1]
-
-    result: CheckResult = instance.spec.origin.searched(instance, dict(request.consts), once)
-    return result
-
-
-def _execute(request: Request, instance: Instance, progress: Progress | None, together: Together | None) -> CheckResult:
-    if request.engine == "python":
-        return execute_python(request, instance, progress)
-    if request.soon and request.engine == "auto":
-        states = min(SOON_STATES, request.max_states or SOON_STATES)
-        seconds = min(SOON_SECONDS, request.max_seconds or SOON_SECONDS)
-        result = execute_python(replace(request, max_states=states, max_seconds=seconds), instance, progress)
-        if not result.stopped_by:
-            return result
-    from pyspec.native.search.build import CannotBuild
-    from pyspec.native.search.engine import CannotEmit
-
-    try:
-        return execute_native(request, instance, progress, together.of(instance, request) if together else None)
-    except (CannotBuild, CannotEmit) as problem:
-        no_compiler = isinstance(problem, CannotBuild)
-        code = "E0901" if no_compiler else "E0902"
-        why = f"the native engine cannot run: {problem}"
-        hint = "install a C compiler (apt-get install gcc), or `pip install ziglang`" if no_compiler else None
-        if request.guided:
-            raise error(code, why, hint=hint or "leave out --guided") from None
-        if request.engine == "native" or request.checkpoint or request.resume or request.ranks is not None:
-            asked = "--engine native" if request.engine == "native" else "--checkpoint and --resume"
-            asked = asked if request.ranks is None else "--mpi"
-            raise error(code, why, hint=hint or f"leave out {asked}") from None
-        result = execute_python(request, instance, progress)
-        slow = Diagnostic(
-            "W0902",
-            f"{why}; the Python search ran instead, several hundred times slower",
-            hint=hint,
-            severity="warning",
-        )
-        return replace(result, warnings=(*result.warnings, slow))
+    first = SearchedInstance(done or execute(request, instance, progress, together), instance)
+    return search_beyond(first, request, choose_engines(request), _list_expected(expects)).result
 
 
 def execute_native(
-    request: Request,
-    instance: Instance,
-    progress: Progress | None,
-    shared: tuple[Compiled, int] | None = None,
+    request: Request, instance: Instance, progress: Progress | None, shared: tuple[Compiled, int] | None = None
 ) -> CheckResult:
-    """Runs the native engine. `shared` is a compiled library and the number of this instance's variant in it."""
+    """One round of the native engine."""
     from pyspec.native.search.engine import check
 
     return check(instance, request, progress=progress, fallback=False, shared=shared)
 
 
 def execute_python(request: Request, instance: Instance, progress: Progress | None) -> CheckResult:
-    """Runs the Python engine."""
-    from pyspec.check.search import check
-
-    return check(instance, request, progress=progress)
+    """`execute` with the Python engine."""
+    return execute(replace(request, engine="python"), instance, progress)

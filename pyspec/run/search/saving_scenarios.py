@@ -9,7 +9,6 @@ from pathlib import Path
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
 from pyspec.base.source import Span
-from pyspec.check.widening import Widening
 from pyspec.draw.saved import trace_of
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.scenario_text import write_scenario
@@ -38,10 +37,8 @@ def save_counterexample(path: str, request: Request, reports: Sequence[ModelRepo
             if prop["verdict"] != "violated" or prop["kind"] == "scenario" or prop["trace"] is None:
                 continue
             spec = load(report["file"])
-            consts = dict(request.consts)
-            model = report["model"] if any(block.name == report["model"] for block in spec.models) else None
-            widening = Widening(spec, instantiate(spec, model, consts, request.flaws), consts)
-            trace = trace_of(dict(prop["trace"]), widening.widen(report.get("widened", {})))
+            instance = instantiate(spec, report["model"], dict(request.consts), request.flaws)
+            trace = trace_of(dict(prop["trace"]), instance)
             name = re.sub(r"\W+", "_", prop["name"]).strip("_")
             save_scenario(path, write_scenario(trace, f"violates_{name}"))
             return prop["name"]

@@ -56,19 +56,14 @@ def choose_scenarios(request: Request, spec: core.Spec) -> tuple[list[core.Scena
 
 def make_goal_search(request: Request, execute: Execute, progress: Progress | None = None) -> GoalSearch:
     """Searches within the budgets of a request. All searches share its time limit, from now on."""
-    end = request.max_seconds and time.monotonic() + request.max_seconds
+    began = time.monotonic()
+    # One thread, so that each gap is left in the same state, and the run is the same, every time.
+    asked = Request(request.path, engine=request.engine, symmetry=request.symmetry, threads=1)
+    asked = replace(asked, max_seconds=request.max_seconds, max_states=request.max_states, memory=request.memory)
+    asked = replace(asked, head_states=INTERPRETED_STATES)
 
     def search(instance: Instance) -> CheckResult:
-        asked = Request(request.path, engine=request.engine, only=list_goals(instance), symmetry=request.symmetry)
-        seconds = end and max(end - time.monotonic(), 0.001)
-        # One thread, so that each gap is left in the same state, and the run is the same, every time.
-        asked = replace(asked, max_seconds=seconds, max_states=request.max_states, memory=request.memory, threads=1)
-        if request.engine == "auto":
-            few = min(INTERPRETED_STATES, request.max_states or INTERPRETED_STATES)
-            result = execute(replace(asked, engine="python", max_states=few), instance, None)
-            if result.stopped_by != "states" or few == request.max_states:
-                return result
-        return execute(asked, instance, progress)
+        return execute(replace(asked.deduct(time.monotonic() - began), only=list_goals(instance)), instance, progress)
 
     return search
 

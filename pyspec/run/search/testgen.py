@@ -10,13 +10,13 @@ from pyspec.base.deadline import phase, refusing_after
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import plural
+from pyspec.check import driver
 from pyspec.check.claims import scope_of_cover, scope_of_walks
 from pyspec.check.simulate import result_of
 from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.testgen.folder import replace_runs
 from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.check.testgen.specification import SpecificationSystem
-from pyspec.check.widening import Widening
 from pyspec.model.instances.instance import Instance, describe_constants, instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.run.reports.report import of_result
@@ -66,14 +66,14 @@ def _generate(
     instance = instantiate(spec, model, overrides, flaws)
     tests = GeneratedTests()
 
-    def generate(sized: Instance, *_: object) -> CheckResult:
+    def generate(sized: Instance, _: object) -> CheckResult:
         nonlocal tests
         began = time.monotonic()
         system = SpecificationSystem(sized)
         tests = generate_tests(system, options)
         return result_of(sized, system.walks, tests.started, options.seed, tests.stopped_by, time.monotonic() - began)
 
-    result = Widening(spec, instance, overrides).search(generate)
+    result, instance = driver.repeat(instance, generate)
     return instance, result, tests
 
 

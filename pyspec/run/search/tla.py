@@ -90,7 +90,7 @@ def load(path: ForeignPath) -> core.Spec:
 
 
 def until_it_fits(path: str, work: Callable[[], T]) -> T:
-    """Calls `work`, and again while it raises the overflow of a bound that was guessed for a TLA+ model."""
+    """The form that `driver.explore` had in 0.3.0, for work that loads a TLA+ model and raises SpecError."""
     while True:
         try:
             return work()

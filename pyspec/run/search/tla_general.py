@@ -9,15 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
 from pyspec.run.reports.report import of_result
-from pyspec.run.reports.schema import ContextFields, DiagnosticReport, Report
+from pyspec.run.reports.schema import ContextFields, DiagnosticReport, EngineReport, Report
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
 
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from pyspec.model.traces.result import CheckResult
     from pyspec.tla.general.checking import Checked
 
+T = TypeVar("T")
 MISMATCH = "W0720"
 #: A search of so many states shows whether the general representation can check what the translation left out.
 TRIAL_STATES = 200
@@ -55,7 +57,7 @@ def explain_refusal(refusal: SpecError) -> str:
     return write_note(to_json(problem))
 
 
-def _list_warnings(report: Report, code: str) -> list[DiagnosticReport]:
+def _list_warnings(report: EngineReport, code: str) -> list[DiagnosticReport]:
     return [warning for warning in report["warnings"] if warning["code"] == code]
 
 
@@ -74,56 +76,111 @@ def _to_report(checked: Checked, path: str, each: bool) -> Report:
     return {**of_result(result, path), **context, **scope.to_json()}
 
 
-def _search(request: Request, note: str) -> Report:
+def check_without_types(request: Request, note: str) -> Checked:
+    """Searches a model in the general representation. `note` says why. Raises SpecError."""
     from pyspec.tla.general.checking import check
     from pyspec.tla.loading import read_config
 
     _require_plain(request.model, request.flaws, request.path)
     files = tla.model(tla.with_constants(request.path, request.consts))
-    checked = check(files, read_config(files), request, [note], request.without)
-    report = _to_report(checked, request.path, each=request.keep_going or bool(request.only))
-    return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": list(files.files())}
+    return check(files, read_config(files), request, [note], request.without)
+
+
+def walk_without_types(runs: int, steps: int, request: Request, note: str) -> Checked:
+    """Like `check_without_types`, for random walks."""
+    from pyspec.tla.general.checking import simulate
+    from pyspec.tla.loading import read_config
+
+    _require_plain(request.model, request.flaws, request.path)
+    files = tla.model(request.path)
+    return simulate(files, read_config(files), [note], request.without, runs, steps, request.seed)
+
+
+def _report_search(request: Request, note: str) -> Report:
+    report = _to_report(check_without_types(request, note), request.path, each=request.keep_going or bool(request.only))
+    files = list(tla.model(request.path).files())
+    return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": files}
+
+
+def _report_walks(runs: int, steps: int, request: Request, note: str) -> Report:
+    report = _to_report(walk_without_types(runs, steps, request, note), request.path, each=True)
+    return {**report, "seed": request.seed, "runs": runs}
+
+
+def choose_representation(
+    request: Request,
+    typed: Callable[[], T],
+    general: Callable[[Request, str], T],
+    read: Callable[[T], EngineReport],
+    *,
+    is_sampled: bool = False,
+) -> tuple[T, str | None]:
+    """The result of `typed` if that can stand, and else that of `general`. `read` gives the report of either.
+
+    If `general` has confirmed the result of `typed`, a note that says so is returned with it.
+    """
+    needs_native = bool(request.engine == "native" or request.checkpoint or request.resume or request.ranks)
+    needs_native = needs_native or request.guided
+    try:
+        result = typed()
+    except SpecError as refusal:
+        note = explain_refusal(refusal)
+        if needs_native:
+            raise SpecError([replace(refusal.diagnostics[0], hint=_write_hint(request, is_sampled))]) from None
+        return general(request, note), None
+    report = read(result)
+    if report["verdict"] == "violated" or report["stopped_by"]:
+        return result, None
+    omitted = _list_warnings(report, NOT_TRANSLATED)
+    if omitted and not needs_native and _checks_more(request, len(omitted)):
+        return general(request, write_note(omitted[0])), None
+    passing = ("holds", "unknown") if is_sampled else ("holds",)
+    doubt = tla.imported(request.path).find_doubt() if report["verdict"] in passing else None
+    if doubt is None:
+        return result, None
+    note = write_note(to_json(doubt))
+    second = general(replace(request, checkpoint=None, resume=None), note)
+    report = read(second)
+    if report["verdict"] not in passing or report["stopped_by"]:
+        return second, None
+    return result, f"also {note}; {'no walk got there' if is_sampled else 'that never happens'}"
+
+
+def _write_hint(request: Request, is_sampled: bool) -> str:
+    """For a model without a translation, and options that need one."""
+    if is_sampled:
+        return "it may be simulated without types, but not with --engine native"
+    if request.guided:
+        return "--guided needs types; `pyspec simulate`, or `check` without it, may do without them"
+    return "it may be checked without types, but not with --engine native, --checkpoint, --resume or --mpi"
+
+
+def _checks_more(request: Request, omitted: int) -> bool:
+    try:
+        trial = _report_search(replace(request, max_states=TRIAL_STATES, progress=None), "")
+    except SpecError:
+        return False
+    return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
 
 
 def search_either_way(request: Request, typed: Callable[[], Report], progress: Progress | None) -> Report:
     """The report of `typed`, which searches the translation, or else that of a search without types."""
     if not isinstance(request.path, ForeignPath):
         return typed()
-    request = replace(request, progress=progress)
-    needs_native = bool(request.engine == "native" or request.checkpoint or request.resume or request.ranks)
-    needs_native = needs_native or request.guided
-    try:
-        report = typed()
-    except SpecError as refusal:
-        note = explain_refusal(refusal)
-        if needs_native:
-            hint = "it may be checked without types, but not with --engine native, --checkpoint, --resume or --mpi"
-            if request.guided:
-                hint = "--guided needs types; `pyspec simulate`, or `check` without it, may do without them"
-            raise SpecError([replace(refusal.diagnostics[0], hint=hint)]) from None
-        return _search(request, note)
-    if report["verdict"] == "violated" or report["stopped_by"]:
+    report, note = choose_representation(replace(request, progress=progress), typed, _report_search, lambda same: same)
+    if note is None:
         return report
-    omitted = _list_warnings(report, NOT_TRANSLATED)
-    if omitted and not needs_native and _checks_more(request, len(omitted)):
-        return _search(request, write_note(omitted[0]))
-    doubt = tla.imported(request.path).find_doubt() if report["verdict"] == "holds" else None
-    if doubt is None:
-        return report
-    note = write_note(to_json(doubt))
-    second = _search(replace(request, checkpoint=None, resume=None), note)
-    if second["verdict"] != "holds":
-        return second
     warnings = [warning for warning in report["warnings"] if warning["code"] != MISMATCH]
-    return {**report, "warnings": warnings, "notes": [*report["notes"], f"also {note}; that never happens"]}
+    return {**report, "warnings": warnings, "notes": [*report["notes"], note]}
 
 
-def _checks_more(request: Request, omitted: int) -> bool:
-    try:
-        trial = _search(replace(request, max_states=TRIAL_STATES, progress=None), "")
-    except SpecError:
-        return False
-    return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
+def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, steps: int) -> Report:
+    """Like `search_either_way`, for random walks. They cannot rule a mismatch out, so its warning stays."""
+    if not isinstance(request.path, ForeignPath):
+        return typed()
+    general = partial(_report_walks, runs, steps)
+    report, note = choose_representation(request, typed, general, lambda same: same, is_sampled=True)
+    return report if note is None else {**report, "notes": [*report.get("notes", ()), note]}
 
 
 def is_without_types(report: Report) -> bool:
@@ -141,21 +198,12 @@ def list_steps_generally(path: str, report: Report) -> Iterator[Edge]:
 
 
 def walk_generally(request: Request, refusal: SpecError, *, runs: int, steps: int, seed: int) -> Report:
-    """The report on random walks of a model whose translation raised an error. Raises that if there is no way out."""
-    path = request.path
-    if not isinstance(path, ForeignPath):
-        raise refusal
-    from pyspec.tla.general.checking import simulate
-    from pyspec.tla.loading import read_config
+    """The form that `walk_either_way` had in 0.3.0, for a model whose translation raised an error."""
 
-    files = tla.model(path)
-    note = explain_refusal(refusal)
-    if request.engine == "native":
-        hint = "it may be simulated without types, but not with --engine native"
-        raise SpecError([replace(refusal.diagnostics[0], hint=hint)])
-    _require_plain(request.model, request.flaws, path)
-    checked = simulate(files, read_config(files), [note], request.without, runs, steps, seed)
-    return {**_to_report(checked, path, each=True), "seed": seed, "runs": runs}
+    def refuse() -> Report:
+        raise refusal
+
+    return walk_either_way(replace(request, seed=seed), refuse, runs, steps)
 
 
 def generate_generally(

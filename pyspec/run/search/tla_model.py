@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import VerdictScope
+from pyspec.check import driver
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_search, scope_of_walks
-from pyspec.check.options import SearchOptions
 from pyspec.check.statemodel import Choice, Engine, StateModel
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
-from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import Assessment, CheckResult
-from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.outcomes import NOT_TRANSLATED
+from pyspec.run.reports.report import of_result
+from pyspec.run.reports.schema import EngineReport
 from pyspec.run.search import tla
-from pyspec.run.search.tla_general import MISMATCH, explain_refusal, write_note
+from pyspec.run.search.request import Request
+from pyspec.run.search.tla_general import (
+    MISMATCH,
+    check_without_types,
+    choose_representation,
+    walk_without_types,
+)
+from pyspec.tla.general.checking import Checked
 from pyspec.tla.loading import NO_CAPACITIES, ModelOrigin
 
 
@@ -37,6 +44,7 @@ class TlaStateModel(StateModel):
         native: Engine | None,
     ) -> None:
         path = tla.with_constants(path, overrides.items())
+        self._path = path
         self._imported = tla.imported(path)
         self._overrides = overrides
         instance = instantiate(self._imported.spec("open"), model, {**NO_CAPACITIES, **overrides}, flaws)
@@ -56,49 +64,46 @@ class TlaStateModel(StateModel):
 
     def check(self, *, engine: str = "auto", **options: Any) -> CheckResult:
         """Searches all reachable states, with the options of `StateModel.check`."""
-        try:
-            result = self._check_translation(engine, dict(options))
-        except SpecError as refusal:
-            if engine == "native":
-                raise
-            return self._check_generally(options, explain_refusal(refusal))
-        doubt = self._imported.find_doubt() if result.verdict == "holds" else None
-        if doubt is None:
-            return result
-        second = self._check_generally(options, write_note(to_json(doubt)))
-        if second.verdict != "holds":
-            return second
-        return replace(result, warnings=tuple(warning for warning in result.warnings if warning.code != MISMATCH))
+        asked = {name: value for name, value in options.items() if name != "fallback"}
+        request = Request(self._path, engine=engine, **asked)
+        typed = partial(self._check_translation, engine, dict(options))
+        (_, result, scope), note = choose_representation(request, typed, check_without_types, self._report)
+        if note is not None:
+            kept = tuple(warning for warning in result.warnings if warning.code != MISMATCH)
+            result = replace(result, warnings=kept, notes=(*result.notes, note))
+        return replace(result, assess=partial(Assessment, result.verdict == "holds" and scope.is_complete, (), scope))
 
-    def _check_generally(self, options: Mapping[str, Any], note: str) -> CheckResult:
-        from pyspec.tla.general.checking import check
-
-        _, result, scope = check(self._imported.files, self._imported.config, SearchOptions(**options), [note])
-        return _assessed(result, scope)
-
-    def _check_translation(self, engine: str, options: dict[str, Any]) -> CheckResult:
+    def _check_translation(self, engine: str, options: dict[str, Any]) -> Checked:
         origin = _origin(self.instance.spec)
         if only := options.get("only"):
-            options["only"] = origin.generated(only, [one.name for one in self.instance.spec.properties])
-        result = self._searched(lambda instance: StateModel(instance, self._native).check(engine=engine, **options))
+            options["only"] = origin.generated(only, [prop.name for prop in self.instance.spec.properties])
+        bounded = instantiate(self._imported.spec("tight"), None, self._overrides)
+        result, instance = self._search(bounded, engine, options)
         result = origin.in_original_terms(result, with_omissions=not only)
-        return _assessed(result, scope_of_search(self.instance, result))
+        return instance, result, scope_of_search(self.instance, result)
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
-        """Random walks. The result is `ok` if none finds a violation, and everything was translated."""
-        origin, result = _origin(self.instance.spec), super().simulate(runs, depth, seed)
-        written = origin.in_original_terms(result)
-        scope = scope_of_walks(self.instance, written, runs, seed)
-        return replace(written, assess=partial(Assessment, result.ok and not origin.omissions, (), scope))
+        """Random walks. The result is `ok` if none finds a violation, and nothing was left out."""
+        request = Request(self._path, seed=seed)
 
-    def _searched(self, search: Callable[[Instance], CheckResult]) -> CheckResult:
-        spec = self._imported.spec("tight")
-        return _origin(spec).searched(instantiate(spec, None, self._overrides), self._overrides, search)
+        def walk_translation() -> Checked:
+            bounded = instantiate(self._imported.spec("roomy"), None, self._overrides)
+            result, instance = driver.walk(bounded, runs, depth, request)
+            result = _origin(instance.spec).in_original_terms(result)
+            return instance, result, scope_of_walks(instance, result, runs, seed)
 
+        general = partial(walk_without_types, runs, depth)
+        (_, result, scope), note = choose_representation(
+            request, walk_translation, general, self._report, is_sampled=True
+        )
+        if note is not None:
+            result = replace(result, notes=(*result.notes, note))
+        is_translated = all(warning.code != NOT_TRANSLATED for warning in result.warnings)
+        passed = result.verdict != "violated" and scope.is_complete and is_translated
+        return replace(result, assess=partial(Assessment, passed, (), scope))
 
-def _assessed(result: CheckResult, scope: VerdictScope) -> CheckResult:
-    passed = result.verdict == "holds" and all(omission.excused for omission in scope.skipped)
-    return replace(result, assess=partial(Assessment, passed, (), scope))
+    def _report(self, checked: Checked) -> EngineReport:
+        return of_result(checked[1], self._path)
 
 
 def _origin(spec: core.Spec) -> ModelOrigin:

@@ -12,6 +12,7 @@ from pyspec.model.instances.variants import aligned, may_align
 
 if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.result import CheckResult
     from pyspec.native.search.engine import Compiled
     from pyspec.run.search.request import Prepared, Request
 
@@ -43,6 +44,13 @@ class Together:
             self.groups.append(group := _Group())
         group.symmetry |= _symmetry(variant, options)
         group.variants.append(variant)
+
+    def check(self, instance: Instance, options: SearchOptions) -> CheckResult:
+        """Runs the native engine, with the shared library if this search has one."""
+        from pyspec.native.search import engine
+
+        shared = self.of(instance, options) if instance.spec.origin is None else None
+        return engine.check(instance, options, fallback=False, shared=shared)
 
     def of(self, instance: Instance, options: SearchOptions) -> Shared | None:
         """The shared library of a search and the number of its variant; None if it needs its own library."""

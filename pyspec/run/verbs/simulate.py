@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from pyspec.base.deadline import refusing_after, seconds_left
-from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import VerdictScope
 from pyspec.check.testgen.report import CoverReport
 from pyspec.run.reports import outcomes, story
@@ -19,7 +19,7 @@ from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
-from pyspec.run.search.tla_general import walk_generally
+from pyspec.run.search.tla_general import walk_either_way
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -34,7 +34,6 @@ from pyspec.run.verbs.results import Result, Search, failing_as
 
 if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
-    from pyspec.model.traces.result import CheckResult
 
 FEW = 10_000  #: the steps that the interpreter takes in the time that compiling a model needs
 #: The defaults of `runs` and `steps`. For a cover they are upper bounds, which most small models stay far below.
@@ -137,52 +136,40 @@ def walk_model(
     max_seconds: float | None = None,
 ) -> Report:
     """The report on random walks of a model, `without` some of its properties. Raises SpecError."""
+    overrides = as_constants(consts)
+    path = tla.fitted(path, "roomy", overrides)
+    request = Request(path, model, overrides, as_names(flaws), engine, without)
+    request = replace(request, seed=seed, threads=threads, max_seconds=max_seconds)
+    with refusing_after(max_seconds):
+        return walk_either_way(request, partial(_walk_and_report, request, runs, steps), runs, steps)
+
+
+def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
+    from pyspec.check import driver
     from pyspec.check.claims import scope_of_walks
-    from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import describe_constants, instantiate
 
-    def select(whole: Instance) -> Instance:
-        properties = tuple(prop for prop in whole.spec.properties if prop.name not in without)
-        return replace(whole, spec=replace(whole.spec, properties=properties)) if without else whole
+    engines = driver.INTERPRETER
+    if request.engine == "native" or (request.engine == "auto" and runs * steps > FEW):
+        from pyspec.native.search.walks import take_walks
 
-    def walk(whole: Instance) -> CheckResult:
-        return _walked(select(whole), engine, threads, runs=runs, steps=steps, seed=seed, max_seconds=max_seconds)
-
-    overrides = dict(as_constants(consts))
-    path = tla.fitted(path, "roomy", overrides.items())
-    with refusing_after(max_seconds):
-        try:
-            spec = load(path)
-            instance = instantiate(spec, model, overrides, as_names(flaws))
-            if spec.origin is None:
-                walked = Widening(spec, instance, overrides).search(lambda sized, *_: walk(sized))
-            else:
-                walked = spec.origin.in_original_terms(spec.origin.searched(instance, overrides, walk))
-        except SpecError as refusal:
-            request = Request(path, model, flaws=as_names(flaws), engine=engine, without=without)
-            return walk_generally(request, refusal, runs=runs, steps=steps, seed=seed)
-    scope = scope_of_walks(select(instance), walked, runs, seed)
-    context: ContextFields = {"constants": describe_constants(instance), "seed": seed, "runs": runs, "each": True}
-    return {**of_result(walked, path), **context, **scope.to_json()}
+        engines = driver.EngineChoice(partial(take_walks, runs, steps), is_required=request.engine == "native")
+    spec = load(request.path)
+    instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
+    instance = instance.derive(partial(_drop_properties, request.without))
+    result, instance = driver.walk(instance, runs, steps, request, engines)
+    if spec.origin is not None:
+        result = spec.origin.in_original_terms(result)
+    scope = scope_of_walks(instance, result, runs, request.seed)
+    context: ContextFields = {
+        "constants": describe_constants(instance),
+        "seed": request.seed,
+        "runs": runs,
+        "each": True,
+    }
+    return {**of_result(result, request.path), **context, **scope.to_json()}
 
 
-def _walked(instance: Instance, engine: str, threads: int | None, **asked: Any) -> CheckResult:
-    """Runs the random walks with the chosen engine."""
-    from pyspec.check.simulate import simulate
-
-    asked["max_seconds"] = seconds_left(asked["max_seconds"])
-    if engine == "python" or (engine == "auto" and asked["runs"] * asked["steps"] <= FEW):
-        return simulate(instance, **asked)
-    from pyspec.native.data.domains import CannotEmit
-    from pyspec.native.search import walks
-    from pyspec.native.search.build import CannotBuild
-
-    try:
-        return walks.simulate(instance, threads=threads, **asked)
-    except (CannotBuild, CannotEmit, RecursionError) as problem:
-        why = f"the native engine cannot run: {problem}"
-        if engine == "native":
-            code = "E0901" if isinstance(problem, CannotBuild) else "E0902"
-            raise error(code, why, hint="leave out --engine native") from None
-        slow = Diagnostic("W0902", f"{why}; the Python engine ran instead", severity="warning")
-        return replace(simulate(instance, **asked), warnings=(slow,))
+def _drop_properties(names: tuple[str, ...], instance: Instance) -> Instance:
+    kept = tuple(prop for prop in instance.spec.properties if prop.name not in names)
+    return replace(instance, spec=replace(instance.spec, properties=kept))

@@ -6,11 +6,10 @@ and nothing that could be run. Each value in a trace is an atom whose name is it
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import make_dataclass, replace
 from itertools import pairwise
-from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.lang import core
@@ -75,10 +74,6 @@ class Outline(Notation):
     def evaluate_alias(self, trace: TraceData) -> list[dict[str, printed.TlaValue]] | None:
         """The ALIAS in each state of a trace."""
         return self.aliases.get(trace.steps)
-
-    def searched(self, instance: Any, overrides: Any, search: Callable[[Any], Any]) -> Any:
-        """An outline cannot be searched."""
-        raise NotImplementedError
 
 
 class Presenter:

@@ -9,6 +9,7 @@ import pytest
 
 from pyspec import run
 from pyspec.check import search
+from pyspec.check.driver import INTERPRETER
 from pyspec.run.search import runner
 from pyspec.tla import values
 from tests.tla.commands.conftest import write
@@ -63,7 +64,7 @@ CASES = [
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(runner, "execute_native", lambda *search: runner.execute_python(*search[:3]))
+    monkeypatch.setattr(runner, "choose_engines", lambda *_: INTERPRETER)
 
 
 def write_model(config):

@@ -80,7 +80,7 @@ class Drawn:
 def draw(wanted: Wanted) -> Drawn:
     """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
     wanted = dataclasses.replace(wanted, spec=tla.fitted(wanted.spec, "roomy"))
-    drawn = tla.until_it_fits(wanted.spec, lambda: _draw(wanted))
+    drawn = _draw(wanted)
     omitted = [f"{found.span}: {found.message}" for found in tla.omissions(wanted.spec)]
     return dataclasses.replace(drawn, notes=[*drawn.notes, *omitted], complete=not omitted)
 

@@ -150,14 +150,15 @@ class Maker:
 
     def graph(self) -> Iterator[Diagram]:
         """The state graph or its quotient, and the charts of its edges."""
-        from pyspec.lang.queries.projection import MODEL
-        from pyspec.model.instances.instance import instantiate
-
         wanted = self.wanted
-        spec, name, projection = api.prepare(wanted.spec, wanted.by, wanted.model, dict(wanted.consts))
-        instance = instantiate(spec, MODEL if projection else wanted.model, dict(wanted.consts), wanted.flaws)
+        consts = dict(wanted.consts)
+        instance, name, projection = api.instantiate_projected(
+            wanted.spec, wanted.by, wanted.model, consts, wanted.flaws
+        )
         states, seconds = wanted.max_states or api.MOST_STATES, wanted.max_seconds or api.MOST_SECONDS
         graphing = _evaluated(lambda: api.Graphing(instance, name, projection, states, seconds))
+        if self.spec.origin and (problem := self.spec.origin.find_hidden_error(states, seconds)):
+            self.notes.append(f"{problem.span}: {problem.message}; the graph ignores that, and `pyspec check` does not")
         links: dict[tuple[int, int], str] = {}
         if wanted.witness is not None:
             runs = graphing.witnesses(stutter=wanted.stutter, most=wanted.max_nodes)

@@ -159,8 +159,8 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
         searches = (_search(old), _search(new))
         verdicts = (_verdicts(old, searches[0]), _verdicts(new, searches[1]))
         runs = compare_runs(
-            Widening(old.spec, before, dict(old.request.consts)),
-            Widening(new.spec, after, dict(new.request.consts)),
+            Widening.of(before),
+            Widening.of(after),
             definitions,
             new.request,
             searches,

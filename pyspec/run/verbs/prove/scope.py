@@ -43,6 +43,8 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | N
         return tuple(skipped)
     if searched.limited or searched.viewed:  # the proof covers the states that these hide
         return tuple(skipped)
+    if searched.widened:  # it did meet one
+        return tuple(skipped)
     unreachable = SkippedClaim(BEYOND_CAPACITY, f"a complete search of model {searched.model} met none", excused=True)
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
 

@@ -1,0 +1,176 @@
+"""Runs every search: for the commands, the Python API, diagrams and the explorer.
+
+The driver chooses the engine, falls back to the interpreter with a warning, and repeats a search that exceeds a bound
+which nobody wrote (`rounds.py`). It returns the result with the instance that it finally searched. The native engine
+lies in a higher layer, so the caller passes it in.
+
+`search` decides properties, and `walk` samples runs. The other functions give any traversal the same room.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TypeVar
+
+from pyspec.base.deadline import seconds_left
+from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.check import search as interpreter
+from pyspec.check.beyond import finish_after_expected, go_on, has_assertions, only_expected
+from pyspec.check.capacities import SavedCapacities
+from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
+from pyspec.check.rounds import Attempt, FixedRoom, SearchedInstance, SearchRounds
+from pyspec.check.simulate import simulate
+from pyspec.check.widening import find_room, note_widening, widen_like
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class EngineChoice:
+    """Which engines may run a search.
+
+    `native` raises `NativeUnavailable` if it cannot run. The interpreter then takes over, unless `is_required`.
+    Compiling takes longer than a small search, so the interpreter may get a head start of some states or seconds.
+    """
+
+    native: Attempt | None = None
+    is_required: bool = False
+    head_states: int | None = None
+    head_seconds: float | None = None
+
+
+INTERPRETER = EngineChoice()
+
+
+def search(instance: Instance, options: SearchOptions = USUAL, engines: EngineChoice = INTERPRETER) -> SearchedInstance:
+    """Searches the reachable states of an instance. Raises SpecError."""
+    saved = SavedCapacities(options)
+    rounds = _plan_rounds(saved.restore(instance), options)
+    while not rounds.is_over:
+        with saved.recording(rounds.instance):
+            if engines.native is None:
+                rounds.record(interpreter.check(rounds.instance, rounds.options))
+            elif early := _take_head_start(rounds.instance, rounds.options, engines):
+                rounds.record(early)
+            else:
+                try:
+                    rounds.record(engines.native(rounds.instance, rounds.options))
+                except NativeUnavailable as problem:
+                    _require_fallback(problem, options, engines)
+                    rounds.record(warn_of_fallback(interpreter.check(rounds.instance, rounds.options), problem))
+    return rounds.conclude()
+
+
+def search_beyond(
+    first: SearchedInstance, options: SearchOptions, engines: EngineChoice, expected: Collection[str] = ()
+) -> SearchedInstance:
+    """If a lemma, a refinement or an `expected` violation ended a search, checks the other properties."""
+    if options.keep_going:
+        return first
+    result, instance = first
+    further = replace(options.deduct(result.seconds), checkpoint=None, resume=None, progress=None)
+
+    def search_again(names: tuple[str, ...], states: int, whole: bool = options.whole) -> CheckResult:
+        nonlocal instance, further
+        second, instance = search(instance, replace(further, only=names, max_states=states, whole=whole), engines)
+        further = further.deduct(second.seconds)
+        return second
+
+    if only_expected(result, expected):
+        asserts = has_assertions(instance)
+        again = partial(search_again, whole=asserts)
+        result = finish_after_expected(result, expected, again, options.max_states, asserts)
+        if options.folder and any(prop.verdict == "incomplete" for prop in result.properties):
+            note = "the search beyond the expected violation was not saved; add --keep-going to save it"
+            result = replace(result, notes=(*result.notes, note))
+    elif not options.folder:
+        result = go_on(instance, result, search_again, options.max_states)
+    return SearchedInstance(note_widening(result, instance), instance)
+
+
+def walk(
+    instance: Instance, runs: int, steps: int, options: SearchOptions = USUAL, engines: EngineChoice = INTERPRETER
+) -> SearchedInstance:
+    """Takes random walks, with the seed and the time limit of the options. Raises SpecError."""
+
+    def walk_once(sized: Instance, asked: SearchOptions) -> CheckResult:
+        asked = replace(asked, max_seconds=seconds_left(asked.max_seconds))
+        interpret = partial(simulate, sized, runs=runs, steps=steps, seed=asked.seed, max_seconds=asked.max_seconds)
+        if engines.native is None:
+            return interpret()
+        try:
+            return engines.native(sized, asked)
+        except NativeUnavailable as problem:
+            _require_fallback(problem, asked, engines)
+            return warn_of_fallback(interpret(), problem)
+
+    return repeat(instance, walk_once, options)
+
+
+def repeat(instance: Instance, attempt: Attempt, options: SearchOptions = USUAL) -> SearchedInstance:
+    """Runs a traversal that reports evaluation errors in its result, and again while more room avoids them."""
+    return _plan_rounds(instance, options).run(attempt)
+
+
+def explore(instance: Instance, traverse: Callable[[Instance], T]) -> T:
+    """Like `repeat`, for a traversal that raises EvaluationError. An error of the specification is passed on."""
+    room = find_room(instance)
+    instance = room.update(instance)
+    while True:
+        try:
+            return traverse(instance)
+        except EvaluationError as problem:
+            wider = room.enlarge(instance, interpreter.diagnostic_of(problem), problem.trace)
+            if wider is None:
+                raise
+            instance = wider
+
+
+def make_room(instance: Instance, options: SearchOptions, engines: EngineChoice) -> Instance:
+    """The instance with room for all states that a search visits, for a traversal that cannot tell why it failed."""
+    unviewed = instance.derive(partial(replace, view=None))
+    return widen_like(instance, search(unviewed, replace(options, only=(), whole=True), engines).instance)
+
+
+def warn_of_fallback(result: CheckResult, problem: NativeUnavailable) -> CheckResult:
+    """Adds to a result of the interpreter why the native engine did not run."""
+    message = f"the native engine cannot run: {problem}; the Python search ran instead, several hundred times slower"
+    warning = Diagnostic("W0902", message, hint=problem.hint, severity="warning")
+    return replace(result, warnings=(*result.warnings, warning))
+
+
+def _plan_rounds(instance: Instance, options: SearchOptions) -> SearchRounds:
+    if options.ranks is not None and instance.spec.origin is None:
+        return SearchRounds(FixedRoom(), instance, options)  # all ranks would have to agree on each capacity
+    return SearchRounds(find_room(instance), instance, options)
+
+
+def _take_head_start(instance: Instance, options: SearchOptions, engines: EngineChoice) -> CheckResult | None:
+    """The interpreter's result, unless the end of its head start is what stopped it."""
+    if engines.head_states is None and engines.head_seconds is None:
+        return None
+    states = min(filter(None, (options.max_states, engines.head_states)), default=None)
+    seconds = min(filter(None, (options.max_seconds, engines.head_seconds)), default=None)
+    result = interpreter.check(instance, options, max_states=states, max_seconds=seconds)
+    has_more_states = result.stopped_by == "states" and states != options.max_states
+    has_more_time = result.stopped_by == "time" and seconds != options.max_seconds
+    return None if has_more_states or has_more_time else result
+
+
+def _require_fallback(problem: NativeUnavailable, options: SearchOptions, engines: EngineChoice) -> None:
+    """Raises SpecError if something was asked for that the interpreter cannot do."""
+    native_only = {
+        "--guided": options.guided,
+        "--mpi": options.ranks is not None,
+        "--engine native": engines.is_required,
+        "--checkpoint and --resume": options.checkpoint or options.resume,
+    }
+    for flag, is_given in native_only.items():
+        if is_given:
+            hint = problem.hint or f"leave out {flag}"
+            raise error(problem.code, f"the native engine cannot run: {problem}", hint=hint) from None
