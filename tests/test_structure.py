@@ -210,3 +210,13 @@ def test_python_imports_no_printing_outside_cli() -> None:
             if module.split(".")[0] in ("rich", "click"):
                 wrong.append(f"{name}:{line} imports {module}")
     assert not wrong
+
+
+def test_one_constructor_makes_every_result() -> None:
+    wrong = []
+    for name, tree in sources("pyspec"):
+        for node in nodes(tree):
+            sets_json = isinstance(node, ast.Call) and any(keyword.arg == "_json" for keyword in node.keywords)
+            if sets_json and name_of(node.func) != "replace" and name != "pyspec/run/verbs/results.py":
+                wrong.append(f"{name}:{node.lineno} does not use Result.conclude")
+    assert not wrong

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random
+from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import VerdictScope
@@ -51,6 +52,9 @@ class Counterexample:
     in_finish: bool = False  # then `node`, `time` and `step` are only those of the last step
 
 
+CodeVerdict = Literal["passed", "failed", "unknown"]
+
+
 @dataclass(frozen=True)
 class Findings:
     """The result of a search or a replay. The verdict is "passed", "failed" or "unknown".
@@ -58,7 +62,7 @@ class Findings:
     It is "unknown" without a counterexample if something that was asked for was skipped.
     """
 
-    verdict: str
+    verdict: CodeVerdict
     spec: str | None
     runs: int
     steps: int
@@ -133,7 +137,7 @@ def findings(
     checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
     counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}
     if found is None:
-        verdict = "passed" if all(claim.excused for claim in scope.skipped) else "unknown"
+        verdict: CodeVerdict = "passed" if scope.is_complete else "unknown"
     else:
         verdict = "unknown" if found.kind == "unknown" else "failed"
     return Findings(

@@ -97,7 +97,7 @@ class Comparison:
     @property
     def verdict(self) -> Verdict:
         """The verdict of the worst finding. It is "unknown" at best if nothing was checked, or too little."""
-        is_complete = self.checked > 0 and all(claim.excused for claim in self.scope.skipped)
+        is_complete = self.checked > 0 and self.scope.is_complete
         return worst(["accepted" if is_complete else "unknown", *(finding.verdict for finding in self.findings)])
 
     @property

@@ -22,6 +22,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import Literal
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.lazy import cached_property
@@ -71,6 +72,8 @@ WITHOUT_HINTS = (
     (3, Depth.ALL, 3), (4, Depth.ALL, 4), (3, Depth.JOINS, 5), (5, Depth.ALL, 5), (6, Depth.ALL, 5),
 )  # fmt: skip
 
+SuggestionStatus = Literal["inductive", "partial", "nothing"]
+
 
 @dataclass(frozen=True)
 class Options:
@@ -86,7 +89,7 @@ class Suggestions:
     or "nothing" (no lemma was found). After a failure, `lemmas` has only the few that are nearest to the invariants,
     and `left` a counterexample to induction that remains with them."""
 
-    status: str
+    status: SuggestionStatus
     lemmas: tuple[core.Property, ...]
     proof: ProofResult | None
     left: tuple[Cti, ...]
@@ -254,7 +257,7 @@ class _Search:
     def _end(self, status: str, left: Sequence[Cti], reason: str) -> Suggestions:
         if status == "inductive":
             found = (*self.steps, *self.lemmas.values())
-            return Suggestions(status, found, self.proof, (), self.rounds, cpu_time() - self.began)
+            return Suggestions("inductive", found, self.proof, (), self.rounds, cpu_time() - self.began)
         used = self._needed() or list(self.lemmas.values())
         return self._failed(self._without_false(used[:MOST_SHOWN]), left, reason)
 
@@ -263,7 +266,8 @@ class _Search:
         shown = tuple(used[:MOST_SHOWN])
         names = {prop.name for prop in (*self.spec.properties, *shown)}
         open_ = [cti for cti in left if cti.target.prop in names]
-        status, seconds = "partial" if shown else "nothing", cpu_time() - self.began
+        status: SuggestionStatus = "partial" if shown else "nothing"
+        seconds = cpu_time() - self.began
         return Suggestions(status, shown, self.proof, tuple(open_[:1]), self.rounds, seconds, reason)
 
     def _without_false(self, lemmas: list[core.Property]) -> list[core.Property]:

@@ -8,7 +8,9 @@ import pytest
 
 import pyspec
 from pyspec import run
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.check import beyond
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.search.request import NEUTRAL, Request
 
 LADDER = """protocol ladder
@@ -233,3 +235,11 @@ def test_walks_without_types_refuse_the_options_that_they_cannot_follow(write, o
     path = write(f"---- MODULE M ----\nEXTENDS Sequences\nVARIABLE x\n{steps}====\n", "M.tla")
     assert "without types" in run.simulate(path, runs=1, steps=2).text
     assert run.simulate(path, runs=1, steps=2, **options).exit_code == 2
+
+
+@pytest.mark.parametrize(("excused", "exit_code"), [(True, 0), (False, 3)])
+def test_no_command_can_pass_with_a_claim_that_it_skipped_without_excuse(excused, exit_code):
+    scope = VerdictScope(skipped=(SkippedClaim("safe", "forgotten", excused),))
+    result = run.Result.conclude([Outcome("", "suite", "other")], scope, "", {"ok": True, "exit_code": 0})
+    assert (result.exit_code, result.to_json()["exit_code"], result.to_json()["ok"]) == (exit_code, exit_code, excused)
+    assert result.to_json()["skipped"] == [{"claim": "safe", "reason": "forgotten", "excused": excused}]

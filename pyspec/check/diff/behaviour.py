@@ -10,6 +10,7 @@ import itertools
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Literal
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.check.diff.definitions import name_fairness
@@ -37,11 +38,14 @@ class FailedRun:
     trace: Trace
 
 
+RunVerdict = Literal["found", "none", "unknown"]
+
+
 @dataclass(frozen=True)
 class ExtraRun:
-    """Whether one version has a run that the other lacks. The verdict is "found", "none" or "unknown"."""
+    """Whether one version has a run that the other lacks."""
 
-    verdict: str
+    verdict: RunVerdict
     trace: Trace | None = None  # the shortest such run; with "unknown", one that could not be confirmed
     reason: str = ""  # why the verdict is "unknown"
     failures: tuple[FailedRun, ...] = ()  # that left it "unknown" although no budget was spent

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 import click
 
@@ -13,10 +13,10 @@ from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs.diff.report import CONCLUSIONS, introduction, sections
+from pyspec.run.verbs.diff.schema import DiffReport
 
 
 @click.command("diff", cls=ReportingCommand)
@@ -42,7 +42,7 @@ def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
     if given["as_json"]:
         raise click.UsageError("--markdown and --json exclude each other")
     result = call(_silent_diff, spec, new, **given)
-    print(markdown(result.to_json()))
+    print(markdown(cast("DiffReport", result.to_json())))
     return result.exit_code
 
 
@@ -50,7 +50,7 @@ def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
     return run.diff(*arguments, **given | {"on_line": None})
 
 
-def markdown(report: JsonObject) -> str:
+def markdown(report: DiffReport) -> str:
     """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
     heading = f"## {inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
     write_scope(scope := Transcript(None), VerdictScope.from_json(report))

@@ -184,9 +184,8 @@ def print_result(console: Console, path: str, report: ReportWithOutcome | ErrorR
     for line in differences(report, before):
         console.print(f"    {plain(line)}")
     if code == exits.BUDGET and not report["stopped_by"]:
-        for omission in VerdictScope.from_json(report).skipped:
-            if not omission.excused:
-                console.print(Text(plain(f"    SKIPPED: {omission.claim} ({omission.reason})"), "yellow"))
+        for omission in VerdictScope.from_json(report).unexcused:
+            console.print(Text(plain(f"    SKIPPED: {omission.claim} ({omission.reason})"), "yellow"))
     diagnostics.show(console, [diagnostics.from_json(e) for e in [*report["errors"], *report["warnings"]]])
     for name, trace in counterexamples(report).items():
         known = before is not None and counterexamples(before).get(name) == trace

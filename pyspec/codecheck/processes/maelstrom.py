@@ -19,6 +19,7 @@ from pyspec.codecheck.processes.child import Child, Message, NodeExited, Protoco
 from pyspec.codecheck.processes.services import SERVICES, Services
 from pyspec.codecheck.processes.workloads import WORKLOADS, Row, Workload
 from pyspec.histories.transactions import NAMES
+from pyspec.histories.transactions.check import HistoryVerdict
 
 MOST_NODES = 32
 CLIENTS_PER_NODE = 2
@@ -31,7 +32,7 @@ class MaelstromResult:
     """`verdict` is "holds", "violated" or "unknown". `history` has the rows of a history file."""
 
     workload: str
-    verdict: str
+    verdict: HistoryVerdict
     explanation: tuple[str, ...]
     history: tuple[Row, ...]
 
@@ -99,7 +100,7 @@ def check_maelstrom(
     return MaelstromResult(workload, *_verdict(requests, test.rows, consistency), tuple(test.rows))
 
 
-def _verdict(workload: Workload, rows: list[Row], consistency: str) -> tuple[str, tuple[str, ...]]:
+def _verdict(workload: Workload, rows: list[Row], consistency: str) -> tuple[HistoryVerdict, tuple[str, ...]]:
     succeeded = [row for row in rows if row["type"] == "ok"]
     if succeeded:
         verdict, lines = workload.check(rows, consistency, CHECK_SECONDS)

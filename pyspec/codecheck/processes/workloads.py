@@ -15,6 +15,7 @@ from pyspec.histories.linear.explain import explanation
 from pyspec.histories.linear.history import make_history
 from pyspec.histories.operations.calls import make_calls
 from pyspec.histories.transactions import Checker, transactions
+from pyspec.histories.transactions.check import HistoryVerdict
 from pyspec.histories.transactions.story import story
 
 #: The error codes which say that an operation did not happen and never will.
@@ -34,7 +35,7 @@ class Workload(Protocol):
     def outcome(self, call: Row, reply: Body) -> Row:
         """Return the fields that the reply changes in the call's row. Raises ValueError."""
 
-    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[str, list[str]]:
+    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[HistoryVerdict, list[str]]:
         """Return "holds", "violated" or "unknown", and an explanation."""
 
 
@@ -85,7 +86,7 @@ class LinearizableKeyValue:
             return {"type": "ok", "value": None}
         return _failure(call, reply, "value") or {"type": "ok", "value": reply["value"]}
 
-    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[str, list[str]]:
+    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[HistoryVerdict, list[str]]:
         """Check for linearizability, whatever `consistency` is."""
         history = make_history(enumerate(rows, 1))
         verdict = check_history(history, MODELS["register"](), seconds)
@@ -123,7 +124,7 @@ class ListAppend:
             raise ValueError(f"answered the transaction {asked} with {done!s:.200}; only reads may be filled in")
         return {"type": "ok", "value": done}
 
-    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[str, list[str]]:
+    def check(self, rows: list[Row], consistency: str, seconds: float) -> tuple[HistoryVerdict, list[str]]:
         """Check against the isolation level `consistency`."""
         history = transactions(make_calls(enumerate(rows, 1), "<history>"))
         verdict = Checker(history).check(consistency, seconds)

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import VerdictScope
 from pyspec.conform.verdict.explain import Rejection
+
+TraceVerdict = Literal["accepted", "rejected", "unknown"]
 
 
 @dataclass(frozen=True)
@@ -18,7 +21,7 @@ class TraceResult:
     search was incomplete. `events` counts the explained lines.
     """
 
-    verdict: str
+    verdict: TraceVerdict
     files: tuple[str, ...]
     events: int
     rejection: Rejection | None = None

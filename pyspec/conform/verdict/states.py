@@ -18,7 +18,7 @@ from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import TypedMapping
 from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.explain import Rejection
-from pyspec.conform.verdict.result import TraceResult
+from pyspec.conform.verdict.result import TraceResult, TraceVerdict
 from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
@@ -75,7 +75,7 @@ def validate_states(
             events, rejection = log.check()
     except OutOfTime:
         raise error("E0835", "time ran out: no verdict", Span(files[0])) from None
-    verdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
+    verdict: TraceVerdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
     skipped = [f"not evaluated: {name} ({why})" for name, why in log.checker.unevaluated.items()]
     notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
     if rejection is None:

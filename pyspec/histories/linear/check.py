@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.base.diagnostics import error
 from pyspec.base.garbage import collector_paused
@@ -38,6 +38,8 @@ HEAD_START = 10  # steps in C for each operation, before the slower method that 
 _called = attrgetter("start", "id")
 AnySearch = Search | ValueSearch | CompiledSearch
 
+Linearizability = Literal["linearizable", "not linearizable", "unknown"]
+
 
 @dataclass(frozen=True)
 class Verdict:
@@ -49,7 +51,7 @@ class Verdict:
     returned a result that the model constrains.
     """
 
-    verdict: str
+    verdict: Linearizability
     evidence: str
     operations: int
     keys: int
@@ -84,7 +86,9 @@ def check_history(
             _refuse_misfit(history, model)
         raise
     is_open = bool(run.searches) or is_vacuous
-    verdict = "not linearizable" if run.failure is not None else "unknown" if is_open else "linearizable"
+    verdict: Linearizability = (
+        "not linearizable" if run.failure is not None else "unknown" if is_open else "linearizable"
+    )
     seconds = time.monotonic() - started
     count = len(history.operations)
     unknown = tuple(run.searches) if run.failure is None and not is_vacuous else ()

@@ -6,7 +6,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.base.lazy import cached_property
 from pyspec.histories.transactions.clients import real_time, session_order
@@ -24,13 +24,15 @@ from pyspec.histories.transactions.sessions import check_session
 from pyspec.histories.transactions.visible import Visible
 from pyspec.histories.transactions.writers import Writers, report_lost_updates, took_effect
 
+HistoryVerdict = Literal["holds", "violated", "unknown"]
+
 
 @dataclass
 class Verdict:
     """The result at one level: `holds`, `violated`, or `unknown` if a limit was reached or nothing was read."""
 
     level: str
-    verdict: str
+    verdict: HistoryVerdict
     anomalies: list[Anomaly] = field(default_factory=list)
     #: how often each anomaly was seen, where it is more than are listed
     counts: dict[str, int] = field(default_factory=dict)
@@ -147,6 +149,7 @@ class Checker:
 
     def _session(self, guarantee: str, max_seconds: float) -> Verdict:
         try:
+            verdict: HistoryVerdict
             found, verdict = check_session(self._visible, guarantee, time.monotonic() + max_seconds), "holds"
         except OutOfTime:
             found, verdict = Findings(), "unknown"

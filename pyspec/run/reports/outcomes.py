@@ -1,12 +1,13 @@
 """The result of a run: what was checked, and what failed.
 
-This is the one place that decides whether a run passes. The exit code, the terminal, JSON, JUnit, SARIF, annotations,
-the job summary, the pytest plugin and `merge` all show a `RunResult`. Nothing here prints or reads a file.
+A run passes if no check failed and its scope is complete: see `RunResult.of`. The exit code, the terminal, JSON, JUnit,
+SARIF, annotations, the job summary, the pytest plugin and `merge` all show a `RunResult`. Nothing here prints or reads
+a file.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -74,6 +75,12 @@ class RunResult:
     """All checks of one command."""
 
     outcomes: tuple[Outcome, ...]
+
+    @classmethod
+    def of(cls, checks: Iterable[Outcome], scope: VerdictScope, suite: str = "", file: str = "") -> RunResult:
+        """The checks, and in `suite` an unfinished one for each claim that was skipped without excuse."""
+        known = tuple(checks)
+        return cls((*known, *of_skipped({"file": file, **scope.to_json()}, suite, known)))
 
     @property
     def failures(self) -> tuple[Outcome, ...]:
@@ -165,7 +172,6 @@ def of_skipped(report: Json, suite: str, known: Sequence[Outcome] = ()) -> list[
     """
     if any(outcome.problem for outcome in known):
         return []
-    unexcused = [omission for omission in VerdictScope.from_json(report).skipped if not omission.excused]
     return [
         replace(
             _at(report, suite, omission.claim, {}),
@@ -173,7 +179,7 @@ def of_skipped(report: Json, suite: str, known: Sequence[Outcome] = ()) -> list[
             code="incomplete",
             severity=exits.BUDGET,
         )
-        for omission in unexcused
+        for omission in VerdictScope.from_json(report).unexcused
     ]
 
 
@@ -240,8 +246,9 @@ def label(report: ModelReport, code: int) -> str:
 
 def qualify_verdict(report: Report) -> str:
     """The verdict for a summary that shows no exit code: not `holds` if a claim was skipped without excuse."""
-    has_omission = any(not omission.excused for omission in VerdictScope.from_json(report).skipped)
-    return "unknown" if report["verdict"] == "holds" and has_omission else report["verdict"]
+    if report["verdict"] == "holds" and not VerdictScope.from_json(report).is_complete:
+        return "unknown"
+    return report["verdict"]
 
 
 def _is_unfinished(report: Report) -> bool:

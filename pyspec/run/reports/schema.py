@@ -18,6 +18,9 @@ if TYPE_CHECKING:  # a cached report is shown without loading the model
 
 #: JSON of a shape that is not declared here: the report of another command, or a file that was just read.
 JsonObject = dict[str, Any]
+ClaimVerdict = Literal[
+    "proved", "false", "not inductive", "undecided", "depends", "unsupported", "unconfirmed", "not tried"
+]
 FlawDecision = Literal["caught", "missed", "not clean", "error", "incomplete"]
 
 
@@ -73,6 +76,15 @@ class PropertyReport(PlaceFields):
     kind: str
     verdict: Verdict
     evidence: str
+    trace: TraceReport | None
+
+
+class ClaimReport(PlaceFields):
+    """The verdict of one property in a proof, with its counterexample."""
+
+    name: str
+    kind: str
+    verdict: ClaimVerdict
     trace: TraceReport | None
 
 

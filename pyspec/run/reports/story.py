@@ -232,7 +232,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
 def _left_out(report: Report) -> str:
     """What was skipped without excuse, other than properties."""
     names = {p["name"] for p in report["properties"]}
-    unexcused = [omission.claim for omission in VerdictScope.from_json(report).skipped if not omission.excused]
+    unexcused = [omission.claim for omission in VerdictScope.from_json(report).unexcused]
     return ", ".join(plain(claim) for claim in unexcused if claim not in names)
 
 

@@ -178,7 +178,7 @@ class Campaign:
         if self._named_only and any(claim.extent.startswith(ENDED_EARLY) for claim in control.checked):
             omissions.append(SkippedClaim("evaluation in all states without a flaw", reason, excused=True))
         if decision == "caught":
-            omissions += [omission for omission in control.skipped if not omission.excused]
+            omissions += control.unexcused
         self.skipped += [omission for omission in omissions if omission not in self.skipped]
 
     def _search(self, request: Request) -> Report:

@@ -169,7 +169,7 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     compared = outcomes.of_snapshot(snapshot, drift, update=plan.update)
     checks = (*outcomes.of_check(reports, flawed, strict=strict), *compared)
     of_run = VerdictScope(skipped=(*_list_unchecked_files(names, paths, plan), *_list_uncompared(reports, snapshot)))
-    result = RunResult((*checks, *outcomes.of_skipped(of_run.to_json(), "check", checks)))
+    result = RunResult.of(checks, of_run, "check")
     summary.show_table(out, reports, flawed, result, strict)
     write_scope(out, of_run)
     if snapshot:
@@ -180,22 +180,21 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     report = to_json(reports, flawed, result, strict, single=single)
     scope = VerdictScope.from_json(report)
     scope = replace(scope, skipped=(*scope.skipped, *of_run.skipped))
-    report |= scope.to_json()
-    if shard:
-        label = shard.label(paths, (plan.base.decides(), plan.with_flaws, strict, bool(snapshot), plan.update))
-        label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": plan.update}
-        label["skipped"] = of_run.to_json()["skipped"]  # no report of a search has these, so `merge` cannot derive them
-        report = {**portable(report, mine), "shard": label}
-    return CheckRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=report,
-        scope=scope,
+    run = CheckRun.conclude(
+        result.outcomes,
+        scope,
+        out.text,
+        report,
         searches=tuple(map(Search.of, reports)),
         flaws=tuple(flaw for group in flawed for flaw in FlawVerdict.all_in(group)),
         reports=tuple(reports),
     )
+    if shard:
+        label = shard.label(paths, (plan.base.decides(), plan.with_flaws, strict, bool(snapshot), plan.update))
+        label |= {"strict": strict, "drift": drift, "snapshot": snapshot, "updated": plan.update}
+        label["skipped"] = of_run.to_json()["skipped"]  # no report of a search has these, so `merge` cannot derive them
+        return replace(run, _json={**portable(run._json, mine), "shard": label})
+    return run
 
 
 def _save_scenario(path: str, request: Request, reports: Sequence[ModelReport], out: Transcript) -> None:

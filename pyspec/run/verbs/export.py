@@ -6,8 +6,9 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
@@ -70,7 +71,7 @@ def export(
     outcomes = [Outcome(path, loaded.name, "export")]
     for one, found in zip(made.omitted, errors, strict=True):
         outcomes.append(Outcome(path, loaded.name, one.what, found.message, code=found.code, line=one.span.line or 1))
-    result = RunResult(tuple(outcomes))
+    scope = VerdictScope(skipped=tuple(SkippedClaim(part.what, part.reason) for part in made.omitted))
     report = {
         "file": path,
         "protocol": loaded.name,
@@ -81,14 +82,12 @@ def export(
         "notes": notes,
         "scenarios": [{**asdict(claim), "flaws": list(claim.flaws)} for claim in made.claims],
         "omitted": [{"what": one.what, **diagnostics.to_json(d)} for one, d in zip(made.omitted, errors, strict=True)],
-        "exit_code": result.exit_code,
-        **result.to_json(),
     }
-    return ExportRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=report,
+    return ExportRun.conclude(
+        outcomes,
+        scope,
+        out.text,
+        report,
         files=tuple(written),
         omitted=tuple(one.what for one in made.omitted),
     )

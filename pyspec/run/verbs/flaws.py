@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from pyspec.run.reports import outcomes, summary
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.scope import join_reports
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search.flaws import run_flaws
@@ -64,18 +63,11 @@ def flaws(
     )
     paths = spec_files(located(specs))
     groups = [run_flaws(path, base, not progress) for path in (shard.share(paths) if shard else paths)]
-    result = RunResult(tuple(outcomes.of_check((), groups)))
     out = Transcript(on_line)
     summary.show_flaws(out, groups, trace)
-    scope = join_reports((), groups)
-    common = {**scope.to_json(), **result.to_json()}
-    if shard:
-        report = shard.to_json("flaws", paths, base.decides(), results=groups, **common)
-    elif len(groups) == 1:
-        report = {**groups[0], **common}
-    else:
-        report = {"results": groups, **common}
+    report = {"results": groups} if shard or len(groups) != 1 else groups[0]
     verdicts = tuple(flaw for group in groups for flaw in FlawVerdict.all_in(group))
-    return FlawsRun(
-        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=report, scope=scope, flaws=verdicts
-    )
+    run = FlawsRun.conclude(outcomes.of_check((), groups), join_reports((), groups), out.text, report, flaws=verdicts)
+    if shard is None:
+        return run
+    return replace(run, _json=shard.to_json("flaws", paths, base.decides(), **run._json))

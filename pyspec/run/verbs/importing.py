@@ -12,7 +12,6 @@ from pyspec.base.files import write_whole
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import diagnostics, outcomes
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
@@ -76,22 +75,16 @@ def import_tla(
         _write(target, source.text, force)
         out.print(plain(f"wrote {target}: {plural(source.text.count(chr(10)), 'line')}"))
     out.print(f"  {remark}")
-    write_scope(out, VerdictScope(skipped=source.origin.unapplied))
+    scope = VerdictScope(skipped=source.origin.unapplied)
+    write_scope(out, scope)
     diagnostics.show(out, (*source.origin.omissions, *source.origin.warnings))
     omitted = list(map(diagnostics.to_json, source.origin.omissions))
-    result = RunResult(tuple(outcomes.of_omissions({"file": model, "warnings": omitted})))
+    checks = outcomes.of_omissions({"file": model, "warnings": omitted})
     report: JsonObject = {"file": model, "config": imported.config.file, "output": target and str(target)}
     report |= {"omitted": omitted, "warnings": list(map(diagnostics.to_json, source.origin.warnings))}
     report["unapplied"] = list(map(asdict, source.origin.unapplied))
-    report |= {"bounds_confirmed": confirmed, "specification": None if target else source.text, **result.to_json()}
-    return ImportRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=report,
-        specification=source.text,
-        bounds_confirmed=confirmed,
-    )
+    report |= {"bounds_confirmed": confirmed, "specification": None if target else source.text}
+    return ImportRun.conclude(checks, scope, out.text, report, specification=source.text, bounds_confirmed=confirmed)
 
 
 def _tried(imported: Imported, max_states: int) -> tuple[bool, str]:

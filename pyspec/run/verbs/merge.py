@@ -88,7 +88,7 @@ def _merge_check(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     drift = [line for shard in shards for line in shard["shard"]["drift"]]
     checks = [*outcomes.of_check(reports, flawed, strict=strict), *_check_snapshot(shards, drift)]
     of_run = VerdictScope(skipped=_list_skipped_by_run(shards))
-    result = _combine([*checks, *outcomes.of_skipped(of_run.to_json(), "check", checks)], shards)
+    result = _combine(RunResult.of(checks, of_run, "check").outcomes, shards)
     for report in reports:
         if report["exit_code"]:
             problems = [diagnostics.from_json(problem) for problem in report["errors"]]
@@ -178,11 +178,4 @@ def _join_scopes(reports: Sequence[outcomes.Json], part: str) -> VerdictScope:
 def _conclude(
     result: RunResult, out: Transcript, data: outcomes.Json, searches: Sequence[ModelReport] = ()
 ) -> MergeRun:
-    return MergeRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json={**data, **result.to_json()},
-        scope=VerdictScope.from_json(data),
-        reports=tuple(searches),
-    )
+    return MergeRun.conclude(result.outcomes, VerdictScope.from_json(data), out.text, data, reports=tuple(searches))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
@@ -73,8 +73,10 @@ def mutate(
         return score_mutants(path, fates, threshold, on_line, skipped=skipped)
     scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped)
     found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates]}
-    found |= {**scored.scope.to_json(), **RunResult(scored.outcomes).to_json()}
-    return replace(scored, _json=shard.to_json("mutate", [path], (request.decides(), more, threshold), **found))
+    report = shard.to_json("mutate", [path], (request.decides(), more, threshold), **found)
+    return MutateRun.conclude(
+        scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
+    )
 
 
 def _list_unused_claims(path: str) -> list[SkippedClaim]:
@@ -105,16 +107,8 @@ def score_mutants(
     for failure in result.failures:
         out.print(f"failed: {failure.problem}")
     totals = {"score": score, "killed": _killed(fates), "total": len(fates)}
-    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], **scope.to_json(), **result.to_json()}
-    return MutateRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=report,
-        scope=scope,
-        mutants=tuple(fates),
-        score=score,
-    )
+    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates]}
+    return MutateRun.conclude(result.outcomes, scope, out.text, report, mutants=tuple(fates), score=score)
 
 
 def _list_checked(fates: Sequence[MutantResult]) -> tuple[CheckedClaim, ...]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import errno
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, ParamSpec, Self, TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.expectation import Expectation
@@ -16,7 +16,18 @@ from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome, RunResult, of_search
 from pyspec.run.reports.report import expectations_in, of_errors
-from pyspec.run.reports.schema import FlawDecision, FlawGroup, ModelReport, PropertyReport, TraceReport
+from pyspec.run.reports.schema import (
+    ClaimReport,
+    ClaimVerdict,
+    FlawDecision,
+    FlawGroup,
+    ModelReport,
+    PropertyReport,
+    TraceReport,
+)
+
+if TYPE_CHECKING:
+    from pyspec.model.traces.result import Verdict
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -29,6 +40,20 @@ class Result:
     _json: Mapping[str, object]
     error: SpecError | None = None  # why the run could not be carried out
     scope: VerdictScope = field(default_factory=VerdictScope)
+
+    @classmethod
+    def conclude(
+        cls, checks: Iterable[Outcome], scope: VerdictScope, text: str, fields: Mapping[str, object], /, **parts: Any
+    ) -> Self:
+        """Makes the result of any command. Its exit code follows from the checks and the scope, and from nothing else.
+
+        `fields` is the command's own JSON, and `parts` are the further attributes of this class.
+        """
+        checks = tuple(checks)
+        first = checks[0] if checks else Outcome("", "", "")
+        result = RunResult.of(checks, scope, first.suite, first.spec)
+        report = {**fields, **scope.to_json(), **result.to_json()}
+        return cls(exit_code=result.exit_code, text=text, outcomes=result.outcomes, _json=report, scope=scope, **parts)
 
     @property
     def checked(self) -> tuple[CheckedClaim, ...]:
@@ -105,7 +130,7 @@ def _failed(kind: type[R], wrong: SpecError) -> R:
     problems = wrong.diagnostics
     report = of_errors(problems, next((d.span.file for d in problems if d.span.file != "<none>"), None))
     text = "\n".join(diagnostics.rendered(problems))
-    return kind(exit_code=report["exit_code"], text=text, outcomes=tuple(of_search(report)), _json=report, error=wrong)
+    return kind.conclude(of_search(report), VerdictScope(), text, report, error=wrong)
 
 
 def _text_of(trace: TraceReport | None) -> str | None:
@@ -118,11 +143,11 @@ class PropertyVerdict:
 
     name: str
     kind: str
-    verdict: str
+    verdict: Verdict | ClaimVerdict
     trace: str | None  # the counterexample, or the path to a goal, as text
 
     @classmethod
-    def of(cls, prop: PropertyReport) -> PropertyVerdict:
+    def of(cls, prop: PropertyReport | ClaimReport) -> PropertyVerdict:
         """Reads an entry of a report's "properties"."""
         return cls(prop["name"], prop["kind"], prop["verdict"], _text_of(prop["trace"]))
 
@@ -134,7 +159,7 @@ class Search:
     file: str
     protocol: str
     model: str
-    verdict: str
+    verdict: Verdict | Literal["error"]
     distinct: int
     generated: int
     depth: int

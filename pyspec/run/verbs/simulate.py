@@ -11,7 +11,6 @@ from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import VerdictScope
 from pyspec.check.testgen.report import CoverReport
 from pyspec.run.reports import outcomes, story
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.reports.text import OnLine, Transcript
@@ -109,13 +108,11 @@ def simulate(
             max_seconds=max_seconds,
         )
     story.write(out, report)
-    result = RunResult(tuple(outcomes.of_simulation(report)))
-    return SimulateRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json={**report, **result.to_json()},
-        scope=VerdictScope.from_json(report),
+    return SimulateRun.conclude(
+        outcomes.of_simulation(report),
+        VerdictScope.from_json(report),
+        out.text,
+        report,
         search=Search.of(report),
         cover=report.get("cover"),
     )

@@ -16,7 +16,6 @@ from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
@@ -100,18 +99,7 @@ def validate(
     found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
     found += tla.report_unused(out, path)
     scope = _join_scopes(results, path)
-    whole |= scope.to_json()
-    found += tuple(outcomes.of_skipped({**whole, "file": path}, "traces", found))
-    whole |= RunResult(found).to_json()
-    return ValidateRun(
-        scope=scope,
-        exit_code=whole["exit_code"],
-        text=out.text,
-        outcomes=found,
-        _json=whole,
-        traces=tuple(results),
-        diagnoses=tuple(diagnoses),
-    )
+    return ValidateRun.conclude(found, scope, out.text, whole, traces=tuple(results), diagnoses=tuple(diagnoses))
 
 
 def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
@@ -135,7 +123,7 @@ def _write_trace(out: Printer, result: TraceResult) -> None:
 
 def _write_total(out: Printer, results: Sequence[TraceResult]) -> None:
     if len(results) > 1:
-        counts = Counter(result.verdict for result in results)
+        counts = Counter[str](result.verdict for result in results)
         parts = [f"{counts[verdict]} {verdict}" for verdict in _EXITS if counts[verdict] or verdict != "unknown"]
         out.print(f"{plural(len(results), 'trace')}: {', '.join(parts)}")
 

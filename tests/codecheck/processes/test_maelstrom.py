@@ -87,6 +87,11 @@ def test_a_node_that_refuses_everything_does_not_pass(tmp_path: Path, capfd: pyt
     result = json.loads(capfd.readouterr().out)
     kinds = [json.loads(line)["type"] for line in history.read_text().splitlines()]
     assert result["verdict"] == "unknown" and kinds.count("fail") == result["operations"]["fail"]
+    assert [(omission["claim"], omission["excused"]) for omission in result["skipped"]] == [
+        ("linearizable", False),
+        ("crashes", True),
+        ("partitions", True),
+    ]
 
 
 @pytest.mark.processes

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from pyspec.base.scope import VerdictScope
 from pyspec.refine import saving, unevaluated
@@ -14,7 +14,7 @@ from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.strategies import report
 from pyspec.refine.strategies.campaign import Found
 from pyspec.run.reports import exits
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.verbs.arguments import PathLike
@@ -33,7 +33,8 @@ def ignore_progress(line: str) -> None:
 class CoreRun(Result):
     """The result of `campaign`, `exhaustive`, `guided` or `live`."""
 
-    verdict: str = "error"  # or "holds", "violated", "incomplete"; "unknown" if sampled runs found nothing
+    #: "unknown" if sampled runs found nothing.
+    verdict: Literal["holds", "violated", "incomplete", "unknown", "error"] = "error"
 
 
 @dataclass(frozen=True)
@@ -68,7 +69,7 @@ def conclude(
         out = Transcript()
         out.print("\n".join([data["summary"], *(f"    {note}" for note in notes)]))
         # The notes and the summary name what is excused.
-        write_scope(out, replace(scope, skipped=tuple(claim for claim in scope.skipped if not claim.excused)))
+        write_scope(out, replace(scope, skipped=scope.unexcused))
         text = out.text.rstrip("\n")
         data = data | {"failure": None}
         if data["verdict"] == "incomplete":
@@ -105,12 +106,4 @@ def publish(
         code="core",
         severity=conclusion.exit_code,
     )
-    result = RunResult((outcome,))
-    return CoreRun(
-        exit_code=result.exit_code,
-        text=conclusion.text,
-        outcomes=result.outcomes,
-        _json=data | result.to_json(),
-        scope=VerdictScope.from_json(data),
-        verdict=data["verdict"],
-    )
+    return CoreRun.conclude([outcome], VerdictScope.from_json(data), conclusion.text, data, verdict=data["verdict"])

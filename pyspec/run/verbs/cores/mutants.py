@@ -10,10 +10,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.scope import CheckedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.refine.checker.source import ROOT
 from pyspec.refine.loading import find, reference
 from pyspec.refine.strategies import mutants, report
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.verbs.arguments import Names, PathLike, UsageError, as_names, positive
 from pyspec.run.verbs.cores.mappings import reporting_user_errors
@@ -120,12 +122,12 @@ def _require_not_imported(changes: Sequence[mutants.Change]) -> None:
 
 
 def _conclude(checks: Sequence[Outcome], out: Transcript, data: dict[str, Any]) -> CoreMutantsRun:
-    result = RunResult(tuple(checks))
-    return CoreMutantsRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=data | result.to_json(),
+    scope = VerdictScope((CheckedClaim("mutants are found", "sampled", plural(len(checks), "mutant")),))
+    return CoreMutantsRun.conclude(
+        checks,
+        scope,
+        out.text,
+        data,
         caught=tuple(check.name for check in checks if not (check.problem or check.skipped)),
         missed=tuple(check.name for check in checks if check.problem or check.skipped),
     )

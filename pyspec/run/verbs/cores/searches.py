@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import time
-from dataclasses import replace
 from typing import Any
 
 from pyspec.base.resources import processors
@@ -20,7 +19,6 @@ from pyspec.refine.strategies import coverage, report, workers
 from pyspec.refine.strategies.campaign import Campaign, Found
 from pyspec.refine.strategies.exhaustive import explore
 from pyspec.refine.strategies.steering import never_tried
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.text import OnLine
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import PathLike, UnusableInput, UsageError, positive
@@ -73,8 +71,8 @@ def campaign(
     result = publish(ending, save, on_line, on_progress)
     if shard is None:
         return result
-    fields = {"results": [ending.data | {"text": ending.text}], **RunResult(result.outcomes).to_json()}
-    return replace(result, _json=shard.to_json("campaign", (), (name, seed), **fields))
+    report = shard.to_json("campaign", (), (name, seed), results=[ending.data | {"text": ending.text}])
+    return CoreRun.conclude(result.outcomes, result.scope, result.text, report, verdict=result.verdict)
 
 
 def _describe_clean_campaign(mapping: ProtocolMapping, totals: Campaign) -> dict[str, Any]:

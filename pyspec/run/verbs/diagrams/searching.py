@@ -12,6 +12,7 @@ from pyspec.run.verbs.diagrams.options import Wanted
 
 if TYPE_CHECKING:
     from pyspec.lang import core
+    from pyspec.model.traces.result import Verdict
     from pyspec.model.traces.trace import Trace
     from pyspec.run.search.runner import Request
 
@@ -27,7 +28,7 @@ def find_trace(
     flaws: tuple[str, ...],
     model: str | None,
     bounds_of: str | None,
-    verdict: str,
+    verdict: Verdict,
 ) -> Trace:
     """The run that gives a property this verdict. Raises SpecError or BudgetSpent if there is none."""
     from pyspec.model.instances.instance import choose_model, instantiate
@@ -69,7 +70,7 @@ def _run(spec: core.Spec, request: Request) -> Report:
     return report
 
 
-def _no_trace(wanted: Wanted, prop: str, flaws: tuple[str, ...], report: Report, verdict: str) -> Exception:
+def _no_trace(wanted: Wanted, prop: str, flaws: tuple[str, ...], report: Report, verdict: Verdict) -> Exception:
     changes = [*(f"{name} = {value}" for name, value in wanted.consts), *flaws]
     where = f"in model {report['model']}" + (f" with {', '.join(changes)}" if changes else "")
     if report["errors"]:

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, replace
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Literal
 
 from pyspec.base.deadline import phase, refusing_after
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
-from pyspec.run.reports.outcomes import RunResult, of_skipped
+from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_trace
-from pyspec.run.reports.schema import JsonObject, Report
+from pyspec.run.reports.schema import Report
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
@@ -22,6 +22,16 @@ from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_const
 from pyspec.run.verbs.diff import report as diff_report
 from pyspec.run.verbs.diff import scope as diff_scope
 from pyspec.run.verbs.diff.revision import at_revision
+from pyspec.run.verbs.diff.schema import (
+    DefinitionChangeReport,
+    DiffFindings,
+    DiffReport,
+    DiffVerdict,
+    ExtraRunReport,
+    VerdictChangeReport,
+    VerdictChanges,
+    VersionReport,
+)
 from pyspec.run.verbs.diff.scope import UNDECIDED, Verdicts
 from pyspec.run.verbs.results import Result, failing_as
 
@@ -31,7 +41,7 @@ if TYPE_CHECKING:
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
 
-_VERDICTS = {exits.OK: "same", exits.FAILED: "different", exits.BUDGET: "unknown"}
+_VERDICTS: dict[int, DiffVerdict] = {exits.OK: "same", exits.FAILED: "different", exits.BUDGET: "unknown"}
 
 
 @dataclass(frozen=True)
@@ -48,7 +58,7 @@ class VerdictChange:
 class DiffRun(Result):
     """The result of `diff`."""
 
-    verdict: str = "error"  # else "same", "different" or "unknown"
+    verdict: DiffVerdict | Literal["error"] = "error"
     shared: tuple[str, ...] = ()  # the variables that were compared
     left_out: tuple[str, ...] = ()
     newly_possible: str | None = None  # the shortest such run as text, if one was found
@@ -122,7 +132,7 @@ def _settable(spec: Spec) -> set[str]:
     return {*spec.sorts, *consts, *(name.removeprefix("budget.") for name in consts)}
 
 
-def _compare(old: _Version, new: _Version, *, unchanged: bool) -> JsonObject:
+def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
     """The report without its verdict. Versions with `unchanged` sources, or with the same core, are not searched."""
     from pyspec.check.diff.behaviour import Behaviour, ExtraRun
     from pyspec.check.diff.projection import Projection
@@ -214,18 +224,24 @@ def _changed_sorts(old: Instance, new: Instance) -> Iterator[str]:
             yield f"the sort {name} {change}; -c {name}={len(after)} gives both versions the same"
 
 
-def _of_version(version: _Version, instance: Instance) -> JsonObject:
+def _of_version(version: _Version, instance: Instance) -> VersionReport:
     from pyspec.model.instances.instance import describe_constants
 
     constants = describe_constants(instance)
     return {"file": version.name, "protocol": version.spec.name, "model": instance.model.name, "constants": constants}
 
 
-def _of_definition(change: DefinitionChange) -> JsonObject:
-    return {**asdict(change), "through": list(change.through)}
+def _of_definition(change: DefinitionChange) -> DefinitionChangeReport:
+    return {
+        "kind": change.kind,
+        "name": change.name,
+        "change": change.change,
+        "detail": change.detail,
+        "through": list(change.through),
+    }
 
 
-def _of_run(found: ExtraRun) -> JsonObject:
+def _of_run(found: ExtraRun) -> ExtraRunReport:
     return {"verdict": found.verdict, "reason": found.reason or None, "trace": of_trace(found.trace)}
 
 
@@ -252,12 +268,18 @@ def _verdicts(version: _Version, search: Report) -> Verdicts:
     }
 
 
-def _changes(old: Verdicts, new: Verdicts) -> JsonObject:
-    """The verdicts that changed, and those that cannot be compared because a search did not finish."""
-    changed, undecided = [], []
+def _changes(old: Verdicts, new: Verdicts) -> VerdictChanges:
+    changed: list[VerdictChangeReport] = []
+    undecided: list[VerdictChangeReport] = []
     for key, entry in {**old, **new}.items():
         before, after = (side[key]["verdict"] if key in side else None for side in (old, new))
-        change = {"kind": entry["kind"], "name": key[1], "old": before, "new": after, "trace": None}
+        change: VerdictChangeReport = {
+            "kind": entry["kind"],
+            "name": key[1],
+            "old": before,
+            "new": after,
+            "trace": None,
+        }
         if before and after and (before in UNDECIDED or after in UNDECIDED):
             undecided.append(change)
         elif before != after:
@@ -265,22 +287,24 @@ def _changes(old: Verdicts, new: Verdicts) -> JsonObject:
     return {"changed": changed, "undecided": undecided}
 
 
-def _result(report: JsonObject, out: Transcript) -> DiffRun:
+def _result(findings: DiffFindings, out: Transcript) -> DiffRun:
     from pyspec.check.diff.definitions import DefinitionChange
 
-    findings = list(diff_report.outcomes_of(report))
-    place = {**report, "file": report["new"]["file"]}
-    result = RunResult((*findings, *of_skipped(place, f"{report['new']['protocol']}.diff", findings)))
-    report = {"verdict": _VERDICTS[result.exit_code], **report, **result.to_json()}
+    scope = VerdictScope.from_json(findings)
+    new = findings["new"]
+    result = RunResult.of(diff_report.outcomes_of(findings), scope, f"{new['protocol']}.diff", new["file"])
+    report: DiffReport = {"verdict": _VERDICTS[result.exit_code], **findings}
     diff_report.write(out, report)
     runs = {
-        name: report[name]["trace"]["text"] for name in diff_report.DIRECTIONS if report[name]["verdict"] == "found"
+        name: trace["text"]
+        for name in diff_report.DIRECTIONS
+        if report[name]["verdict"] == "found" and (trace := report[name]["trace"])
     }
-    return DiffRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=report,
+    return DiffRun.conclude(
+        result.outcomes,
+        scope,
+        out.text,
+        report,
         verdict=report["verdict"],
         shared=tuple(report["shared"]),
         left_out=tuple(one["name"] for one in report["left_out"]),
@@ -288,7 +312,9 @@ def _result(report: JsonObject, out: Transcript) -> DiffRun:
         no_longer_possible=runs.get("no_longer_possible"),
         changed=tuple(VerdictChange(one["kind"], one["name"], one["old"], one["new"]) for one in report["changed"]),
         definitions=tuple(
-            DefinitionChange(**{**change, "through": tuple(change["through"])}) for change in report["definitions"]
+            DefinitionChange(
+                change["kind"], change["name"], change["change"], change["detail"], tuple(change["through"])
+            )
+            for change in report["definitions"]
         ),
-        scope=VerdictScope.from_json(report),
     )

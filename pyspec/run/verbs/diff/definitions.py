@@ -13,9 +13,9 @@ from pyspec.check.diff.monitors import list_lost_updates
 from pyspec.check.diff.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
+from pyspec.run.verbs.diff.schema import VerdictChangeReport
 
 #: A specification as it is written, its instance, and how that was asked for.
 LoadedVersion = tuple[core.Spec, Instance, Request]
@@ -51,7 +51,9 @@ class DefinitionComparison:
         """Whether both versions have a fairness condition that the other does not write in the same way."""
         return all(any(item.group == "fairness" for item in side) for side in (self._removed, self._added))
 
-    def list_changes(self, behaviour: Behaviour, verdict_changes: Sequence[JsonObject]) -> list[DefinitionChange]:
+    def list_changes(
+        self, behaviour: Behaviour, verdict_changes: Sequence[VerdictChangeReport]
+    ) -> list[DefinitionChange]:
         """The changes, without the added and removed properties and flaws that `verdict_changes` has."""
         old_steps, new_steps = behaviour.fair_steps
         # A fair action that was rewritten, and has the same steps as before, is no change.

@@ -8,11 +8,19 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import TraceReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.verbs.diff.schema import (
+    DefinitionChangeReport,
+    DiffFindings,
+    DiffReport,
+    Direction,
+    ExtraRunReport,
+    VerdictChangeReport,
+)
 
-DIRECTIONS = {"newly_possible": "Newly possible", "no_longer_possible": "No longer possible"}
+DIRECTIONS: dict[Direction, str] = {"newly_possible": "Newly possible", "no_longer_possible": "No longer possible"}
 CONCLUSIONS = {
     "same": "The behaviour is the same.",
     "different": "The versions differ.",
@@ -20,12 +28,11 @@ CONCLUSIONS = {
 }
 
 
-def introduction(report: JsonObject) -> Iterator[str]:
+def introduction(report: DiffFindings) -> Iterator[str]:
     """The lines that say what was compared."""
-    for side in ("old", "new"):
-        version = report[side]
+    for side, version in (("Old", report["old"]), ("New", report["new"])):
         constants = f" ({version['constants']})" if version["constants"] else ""
-        yield f"{side.capitalize()}: {version['file']}, model {version['model']}{constants}"
+        yield f"{side}: {version['file']}, model {version['model']}{constants}"
     yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
     for one in report["left_out"]:
         yield f"Left out: {one['name']} ({one['reason']})"
@@ -33,9 +40,9 @@ def introduction(report: JsonObject) -> Iterator[str]:
         yield f"Note: {note}"
 
 
-def run_line(direction: str, found: JsonObject) -> str:
+def run_line(direction: Direction, found: ExtraRunReport) -> str:
     """The result of the search in one direction."""
-    if found["verdict"] == "found":
+    if found["verdict"] == "found" and found["trace"]:
         steps = found["trace"]["length"]
         answer = f"a run of {plural(steps, 'step')}" if steps else "an initial state"
     else:
@@ -43,33 +50,33 @@ def run_line(direction: str, found: JsonObject) -> str:
     return f"{DIRECTIONS[direction]}: {answer}"
 
 
-def verdict_line(change: JsonObject) -> str:
+def verdict_line(change: VerdictChangeReport) -> str:
     """A property or flaw with its verdicts in both versions."""
     old, new = change["old"], change["new"]
     what = f"added ({new})" if old is None else f"removed (was {old})" if new is None else f"{old} -> {new}"
     return f"{change['kind']} {change['name']}: {what}"
 
 
-def definition_line(change: JsonObject) -> str:
+def definition_line(change: DefinitionChangeReport) -> str:
     """A definition that was added, removed or changed."""
     what = f"{change['detail']} changed" if change["change"] == "changed" else change["change"]
     through = f", through {', '.join(change['through'])}" if change["through"] else ""
     return f"{change['kind']} {change['name']}".rstrip() + f": {what}{through}"
 
 
-def sections(report: JsonObject) -> Iterator[tuple[str, JsonObject | None]]:
+def sections(report: DiffFindings) -> Iterator[tuple[str, TraceReport | None]]:
     """Each finding as one line, with its trace if it has one."""
     for direction in DIRECTIONS:
         yield run_line(direction, report[direction]), report[direction]["trace"]
     for change in report["changed"]:
         yield f"Changed: {verdict_line(change)}", change["trace"]
-    for change in report["definitions"]:
-        yield f"Changed: {definition_line(change)}", None
+    for definition in report["definitions"]:
+        yield f"Changed: {definition_line(definition)}", None
     for change in report["undecided"]:
         yield f"Undecided: {verdict_line(change)}", None
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: DiffReport) -> None:
     """Writes the report as text."""
     for line in introduction(report):
         out.print(plain(line))
@@ -82,10 +89,10 @@ def write(out: Printer, report: JsonObject) -> None:
     out.print(Line(CONCLUSIONS[report["verdict"]], "green" if report["verdict"] == "same" else "bold"))
 
 
-def outcomes_of(report: JsonObject) -> Iterator[Outcome]:
+def outcomes_of(report: DiffFindings) -> Iterator[Outcome]:
     """One outcome for each direction, each changed definition, and each verdict that changed or is undecided."""
 
-    def outcome(name: str, problem: str, trace: JsonObject | None, severity: int) -> Outcome:
+    def outcome(name: str, problem: str, trace: TraceReport | None, severity: int) -> Outcome:
         story, chart = (trace["text"], trace["mermaid"]) if trace else ("", "")
         file, suite = report["new"]["file"], f"{report['new']['protocol']}.diff"
         return Outcome(file, suite, name, problem, story, "diff", chart=chart, severity=severity, spec=file)
@@ -94,8 +101,8 @@ def outcomes_of(report: JsonObject) -> Iterator[Outcome]:
         found = report[direction]
         problem = "" if found["verdict"] == "none" else run_line(direction, found)
         yield outcome(direction, problem, found["trace"], exits.FAILED if found["verdict"] == "found" else exits.BUDGET)
-    for change in report["definitions"]:
-        yield outcome(change["name"] or change["kind"], definition_line(change), None, exits.FAILED)
-    for group, severity in (("changed", exits.FAILED), ("undecided", exits.BUDGET)):
-        for change in report[group]:
+    for definition in report["definitions"]:
+        yield outcome(definition["name"] or definition["kind"], definition_line(definition), None, exits.FAILED)
+    for changes, severity in ((report["changed"], exits.FAILED), (report["undecided"], exits.BUDGET)):
+        for change in changes:
             yield outcome(change["name"], verdict_line(change), change["trace"], severity)

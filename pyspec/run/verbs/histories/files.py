@@ -9,7 +9,7 @@ from typing import Any
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import VerdictScope
 from pyspec.run.reports import diagnostics, exits, outcomes
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
@@ -73,16 +73,9 @@ def check_files(
         reports.append({**history.report, **history.scope.to_json()})
         scopes.append((file, history.scope))
         checks.append(_outcome(file, claim, history))
-    result = RunResult(tuple(checks))
     scope = scopes[0][1] if len(files) == 1 else VerdictScope.join(scopes)
-    return HistoriesRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json=to_json(reports) | result.to_json() | scope.to_json(),
-        scope=scope,
-        verdicts=tuple(report["verdict"] for report in reports),
-    )
+    verdicts = tuple(report["verdict"] for report in reports)
+    return HistoriesRun.conclude(checks, scope, out.text, to_json(reports), verdicts=verdicts)
 
 
 def _outcome(file: str, claim: str, history: CheckedHistory) -> Outcome:

@@ -6,11 +6,16 @@ import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Literal
 
 from pyspec.base.files import write_whole
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import plural
 from pyspec.codecheck.processes import check_maelstrom
+from pyspec.codecheck.processes.maelstrom import MaelstromResult
 from pyspec.run.reports import exits
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
+from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.verbs.arguments import PathLike
 from pyspec.run.verbs.results import Result, failing_as
@@ -22,7 +27,7 @@ _EXIT_CODES = {"holds": exits.OK, "violated": exits.FAILED, "unknown": exits.BUD
 class MaelstromRun(Result):
     """The result of `maelstrom`."""
 
-    verdict: str = "error"  # or "holds", "violated", "unknown"
+    verdict: Literal["holds", "violated", "unknown", "error"] = "error"
 
 
 @failing_as(MaelstromRun)
@@ -56,13 +61,28 @@ def maelstrom(
         seed=seed,
     )
     out = Transcript(on_line)
-    for line in run.lines():
+    claim = consistency if workload == "txn-list-append" else "linearizable"
+    scope = _find_scope(run, claim, nodes, is_partitioned=nodes > 1 and 0 < partitions < seconds)
+    *details, verdict = run.lines()
+    for line in details:
         out.print(plain(line))
+    if run.ok:
+        write_scope(out, scope)
+    out.print(verdict)
     if history is not None:
         write_whole(Path(history), "".join(f"{json.dumps(row)}\n" for row in run.history))
     code = _EXIT_CODES[run.verdict]
     problem = f"{workload}: {run.verdict}" if code else ""
     story = out.text if code else ""
-    result = RunResult((Outcome("", "maelstrom", workload, problem, story, "history", severity=code),))
-    report = run.to_json() | result.to_json()
-    return MaelstromRun(exit_code=code, text=out.text, outcomes=result.outcomes, _json=report, verdict=run.verdict)
+    outcome = Outcome("", "maelstrom", workload, problem, story, "history", severity=code)
+    return MaelstromRun.conclude([outcome], scope, out.text, run.to_json(), verdict=run.verdict)
+
+
+def _find_scope(run: MaelstromResult, claim: str, nodes: int, *, is_partitioned: bool) -> VerdictScope:
+    skipped = [SkippedClaim("crashes", "this command injects none", excused=True)]
+    if not is_partitioned:
+        skipped.append(SkippedClaim("partitions", "none occurs with these options", excused=True))
+    if run.verdict == "unknown":
+        return VerdictScope(skipped=(SkippedClaim(claim, "; ".join(run.explanation)), *skipped))
+    extent = f"one run of {plural(nodes, 'node')}, {plural(run.operations['ok'], 'successful operation')}"
+    return VerdictScope((CheckedClaim(claim, "sampled", extent),), (), tuple(skipped))

@@ -10,13 +10,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import duration, size
 from pyspec.run.reports import exits, outcomes
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.schema import JsonObject
@@ -47,7 +46,7 @@ class ObservedTrace:
     "rejected" or "unknown". `events` counts what the sources have, of which `checked` were checked."""
 
     name: str
-    verdict: str
+    verdict: Literal["accepted", "harmful", "rejected", "unknown"]
     events: int
     setting: str = ""  # the configuration of the servers, in a demo
     checked: int = 0
@@ -103,13 +102,8 @@ def observe(
         report = _validated(out, chosen, paths, folder, options)
     traces = _traces(report)
     found = tuple(outcomes.of_log(report["protocol"], one.name, one.verdict, _EXITS[one.verdict]) for one in traces)
-    report |= RunResult(found).to_json()
-    code = report["exit_code"]
-    suspects = tuple(report["suspects"])
     scope = VerdictScope.from_json(report)
-    return ObserveRun(
-        exit_code=code, text=out.text, outcomes=found, _json=report, scope=scope, traces=traces, suspects=suspects
-    )
+    return ObserveRun.conclude(found, scope, out.text, report, traces=traces, suspects=tuple(report["suspects"]))
 
 
 def _traces(report: JsonObject) -> tuple[ObservedTrace, ...]:
@@ -267,12 +261,13 @@ def _demonstrate(out: Transcript, chosen: System, folder: Path, seconds: float, 
         named = replace(options, chart=chart and chart.with_stem(f"{chart.stem}-{number}"))
         runs.append({"setting": words, **_validated(out, chosen, sources, inside / "events", named)})
         out.print()
-    report = {"system": chosen.name, "version": version, "runs": runs, **RunResult(()).to_json()}
+    report = {"system": chosen.name, "version": version, "runs": runs}
     traces = tuple(one for run in runs for one in _traces(run))
-    return ObserveRun(exit_code=exits.OK, text=out.text, outcomes=(), _json=report, traces=traces)
+    scope = VerdictScope(skipped=(SkippedClaim("the verdicts of the runs", "a demo only shows them", excused=True),))
+    return ObserveRun.conclude((), scope, out.text, report, traces=traces)
 
 
 def _no_demo(out: Transcript, why: str) -> ObserveRun:
     out.error(f"pyspec: {why}")
     report = of_errors([Diagnostic("E0000", why)], None)
-    return ObserveRun(exit_code=exits.WRONG, text=out.text, outcomes=tuple(outcomes.of_search(report)), _json=report)
+    return ObserveRun.conclude(outcomes.of_search(report), VerdictScope(), out.text, report)

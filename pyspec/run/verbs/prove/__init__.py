@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING, Literal
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
@@ -16,11 +17,9 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, table
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_errors
-from pyspec.run.reports.schema import JsonObject
-from pyspec.run.reports.text import OnLine, Printer, Transcript
+from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import (
@@ -39,10 +38,15 @@ from pyspec.run.verbs.prove.explaining import explain_file
 from pyspec.run.verbs.prove.explaining import write as write_fragment
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
 from pyspec.run.verbs.prove.retrying import call_with_retry
+from pyspec.run.verbs.prove.schema import FileReport, Fragment, InvalidFileReport, ProofReport
 from pyspec.run.verbs.prove.scope import unexcused_claims, with_omissions
 from pyspec.run.verbs.prove.suggesting import suggest_file
 from pyspec.run.verbs.prove.suggesting import write as write_lemmas
 from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
+
+if TYPE_CHECKING:
+    from pyspec.prove.result import Verdict
+    from pyspec.prove.suggest import SuggestionStatus
 
 COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")
 #: No file is interrupted before these CPU seconds, which load the solver and a specification.
@@ -50,7 +54,7 @@ LEAST_SECONDS = 3.0
 #: Called with the obligations solved, their total, and what is being solved.
 Progress = Callable[[int, int, str], None] | None
 #: Makes the report of one file.
-Make = Callable[[str, Progress], JsonObject]
+Make = Callable[[str, Progress], FileReport]
 
 
 @dataclass(frozen=True)
@@ -60,17 +64,23 @@ class Proof:
 
     file: str
     protocol: str
-    verdict: str
+    verdict: Verdict | SuggestionStatus | Fragment | Literal["false", "error"]
     properties: tuple[PropertyVerdict, ...]
     lemmas: tuple[str, ...]  # suggested, as lines to paste
 
     @classmethod
-    def of(cls, report: JsonObject) -> Proof:
+    def of(cls, report: FileReport) -> Proof:
         """Reads the report of one file."""
-        verdict = report.get("verdict") or report.get("status") or report["fragment"]
+        make = partial(cls, report["file"], report["protocol"])
+        if "fragment" in report:
+            return make(report["fragment"], (), ())
+        if "shown" in report:
+            return make("error", (), ())
         properties = tuple(map(PropertyVerdict.of, report.get("properties", ())))
-        lemmas = tuple(one.get("tla", one["text"]) for one in report.get("lemmas", ()))
-        return cls(report["file"], report["protocol"], verdict, properties, lemmas)
+        if "lemmas" in report:
+            lemmas = tuple(lemma.get("tla", lemma["text"]) for lemma in report["lemmas"])
+            return make(report["status"], properties, lemmas)
+        return make(report["verdict"], properties, ())
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -125,19 +135,15 @@ def prove(
         _write(out, reports[-1])
     if len(reports) > 1 and not suggest and not explain:
         out.print()
-        table.show(out, [_row(report) for report in reports], COLUMNS)
-    result = RunResult(tuple(one for report in reports for one in outcomes.of_proof(report)))
+        _show_table(out, reports)
+    checks = [check for report in reports for check in outcomes.of_proof(report)]
     single = not shard and len(paths) == 1 and not Path(names[0]).is_dir()
     scope = VerdictScope.from_json(reports[0]) if single else join_scopes(reports)
-    if shard:
-        whole = shard.to_json("prove", paths, (asked.decides(), suggest, explain), results=reports, **result.to_json())
-    else:
-        whole = {**(reports[0] if single else {"results": reports}), **result.to_json()}
-    proofs = tuple(map(Proof.of, reports))
-    whole |= scope.to_json()
-    return ProveRun(
-        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=whole, scope=scope, proofs=proofs
-    )
+    whole = reports[0] if single else {"results": reports}
+    run = ProveRun.conclude(checks, scope, out.text, whole, proofs=tuple(map(Proof.of, reports)))
+    if shard is None:
+        return run
+    return replace(run, _json=shard.to_json("prove", paths, (asked.decides(), suggest, explain), **run._json))
 
 
 def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
@@ -150,7 +156,7 @@ def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
         raise UsageError("--explain is for proofs for any size: it cannot be combined with --suggest, -m or --const")
 
 
-def join_scopes(reports: Sequence[JsonObject]) -> VerdictScope:
+def join_scopes(reports: Sequence[FileReport]) -> VerdictScope:
     """The three lists of several proofs, each entry with the name of its suite."""
     return VerdictScope.join((outcomes.suite_of(report, "proof"), VerdictScope.from_json(report)) for report in reports)
 
@@ -181,24 +187,35 @@ def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
         raise UsageError(f"cannot export to {folder}: {wrong.strerror}") from None
 
 
-def show_merged(out: Transcript, reports: Sequence[JsonObject]) -> None:
+def show_merged(out: Transcript, reports: Sequence[FileReport]) -> None:
     """Writes the reports of several shards, and their table."""
     for report in reports:
         _write(out, report)
-    if all(_writer(report) is write for report in reports):
-        table.show(out, [_row(report) for report in reports], COLUMNS)
+    _show_table(out, reports)
 
 
-def _write(out: Transcript, report: JsonObject) -> None:
-    if report.get("verdict") == "error":
+def _show_table(out: Transcript, reports: Sequence[FileReport]) -> None:
+    """Writes a row for each proof. `--suggest` and `--explain` have no table."""
+    rows = [_row(report) for report in reports if "verdict" in report]
+    if len(rows) == len(reports):
+        table.show(out, rows, COLUMNS)
+
+
+def _write(out: Transcript, report: FileReport) -> None:
+    if "shown" in report:
         for line in diagnostics.rendered(map(diagnostics.from_json, report["shown"])):
             out.error(line)
+        return
+    if "fragment" in report:
+        write_fragment(out, report)
+    elif "lemmas" in report:
+        write_lemmas(out, report)
     else:
-        _writer(report)(out, report)
-        diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
+        write(out, report)
+    diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
 
 
-def _reported(path: str, quiet: bool, make: Make) -> JsonObject:
+def _reported(path: str, quiet: bool, make: Make) -> FileReport:
     """The report of one file; an invalid file gives a report of its errors."""
     line = progress_line(quiet=quiet)
 
@@ -219,8 +236,8 @@ def _reported(path: str, quiet: bool, make: Make) -> JsonObject:
 
 
 def _within_limit(
-    make: Callable[[Asked, str, Progress], JsonObject], asked: Asked, path: str, progress: Progress
-) -> JsonObject:
+    make: Callable[[Asked, str, Progress], FileReport], asked: Asked, path: str, progress: Progress
+) -> FileReport:
     """Makes a report. A phase that has no partial result, such as parsing, ends with E0912 after the time limit."""
     from pyspec.prove.conditions.limits import cpu_limit
 
@@ -235,11 +252,11 @@ def _within_limit(
         raise late.to_error() from None
 
 
-def _prove(request: Asked, path: str, progress: Progress) -> JsonObject:
+def _prove(request: Asked, path: str, progress: Progress) -> FileReport:
     return prove_file(path, request, progress)
 
 
-def _suggest(request: Asked, path: str, progress: Progress) -> JsonObject:
+def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
     def on_progress(line: str) -> None:
         if progress is not None:
             progress(0, 0, line)
@@ -252,30 +269,22 @@ def _suggest(request: Asked, path: str, progress: Progress) -> JsonObject:
     return with_omissions(in_tla(report, path, request), path)
 
 
-def _explain(request: Asked, path: str, progress: Progress) -> JsonObject:
+def _explain(request: Asked, path: str, progress: Progress) -> FileReport:
     return with_omissions(explain_file(path, request.flaws), path)
 
 
-def _writer(report: JsonObject) -> Callable[[Printer, JsonObject], None]:
-    """The function that writes this kind of report."""
-    if "fragment" in report:
-        return write_fragment
-    return write_lemmas if "lemmas" in report else write
-
-
-def _unread(wrong: OSError, path: str) -> JsonObject:
+def _unread(wrong: OSError, path: str) -> FileReport:
     if wrong.filename is None or Path(str(wrong.filename)) != Path(path):
         raise wrong
     return _of_errors([Diagnostic("E0001", f"cannot read the file: {wrong.strerror}", Span(path))], path)
 
 
-def _of_errors(found: Sequence[Diagnostic], path: str) -> JsonObject:
-    report = {**of_errors(found, path), "protocol": Path(path).stem}
-    report["shown"] = [diagnostics.to_json(one) for one in found]
-    return report
+def _of_errors(found: Sequence[Diagnostic], path: str) -> InvalidFileReport:
+    shown = [diagnostics.to_json(problem) for problem in found]
+    return {**of_errors(found, path), "file": path, "protocol": Path(path).stem, "shown": shown}
 
 
-def _row(report: JsonObject) -> table.Row:
+def _row(report: ProofReport | InvalidFileReport) -> table.Row:
     style = {exits.OK: "green", exits.BUDGET: "yellow"}.get(report["exit_code"], "bold red")
     if report["verdict"] == "error":
         number = len(report["errors"])
@@ -283,10 +292,10 @@ def _row(report: JsonObject) -> table.Row:
         return table.Row((report["protocol"], "", "error", "", "", "", what), style)
     open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
     proved = sum(o["status"] == "proved" for o in report["obligations"])
-    verdict = report["verdict"]
-    if report["exit_code"] == exits.BUDGET and verdict in ("proved", "inductive"):
-        verdict = "incomplete"
+    label: str = report["verdict"]
+    if report["exit_code"] == exits.BUDGET and label in ("proved", "inductive"):
+        label = "incomplete"
         open_ = unexcused_claims(report)
     note = ", ".join(open_[:4]) + (", ..." if len(open_) > 4 else "") + ("  (cached)" if report["cached"] else "")
-    cells = (report["protocol"], report["setting"], verdict, count(len(report["obligations"])), count(proved))
+    cells = (report["protocol"], report["setting"], label, count(len(report["obligations"])), count(proved))
     return table.Row((*cells, duration(report["seconds"]), note), style)

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search.runner import load
+from pyspec.run.verbs.prove.schema import ArcReport, ArithmeticReport, CycleReport, FragmentAnalysis, FragmentReport
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.prove.conditions.fragment import Arc, Arithmetic, Explanation, Place
 
+Located = TypeVar("Located", ArcReport, ArithmeticReport)
 #: The most cycles to list, and the most locations for one arc.
 MOST_LISTED = 4
 RELATION = "replace {} with a relation (a set of pairs) to remove its arc"
@@ -29,24 +30,28 @@ ORDER = (
 )
 
 
-def explain_file(path: str, flaws: tuple[str, ...]) -> JsonObject:
+def explain_file(path: str, flaws: tuple[str, ...]) -> FragmentReport:
     """Returns the report for one file."""
-    return {"file": path, **explained(load(path), flaws)}
+    return {"file": path, **explained(load(path), flaws), "checked": [], "assumed": [], "skipped": [], "warnings": []}
 
 
-def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | None = None) -> JsonObject:
+def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | None = None) -> FragmentAnalysis:
     """Analyzes all obligations, or those named in `only`."""
     from pyspec.prove.conditions.fragment import explain
 
     found = explain(spec, flaws, only)
-    report = {
+    report: FragmentAnalysis = {
         "protocol": spec.name,
         "setting": "any size",
         "flaws": list(flaws),
         "fragment": "EPR" if found.decidable else "outside EPR",
         "obligations": [
-            {"name": one.name, "fragment": "EPR" if one.decidable else "outside EPR", "cycles": list(one.cycles)}
-            | {"arithmetic": bool(one.arithmetic)}
+            {
+                "name": one.name,
+                "fragment": "EPR" if one.decidable else "outside EPR",
+                "cycles": list(one.cycles),
+                "arithmetic": bool(one.arithmetic),
+            }
             for one in found.obligations
         ],
         "arcs": [_arc(spec, arc, place) for arc, place in found.arcs],
@@ -55,11 +60,12 @@ def explained(spec: core.Spec, flaws: tuple[str, ...], only: Container[str] | No
         "unsupported": sorted(found.unsupported),
         "errors": [],
         "exit_code": exits.OK,
+        "hints": [],
     }
     return report | {"hints": _hints(report)}
 
 
-def _arc(spec: core.Spec, arc: Arc, place: Place) -> JsonObject:
+def _arc(spec: core.Spec, arc: Arc, place: Place) -> ArcReport:
     from pyspec.prove.conditions.fragment import EXISTS, declaration, spelled
 
     exists = arc.by == EXISTS
@@ -76,12 +82,12 @@ def _arc(spec: core.Spec, arc: Arc, place: Place) -> JsonObject:
     }
 
 
-def _cycle(spec: core.Spec, found: Explanation, cycle: tuple[str, ...], number: int) -> JsonObject:
+def _cycle(spec: core.Spec, found: Explanation, cycle: tuple[str, ...], number: int) -> CycleReport:
     arcs = [_arc(spec, arc, place) for arc, place in found.along(cycle)]
     return {"sorts": list(cycle), "obligations": number, "arcs": arcs}
 
 
-def _hints(report: JsonObject) -> list[str]:
+def _hints(report: FragmentAnalysis) -> list[str]:
     """Suggestions for breaking the cycles and for avoiding arithmetic."""
     arcs = [arc for cycle in report["cycles"] for arc in cycle["arcs"]]
     variables = sorted({f"`{arc['variable']}`" for arc in arcs if arc["variable"]})
@@ -90,7 +96,7 @@ def _hints(report: JsonObject) -> list[str]:
     return [*hints, ORDER] if report["arithmetic"] else hints
 
 
-def _arithmetic(what: Arithmetic, place: Place, number: int) -> JsonObject:
+def _arithmetic(what: Arithmetic, place: Place, number: int) -> ArithmeticReport:
     from pyspec.prove.conditions.fragment import spelled
 
     symbols = sorted(set(map(spelled, what.symbols)))
@@ -106,7 +112,7 @@ def _arithmetic(what: Arithmetic, place: Place, number: int) -> JsonObject:
 # -------------------------------------------------------------------------------------------------------- text
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: FragmentAnalysis) -> None:
     """Writes the report as text."""
     total = len(report["obligations"])
     inside = sum(one["fragment"] == "EPR" for one in report["obligations"])
@@ -121,7 +127,7 @@ def write(out: Printer, report: JsonObject) -> None:
     say(out, _conclusion(report), "green" if report["fragment"] == "EPR" else "bold yellow")
 
 
-def write_open(out: Printer, report: JsonObject) -> None:
+def write_open(out: Printer, report: FragmentAnalysis) -> None:
     """Writes why the solver may not have decided the open obligations, and what to try."""
     outside = sum(one["fragment"] != "EPR" for one in report["obligations"])
     if not outside:
@@ -132,7 +138,7 @@ def write_open(out: Printer, report: JsonObject) -> None:
     say(out, f"hint: {PREMISES}")
 
 
-def _write_causes(out: Printer, report: JsonObject) -> None:
+def _write_causes(out: Printer, report: FragmentAnalysis) -> None:
     for cycle in report["cycles"][:MOST_LISTED]:
         way = " -> ".join((*cycle["sorts"], cycle["sorts"][0]))
         say(out, f"cycle {way}: in {plural(cycle['obligations'], 'obligation')}", "yellow")
@@ -154,13 +160,13 @@ def say(out: Printer, text: str, style: str = "") -> None:
     out.print(Line(plain(text), style))
 
 
-def _conclusion(report: JsonObject) -> str:
+def _conclusion(report: FragmentAnalysis) -> str:
     if report["fragment"] == "EPR":
         return "in the decidable fragment: finitely many instances decide every obligation"
     return "outside the decidable fragment: proofs may still succeed, but the solver may not terminate"
 
 
-def _write_arcs(out: Printer, arcs: Iterable[JsonObject]) -> None:
+def _write_arcs(out: Printer, arcs: Iterable[ArcReport]) -> None:
     """Writes the sort graph: for each pair of sorts, the functions and quantifiers that link them."""
     ways: dict[tuple[str, str], dict[str, None]] = {}
     for arc in arcs:
@@ -170,7 +176,7 @@ def _write_arcs(out: Printer, arcs: Iterable[JsonObject]) -> None:
         say(out, f"  {source} -> {target}  {', '.join(by)}")
 
 
-def _grouped(items: Iterable[JsonObject], name: Callable[[JsonObject], str]) -> dict[str, list[str]]:
+def _grouped(items: Iterable[Located], name: Callable[[Located], str]) -> dict[str, list[str]]:
     """The locations of some items, grouped by name."""
     groups: dict[str, dict[str, None]] = {}
     for item in items:
@@ -179,13 +185,13 @@ def _grouped(items: Iterable[JsonObject], name: Callable[[JsonObject], str]) -> 
     return {what: list(places) for what, places in groups.items()}
 
 
-def _why(arc: JsonObject) -> str:
+def _why(arc: ArcReport) -> str:
     line = f" (line {arc['declared']})" if arc["declared"] else ""
     why = arc["function"] + line if arc["function"] else f"all {arc['from']} ... exists {arc['to']}"
     return f"{arc['from']} -> {arc['to']}  {why}"
 
 
-def _operation(used: JsonObject) -> str:
+def _operation(used: ArithmeticReport) -> str:
     return f"`{used['operation']}` on {', '.join(used['on']) or 'a bound variable'}"
 
 

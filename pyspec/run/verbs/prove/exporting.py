@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.verbs.prove.schema import ProofReport
 
 if TYPE_CHECKING:
     from pyspec.prove.conditions.solve import Outcome
@@ -45,7 +45,7 @@ def folder_of(folder: str, path: str) -> Path:
     return Path(folder) / (Path(path).stem.strip(".") or "spec")
 
 
-def add_recheck(report: JsonObject, results: Sequence[ObligationResult], outcomes: Mapping[str, Outcome]) -> None:
+def add_recheck(report: ProofReport, results: Sequence[ObligationResult], outcomes: Mapping[str, Outcome]) -> None:
     """Records cvc5's answers. A property with an obligation that cvc5 does not confirm is no longer proved."""
     for entry, one in zip(report["obligations"], results, strict=True):
         if (outcome := outcomes.get(one.script)) is not None:
@@ -59,7 +59,7 @@ def add_recheck(report: JsonObject, results: Sequence[ObligationResult], outcome
     report["rechecked"] = True
 
 
-def export(report: JsonObject, results: Sequence[ObligationResult], folder: Path) -> None:
+def export(report: ProofReport, results: Sequence[ObligationResult], folder: Path) -> None:
     """Writes the scripts and their index, in place of those of an earlier export."""
     entries = []
     try:
@@ -73,15 +73,17 @@ def export(report: JsonObject, results: Sequence[ObligationResult], folder: Path
                 (folder / name).write_text(one.script, encoding="utf-8")
             kept = {key: value for key, value in entry.items() if key not in ("seconds", "cached")}
             entries.append({"file": name, "conjunct": one.part, **kept})
-        properties = [{key: prop[key] for key in ("name", "kind", "verdict")} for prop in report["properties"]]
-        index = {"form": FORM, **{key: report[key] for key in SUMMARY}, "properties": properties}
+        properties = [
+            {"name": prop["name"], "kind": prop["kind"], "verdict": prop["verdict"]} for prop in report["properties"]
+        ]
+        index = {"form": FORM, **{key: report.get(key) for key in SUMMARY}, "properties": properties}
         (folder / INDEX).write_text(json.dumps(index | {"obligations": entries}, indent=1) + "\n", encoding="utf-8")
     except OSError as wrong:
         raise error("E0886", f"cannot export to {folder}: {wrong.strerror}") from None
     report["exported"] = {"folder": str(folder), "files": sum(entry["file"] is not None for entry in entries)}
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: ProofReport) -> None:
     """Writes what was exported and what cvc5 confirmed."""
     if exported := report.get("exported"):
         out.print(Line(f"  exported {plural(exported['files'], 'obligation')} to {plain(exported['folder'])}"))

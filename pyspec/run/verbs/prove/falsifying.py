@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.run.reports.report import of_trace
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.runner import Request, bounds
+from pyspec.run.verbs.prove.schema import BreakReport, ProofReport
 from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def violated(searched: CheckResult | None) -> dict[str, Trace | None]:
     return {prop.name: prop.trace for prop in searched.properties if prop.verdict == "violated"}
 
 
-def mark_false(report: JsonObject, found: dict[str, Trace | None]) -> None:
+def mark_false(report: ProofReport, found: dict[str, Trace | None]) -> None:
     """Marks the violated properties in a report, each with its trace and the step that breaks the induction."""
     from pyspec.prove.counterexamples.along import first_break
 
@@ -73,14 +73,11 @@ def mark_false(report: JsonObject, found: dict[str, Trace | None]) -> None:
             trace = found[prop["name"]]
             prop["verdict"], prop["trace"] = "false", of_trace(trace)
             broken = first_break(trace) if trace is not None and trace.instance is not None and trace.steps else None
-            prop["breaks"] = broken and {
-                "step": broken.step,
-                "action": broken.action,
-                "conjuncts": list(broken.conjuncts),
-            }
+            if broken is not None:
+                prop["breaks"] = {"step": broken.step, "action": broken.action, "conjuncts": list(broken.conjuncts)}
 
 
-def break_line(breaks: JsonObject) -> str:
+def break_line(breaks: BreakReport) -> str:
     """Describes the step of a trace that is a counterexample to induction."""
     names = ", ".join(breaks["conjuncts"])
     verb = "is" if len(breaks["conjuncts"]) == 1 else "are"

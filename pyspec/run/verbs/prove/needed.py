@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.verbs.prove.schema import LemmaNeedReport, ProofReport
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def add(
-    report: JsonObject,
+    report: ProofReport,
     spec: core.Spec,
     prove: Prover,
     small: Prover | None,
@@ -25,10 +25,11 @@ def add(
     """Records, for each lemma of a proved specification, whether the proof needs it."""
     from pyspec.prove.needed import needs
 
-    report["needs"] = []
+    lemmas: list[LemmaNeedReport] = []
+    report["needs"] = lemmas
     on_progress = partial(progress, 0, 0) if progress else lambda _: None
     for need in needs(spec, prove, options, on_progress, small):
-        report["needs"].append(
+        lemmas.append(
             {
                 "name": need.lemma,
                 "needed": need.needed,
@@ -39,12 +40,12 @@ def add(
         )
 
 
-def is_open(report: JsonObject) -> bool:
+def is_open(report: ProofReport) -> bool:
     """Whether some lemma was left undecided for lack of time."""
     return any(one["needed"] is None for one in report["needs"] or ())
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: ProofReport) -> None:
     """Writes which lemmas are needed."""
     lemmas = report["needs"]
     if lemmas is None:
@@ -61,8 +62,8 @@ def write(out: Printer, report: JsonObject) -> None:
             out.print(Line.assemble((f"  {word}: ", "yellow"), ", ".join(names)))
 
 
-def _why(lemma: JsonObject) -> str:
+def _why(lemma: LemmaNeedReport) -> str:
     what = "not inductive" if lemma["not_inductive"] else "undecided"
-    names = lemma[what.replace(" ", "_")]
+    names = lemma["not_inductive"] or lemma["undecided"]
     shown = ", ".join(map(plain, names[:2])) + (", ..." if len(names) > 2 else "")
     return f"without it {shown} {'is' if len(names) == 1 else 'are'} {what}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
@@ -13,7 +13,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import of_trace, place
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import ClaimVerdict
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import cache
@@ -21,6 +21,7 @@ from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove import explaining, exporting, needed
 from pyspec.run.verbs.prove.falsifying import break_line, mark_false, search_model, violated
 from pyspec.run.verbs.prove.request import Asked as Asked
+from pyspec.run.verbs.prove.schema import ClaimProofReport, InvalidFileReport, ObligationReport, ProofReport
 from pyspec.run.verbs.prove.scope import (
     CLAIMS,
     MAY_BE_VACUOUS,
@@ -45,14 +46,14 @@ REACH_STATES, REACH_SECONDS = 2_000_000, 10.0
 AFTERWARDS = 0.7
 
 
-def prove_file(path: str, asked: Asked, progress: Progress | None) -> JsonObject:
+def prove_file(path: str, asked: Asked, progress: Progress | None) -> ProofReport:
     """Proves one file and returns its report, from the cache if possible."""
     from pyspec.prove.conditions.limits import cpu_time
 
     until = cpu_time() + asked.max_seconds
     name = None if asked.no_cache or asked.scripts else cache.key(path, asked.decides())
     if name and (known := cache.load(name)):
-        return {**known, "cached": True}
+        return cast("ProofReport", {**known, "cached": True})  # the key covers pyspec's own code
     before = {path: cache.digest(path)}
     whole = load(path)
     spec = _asked_for(whole, asked)
@@ -77,7 +78,7 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> JsonObject
     return report
 
 
-def _scope(report: JsonObject, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
+def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
     """The three lists. `spec` has those properties of `whole` that the options ask for."""
     from pyspec.check.claims import list_unchecked_scenarios, list_unimported
     from pyspec.prove.result import scope_of
@@ -128,7 +129,7 @@ def _asked_for(spec: core.Spec, asked: Asked) -> core.Spec:
 
 def _prove(
     spec: core.Spec, path: str, asked: Asked, until: float, progress: Progress | None
-) -> tuple[JsonObject, ProofResult]:
+) -> tuple[ProofReport, ProofResult]:
     """Searches, proves, and explains what is left, all until `cpu_time` reaches `until`. A recheck has its own time."""
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
@@ -141,11 +142,8 @@ def _prove(
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
     report = _report(result, path)
-    report["searched"] = searched and {
-        "model": searched.model,
-        "verdict": searched.verdict,
-        "distinct": searched.distinct,
-    }
+    if searched is not None:
+        report["searched"] = {"model": searched.model, "verdict": searched.verdict, "distinct": searched.distinct}
     mark_false(report, false)
     _add_reached(result, report, until)
     if asked.needed and report["verdict"] in ("proved", "inductive"):
@@ -228,7 +226,7 @@ def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
     return untried(spec, setting, asked.flaws)
 
 
-def _add_reached(result: ProofResult, report: JsonObject, until: float) -> None:
+def _add_reached(result: ProofResult, report: ProofReport, until: float) -> None:
     """Records whether the first state of each counterexample to induction is reachable: one search per instance."""
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 
@@ -237,7 +235,7 @@ def _add_reached(result: ProofResult, report: JsonObject, until: float) -> None:
         for prop, found in zip(_listed(result), report["properties"], strict=True)
         if prop.cti is not None and found["verdict"] == "not inductive"
     ]
-    instances: dict[object, list[tuple[Cti, JsonObject]]] = {}
+    instances: dict[object, list[tuple[Cti, ClaimProofReport]]] = {}
     for cti, found in shown:
         if cti.target.kind in ("initial", "law") or not cti.trace.steps:
             found["reachable"] = "yes"
@@ -280,7 +278,7 @@ def _reached(ctis: list[Cti], seconds: float) -> list[str]:
 # ---------------------------------------------------------------------------------------------------- report
 
 
-def _report(result: ProofResult, path: str) -> JsonObject:
+def _report(result: ProofResult, path: str) -> ProofReport:
     return {
         "file": path,
         "protocol": result.protocol,
@@ -301,19 +299,24 @@ def _report(result: ProofResult, path: str) -> JsonObject:
         "build_seconds": round(result.build_seconds, 3),
         "cached": False,
         "errors": [],
+        "searched": None,
+        "exit_code": exits.BUDGET,  # until the report is complete
+        "checked": [],
+        "assumed": [],
+        "skipped": [],
     }
 
 
-VERDICTS = {"refuted": "not inductive", "untried": "not tried"}
+VERDICTS: dict[str, ClaimVerdict] = {"refuted": "not inductive", "untried": "not tried"}
 
 
-def _property(prop: PropertyProof) -> JsonObject:
+def _property(prop: PropertyProof) -> ClaimProofReport:
     from pyspec.check.search import diagnostic_of
 
     return {
         "name": prop.name,
         "kind": prop.kind,
-        "verdict": VERDICTS.get(prop.fate, prop.fate),
+        "verdict": VERDICTS[prop.fate] if prop.fate == "refuted" or prop.fate == "untried" else prop.fate,
         "proved": sum(one.status == "proved" for one in prop.obligations),
         "total": len(prop.obligations),
         "open": [one.name for one in prop.obligations if one.status != "proved"],
@@ -330,7 +333,7 @@ def _property(prop: PropertyProof) -> JsonObject:
     }
 
 
-def _obligation(one: ObligationResult) -> JsonObject:
+def _obligation(one: ObligationResult) -> ObligationReport:
     return {
         "name": one.name,
         "action": one.action,
@@ -343,7 +346,7 @@ def _obligation(one: ObligationResult) -> JsonObject:
     }
 
 
-def exit_code(report: JsonObject) -> int:
+def exit_code(report: ProofReport) -> int:
     """Returns 0 if everything is proved, 1 if something is false or not inductive, and 3 if it is undecided."""
     verdicts = {prop["verdict"] for prop in report["properties"]}
     if verdicts & {"false", "not inductive"}:
@@ -363,7 +366,7 @@ STYLES = {
 }
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     """Writes the text of a proof."""
     if report["verdict"] == "error":
         diagnostics.show(out, map(diagnostics.from_json, report["shown"]))
@@ -387,7 +390,7 @@ def write(out: Printer, report: JsonObject) -> None:
 tell = write  # the name in earlier releases
 
 
-def _numbers(report: JsonObject) -> str:
+def _numbers(report: ProofReport) -> str:
     if any(prop["verdict"] == "not tried" for prop in report["properties"]):
         return f"no proof was tried: {_why_untried(report)}"
     total = plural(len(report["obligations"]), "obligation")
@@ -397,14 +400,14 @@ def _numbers(report: JsonObject) -> str:
     return f"{total}{known} in {duration(report['seconds'])} ({building}); {report['solver']}"
 
 
-def _why_untried(report: JsonObject) -> str:
+def _why_untried(report: ProofReport) -> str:
     searched = report["searched"]
-    if not any(prop["verdict"] == "false" for prop in report["properties"]):
+    if searched is None or not any(prop["verdict"] == "false" for prop in report["properties"]):
         return f"with this flaw there is a counterexample to induction, found in {duration(report['seconds'])}"
     return f"a search of model {searched['model']} ({plural(searched['distinct'], 'state')}) found a violation"
 
 
-def _line(prop: JsonObject, width: int) -> Line:
+def _line(prop: ClaimProofReport, width: int) -> Line:
     verdict = prop["verdict"]
     word = {"proved": "proved", "false": "FALSE", "not inductive": "NOT INDUCTIVE"}.get(verdict, verdict.upper())
     word = "FALSE" if prop["kind"] == "law" and verdict == "not inductive" else word
@@ -416,14 +419,14 @@ def _line(prop: JsonObject, width: int) -> Line:
     return Line.assemble("  ", label, (word, f"bold {STYLES.get(verdict, 'red')}"), detail)
 
 
-def _write_property(out: Printer, prop: JsonObject) -> None:
+def _write_property(out: Printer, prop: ClaimProofReport) -> None:
     if prop["verdict"] == "false" and prop["trace"]:
         out.print()
         out.print(Line(f"{plain(prop['name'])} is false in a reachable state", "bold red"))
         out.print(Line(prop["trace"]["text"].rstrip("\n")))
         if prop["breaks"]:
             out.print(Line("  " + plain(break_line(prop["breaks"]))))
-    elif prop["verdict"] == "not inductive":
+    elif prop["verdict"] == "not inductive" and prop["trace"]:
         out.print()
         where = f" ({prop['sizes']})" if prop["sizes"] else ""
         what = "Counterexample to" if prop["kind"] == "law" else "Counterexample to induction for"
@@ -433,8 +436,8 @@ def _write_property(out: Printer, prop: JsonObject) -> None:
         out.print(Line(heading + where, "bold"))
         if text := prop["trace"]["text"].strip("\n"):
             out.print(Line(text))
-        if prop.get("error"):
-            diagnostics.show(out, [diagnostics.from_json(prop["error"])])
+        if error := prop.get("error"):
+            diagnostics.show(out, [diagnostics.from_json(error)])
         if prop["kind"] != "law" and prop["trace"]["steps"]:
             out.print(Line("  " + REACHED[prop["reachable"]]))
         elif prop["kind"] == "defined":
@@ -457,13 +460,13 @@ REACHED = {
 }
 
 
-def _write_rest(out: Printer, report: JsonObject) -> None:
+def _write_rest(out: Printer, report: ProofReport) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
     needed.write(out, report)
-    write_scope(out, VerdictScope.from_json({"assumed": report["axioms"]} | report))
-    if report["exit_code"] == exits.OK and report.get("satisfiable"):
-        out.print(Line(f"  assumptions and initial state are satisfiable: {plain(report['satisfiable'])}"))
+    write_scope(out, VerdictScope.from_json({"assumed": report["axioms"], **report}))
+    if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
+        out.print(Line(f"  assumptions and initial state are satisfiable: {plain(satisfiable)}"))
     exporting.write(out, report)
     if report["out_of_time"]:
         out.print(Line("  the time limit (--max-seconds) was reached", "yellow"))
@@ -475,7 +478,7 @@ VACUOUS = (
 )
 
 
-def _conclusion(report: JsonObject) -> Line:
+def _conclusion(report: ProofReport) -> Line:
     cached = " (cached)" if report["cached"] else ""
     names = {v: [p["name"] for p in report["properties"] if p["verdict"] == v] for v in ("false", "not inductive")}
     if names["false"]:

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.search import tla
+from pyspec.run.verbs.prove.schema import FileFields, FragmentReport, ProofReport, SuggestionReport
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.traces.result import CheckResult
 
+AnyReport = TypeVar("AnyReport", ProofReport, SuggestionReport, FragmentReport)
 #: The kinds of properties that a proof can cover.
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
 MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
@@ -49,26 +52,30 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | N
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
 
 
-def with_scope(report: JsonObject, scope: VerdictScope) -> JsonObject:
+def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
     """The report with the three lists. It no longer passes if something was skipped without excuse."""
-    unexcused = any(not omission.excused for omission in scope.skipped)
-    code = exits.BUDGET if unexcused and report["exit_code"] == exits.OK else report["exit_code"]
-    return report | scope.to_json() | {"exit_code": code}
+    code = exits.worst([report["exit_code"], RunResult.of((), scope).exit_code])
+    return {**report, **scope.to_json(), "exit_code": code}
 
 
-def with_omissions(report: JsonObject, path: str) -> JsonObject:
+def with_omissions(report: AnyReport, path: str) -> AnyReport:
     """The report with the parts of a TLA+ model that are not translated or not used, and its warnings."""
     if not isinstance(path, ForeignPath):
         return report
+    warnings, skipped = _list_omissions(path)
+    scope = VerdictScope.from_json(report)
+    report = with_scope(report, replace(scope, skipped=(*scope.skipped, *skipped)))
+    report["warnings"] = warnings
+    return report
+
+
+def _list_omissions(path: ForeignPath) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
     omissions = tla.omissions(path)
     warnings = [diagnostics.to_json(found) for found in (*omissions, *path.source().origin.warnings)]
-    scope = VerdictScope.from_json(report)
     skipped = [SkippedClaim(omission.message, "not translated") for omission in omissions]
-    skipped += tla.unapplied_without_search(path)
-    return with_scope(report | {"warnings": warnings}, replace(scope, skipped=(*scope.skipped, *skipped)))
+    return warnings, [*skipped, *tla.unapplied_without_search(path)]
 
 
-def unexcused_claims(report: JsonObject) -> list[str]:
+def unexcused_claims(report: FileFields) -> list[str]:
     """The claims that a report skipped without excuse."""
-    skipped = VerdictScope.from_json(report).skipped
-    return list(dict.fromkeys(omission.claim for omission in skipped if not omission.excused))
+    return list(dict.fromkeys(omission.claim for omission in VerdictScope.from_json(report).unexcused))

@@ -10,12 +10,13 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import of_trace, place
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import ClaimReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer, plain
 from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked
+from pyspec.run.verbs.prove.schema import OpenStepReport, SuggestionReport
 from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope
 from pyspec.run.verbs.prove.searching import search_for
 
@@ -46,7 +47,7 @@ ENDS = {
 }
 
 
-def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> JsonObject:
+def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> SuggestionReport:
     """Searches for lemmas and returns the report."""
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
@@ -59,15 +60,21 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
 
     began = cpu_time()
     spec = load(path)
-    report: JsonObject = {
+    report: SuggestionReport = {
         "file": path,
         "protocol": spec.name,
         "status": "nothing",
         "lemmas": [],
         "left": [],
         "errors": [],
+        "reason": "",
+        "rounds": 0,
+        "seconds": 0.0,
+        "exit_code": exits.BUDGET,
+        "checked": [],
+        "assumed": [],
+        "skipped": [],
     }
-    report |= {"reason": "", "rounds": 0, "seconds": 0.0, "exit_code": exits.BUDGET}
     searchable = not has_many_starts(spec)
     if searchable and (violation := _find_violation(spec, asked, max_seconds)) is not None:
         return _of_violation(report, spec, violation, cpu_time() - began)
@@ -108,14 +115,19 @@ def _find_violation(spec: core.Spec, asked: Asked, max_seconds: float) -> Violat
     return search_small_sizes(spec, asked.flaws, cpu_time() + min(FIRST_SECONDS, SEARCH_SHARE * max_seconds))
 
 
-def _of_violation(report: JsonObject, spec: core.Spec, violation: Violation, seconds: float) -> JsonObject:
+def _of_violation(report: SuggestionReport, spec: core.Spec, violation: Violation, seconds: float) -> SuggestionReport:
     """The report of a property that is false, with its run."""
     from pyspec.prove.result import scope_of
 
     traces = violated(violation.result)
-    properties = [
-        {"name": prop.name, "kind": prop.kind, "verdict": "false", "trace": of_trace(traces[prop.name])}
-        | place(prop.span)
+    properties: list[ClaimReport] = [
+        {
+            "name": prop.name,
+            "kind": prop.kind,
+            "verdict": "false",
+            "trace": of_trace(traces[prop.name]),
+            **place(prop.span),
+        }
         for prop in spec.properties
         if prop.name in traces
     ]
@@ -151,7 +163,7 @@ def _explore(instance: Instance, seconds: float) -> CheckResult:
     return search_for(min(seconds, EXPLORE_SECONDS), limits, instance)
 
 
-def _left(cti: Cti) -> JsonObject:
+def _left(cti: Cti) -> OpenStepReport:
     return {
         "action": cti.target.action,
         "property": cti.target.prop,
@@ -160,14 +172,14 @@ def _left(cti: Cti) -> JsonObject:
     }
 
 
-def _write_for_tla(out: Printer, report: JsonObject) -> None:
+def _write_for_tla(out: Printer, report: SuggestionReport) -> None:
     if names := [lemma["tla"].split()[0] for lemma in report["lemmas"] if "tla" in lemma]:
         out.print(f"  Add these definitions to the module, and `INVARIANTS {' '.join(names)}` to its configuration.")
     elif report["lemmas"] or report["left"]:
         out.print("  `pyspec import --for-proofs` writes the specification to which you can add lemmas and hints.")
 
 
-def write(out: Printer, report: JsonObject) -> None:
+def write(out: Printer, report: SuggestionReport) -> None:
     """Writes the lemmas as lines to paste, and the remaining counterexamples to induction."""
     end = ENDS[report["status"]].replace("any size", report.get("setting", "any size"))
     out.print(plain(f"{report['protocol']}  {end}"))
@@ -179,14 +191,14 @@ def write(out: Printer, report: JsonObject) -> None:
         out.print(plain(f"{prop['name']} is false in a reachable state ({report['sizes']})"))
         for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
             out.print(plain(line))
-    write_scope(out, VerdictScope.from_json({"assumed": report.get("axioms", ())} | report))
+    write_scope(out, VerdictScope.from_json({"assumed": report.get("axioms", ()), **report}))
     for hint in report.get("hints", ()):
         out.print(plain(f"  hint: {hint}"))
     if "setting" in report:
         _write_for_tla(out, report)
     for left in report["left"]:
         out.print(plain(f"  left: {left['property']} is not preserved by {left['action']} ({left['sizes']})"))
-        for line in left["trace"]["text"].splitlines():
+        for line in left["trace"]["text"].splitlines() if left["trace"] else ():
             out.print(plain(f"    {line}"))
     if report["status"] in ("partial", "nothing") and report["left"]:
         out.print(plain("  A `hint NAME(x: T): ...` in the specification names a predicate to build lemmas from."))

@@ -11,9 +11,9 @@ from pyspec.base.source import NOWHERE, Source
 from pyspec.lang import core, load
 from pyspec.prove import engine
 from pyspec.prove.conditions.obligations import INDUCTIVE
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search import tla
 from pyspec.run.verbs.prove.request import Asked
+from pyspec.run.verbs.prove.schema import LemmaReport, SuggestionReport
 from pyspec.tla.config import Name
 from pyspec.tla.formulas import Formulas, NoNotation, unused
 from pyspec.tla.loading import Imported
@@ -21,7 +21,7 @@ from pyspec.tla.translate.result import Bounds
 from pyspec.tla.translate.translator import Translator
 
 
-def in_tla(report: JsonObject, path: str, asked: Asked) -> JsonObject:
+def in_tla(report: SuggestionReport, path: str, asked: Asked) -> SuggestionReport:
     """The report with what its proof covers, and with a TLA+ definition `tla` for each lemma if all have one."""
     model = tla.imported(path)
     coverage = model.for_proofs.coverage
@@ -46,7 +46,7 @@ def in_tla(report: JsonObject, path: str, asked: Asked) -> JsonObject:
     return report | {"lemmas": [lemma | {"tla": f"{name} == {body}"} for lemma, (name, body) in pairs]}
 
 
-def _definitions(model: Imported, lemmas: list[JsonObject]) -> dict[str, str]:
+def _definitions(model: Imported, lemmas: list[LemmaReport]) -> dict[str, str]:
     translation = model.for_proofs
     spec = load(Source(model.files, "\n".join((translation.text, *(one["text"] for one in lemmas), ""))))
     formulas, bodies = Formulas(translation, spec), {prop.name: prop.body for prop in spec.properties}

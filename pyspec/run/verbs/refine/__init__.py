@@ -20,7 +20,6 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.findings import Findings
-from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.text import OnLine, Transcript
@@ -68,13 +67,10 @@ def refine(
     for number, check in enumerate(checks):
         for line in [""] * bool(number) + list(check.lines()):
             out.print(line)
-    result = RunResult(tuple(check.outcome() for check in checks))
     named = [(check.name, check.findings.scope) for check in checks]
     scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
-    data = {"file": file, "checks": [check.to_json() for check in checks], **scope.to_json(), **result.to_json()}
-    return RefineRun(
-        exit_code=result.exit_code, text=out.text, outcomes=result.outcomes, _json=data, scope=scope, checks=checks
-    )
+    data = {"file": file, "checks": [check.to_json() for check in checks]}
+    return RefineRun.conclude((check.outcome() for check in checks), scope, out.text, data, checks=checks)
 
 
 def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:

@@ -54,7 +54,7 @@ class AdapterCheck:
         if found is not None:
             place = "in `finish`" if found.in_finish else f"{found.node} at {found.time:.3f} s"
             return f"{place}: {found.reason[0]}"
-        missing = ", ".join(claim.claim for claim in self.skipped if not claim.excused)
+        missing = ", ".join(claim.claim for claim in self.findings.scope.unexcused)
         return f"no run failed, but this was not checked: {missing}" if missing else ""
 
     def outcome(self) -> Outcome:

@@ -9,8 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
-from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
@@ -67,13 +68,12 @@ def site(
     for omission in found.omitted:
         out.print(plain(f"  not stored: {omission}"))
     out.print("Copy the folder to a web host, or serve it from there with `python -m http.server -b 127.0.0.1`.")
-    result = RunResult((Outcome(path, name, "site"),))
     report = {"file": path, "protocol": name, "files": list(map(str, written)), "runs": runs, "omitted": found.omitted}
-    return SiteRun(
-        exit_code=result.exit_code,
-        text=out.text,
-        outcomes=result.outcomes,
-        _json={**report, **result.to_json()},
+    return SiteRun.conclude(
+        [Outcome(path, name, "site")],
+        VerdictScope(),
+        out.text,
+        report,
         files=tuple(written),
         runs=runs,
         omitted=tuple(found.omitted),

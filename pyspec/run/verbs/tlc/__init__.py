@@ -6,14 +6,15 @@ import itertools
 import random
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 import pyspec
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
-from pyspec.run.reports.outcomes import NOT_TRANSLATED, RunResult, of_search, of_simulation
+from pyspec.run.reports import exits
+from pyspec.run.reports.outcomes import NOT_TRANSLATED, Outcome, RunResult, of_search, of_simulation
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import of_spec_error
 from pyspec.run.reports.schema import Report
@@ -51,8 +52,8 @@ def tlc(arguments: Sequence[str], *, on_line: OnLine | None = None) -> TlcRun:
         options = parse_arguments(arguments)
     except UsageError as wrong:
         printer.fail(TlcMessage.COMMAND_LINE, str(wrong))
-        code = TlcExit.COMMAND_LINE
-        return TlcRun(exit_code=int(code), text=out.text, outcomes=(), _json={"ok": False, "exit_code": code})
+        failure = Outcome("", "tlc", "command line", str(wrong), code="run", severity=exits.WRONG)
+        return _translate(TlcRun.conclude([failure], VerdictScope(), out.text, {}), TlcExit.COMMAND_LINE)
     if options.ignored:
         printer.say(TlcMessage.GENERAL, f"Ignored, since it only tunes Java or TLC: {', '.join(options.ignored)}")
     try:
@@ -61,18 +62,17 @@ def tlc(arguments: Sequence[str], *, on_line: OnLine | None = None) -> TlcRun:
         refusal = of_spec_error(wrong, options.module)
         code = report_refusal(printer, refusal["errors"])
         _finish(printer, options, began)
-        fields = {**refusal, "exit_code": code}
-        return TlcRun(exit_code=int(code), text=out.text, outcomes=tuple(of_search(refusal)), _json=fields, error=wrong)
+        return _translate(TlcRun.conclude(of_search(refusal), VerdictScope(), out.text, refusal, error=wrong), code)
     _finish(printer, options, began)
-    result = RunResult(tuple(of_simulation(report) if options.simulates else of_search(report)))
-    return TlcRun(
-        exit_code=int(code),
-        text=out.text,
-        outcomes=result.outcomes,
-        _json={**report, **result.to_json(), "exit_code": code},
-        scope=VerdictScope.from_json(report),
-        search=Search.of(report),
-    )
+    checks = of_simulation(report) if options.simulates else of_search(report)
+    scope = VerdictScope.from_json(report)
+    return _translate(TlcRun.conclude(checks, scope, out.text, report, search=Search.of(report)), code)
+
+
+def _translate(run: TlcRun, code: TlcExit) -> TlcRun:
+    """Gives a failure the exit code that TLC has for it."""
+    assert run.ok == (code == TlcExit.SUCCESS)
+    return replace(run, exit_code=int(code), _json={**run._json, "exit_code": code})
 
 
 def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report, TlcExit]:

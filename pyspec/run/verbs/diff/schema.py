@@ -1,0 +1,86 @@
+"""The types of the report of `diff`. As in `reports/schema.py`, a key may be added, but not renamed or removed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal, TypedDict
+
+from pyspec.base.scope import ScopeFields
+from pyspec.run.reports.schema import TraceReport
+
+if TYPE_CHECKING:
+    from pyspec.check.diff.behaviour import RunVerdict
+
+DiffVerdict = Literal["same", "different", "unknown"]
+Direction = Literal["newly_possible", "no_longer_possible"]
+
+
+class VersionReport(TypedDict):
+    """One of the two versions."""
+
+    file: str
+    protocol: str
+    model: str
+    constants: str
+
+
+class LeftOutReport(TypedDict):
+    """A variable that was not compared."""
+
+    name: str
+    reason: str
+
+
+class ExtraRunReport(TypedDict):
+    """The search for a run that only one version has."""
+
+    verdict: RunVerdict
+    reason: str | None
+    trace: TraceReport | None
+
+
+class VerdictChangeReport(TypedDict):
+    """The verdicts of a property or flaw. One is None in a version that does not have it."""
+
+    kind: str
+    name: str
+    old: str | None
+    new: str | None
+    trace: TraceReport | None
+
+
+class DefinitionChangeReport(TypedDict):
+    """A `DefinitionChange` as JSON."""
+
+    kind: str
+    name: str
+    change: Literal["added", "removed", "changed"]
+    detail: str
+    through: list[str]
+
+
+class VerdictChanges(TypedDict):
+    """The verdicts that changed, and those that cannot be compared because a search did not finish."""
+
+    changed: list[VerdictChangeReport]
+    undecided: list[VerdictChangeReport]
+
+
+class DiffFindings(ScopeFields, VerdictChanges):
+    """All that a comparison found."""
+
+    old: VersionReport
+    new: VersionReport
+    shared: list[str]
+    left_out: list[LeftOutReport]
+    notes: list[str]
+    engine: str | None
+    engine_reason: str | None
+    newly_possible: ExtraRunReport
+    no_longer_possible: ExtraRunReport
+    definitions: list[DefinitionChangeReport]
+
+
+class DiffReport(DiffFindings):
+    """The findings with their verdict."""
+
+    verdict: DiffVerdict
