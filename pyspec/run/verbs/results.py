@@ -52,7 +52,9 @@ class Result:
         checks = tuple(checks)
         first = checks[0] if checks else Outcome("", "", "")
         result = RunResult.of(checks, scope, first.suite, first.spec)
-        report = {**fields, **scope.to_json(), **result.to_json()}
+        report = {**fields, **result.to_json()}
+        if parts.get("error") is None:  # a run that could not be carried out has only its errors
+            report |= scope.to_json()
         return cls(exit_code=result.exit_code, text=text, outcomes=result.outcomes, _json=report, scope=scope, **parts)
 
     @property

@@ -71,8 +71,8 @@ def campaign(
     result = publish(ending, save, on_line, on_progress)
     if shard is None:
         return result
-    report = shard.to_json("campaign", (), (name, seed), results=[ending.data | {"text": ending.text}])
-    return CoreRun.conclude(result.outcomes, result.scope, result.text, report, verdict=result.verdict)
+    fields = shard.to_json("campaign", (), (name, seed), results=[ending.data | {"text": ending.text}])
+    return CoreRun.conclude(result.outcomes, result.scope, result.text, fields, verdict=result.verdict)
 
 
 def _describe_clean_campaign(mapping: ProtocolMapping, totals: Campaign) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
@@ -12,13 +13,13 @@ from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.search import tla
-from pyspec.run.verbs.prove.schema import FileFields, FragmentReport, ProofReport, SuggestionReport
+from pyspec.run.verbs.prove.schema import FileFields
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.traces.result import CheckResult
 
-AnyReport = TypeVar("AnyReport", ProofReport, SuggestionReport, FragmentReport)
+AnyReport = TypeVar("AnyReport", bound=FileFields)
 #: The kinds of properties that a proof can cover.
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
 MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
@@ -54,8 +55,13 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | N
 
 def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
     """The report with the three lists. It no longer passes if something was skipped without excuse."""
-    code = exits.worst([report["exit_code"], RunResult.of((), scope).exit_code])
-    return {**report, **scope.to_json(), "exit_code": code}
+    scoped = copy(report)
+    lists = scope.to_json()
+    scoped["checked"] = lists["checked"]
+    scoped["assumed"] = lists["assumed"]
+    scoped["skipped"] = lists["skipped"]
+    scoped["exit_code"] = exits.worst([report["exit_code"], RunResult.of((), scope).exit_code])
+    return scoped
 
 
 def with_omissions(report: AnyReport, path: str) -> AnyReport:
