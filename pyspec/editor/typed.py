@@ -56,7 +56,7 @@ def declarable(linked: Linked) -> tuple[Linked, Names]:
     """Drop the declarations that have errors, and return the rest with their symbol table."""
     for _ in range(_ROUNDS):
         errors: list[Diagnostic] = []
-        names = declare(linked.decls, errors)
+        names = declare(linked.decls, errors, linked.imports)
         kept = tuple(d for d in linked.decls if not any(_inside(one.span, d.span) for one in errors))
         if len(kept) == len(linked.decls):
             break

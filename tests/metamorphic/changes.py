@@ -135,6 +135,8 @@ CHANGES = (
     _rewrite(rewrites.add_field),
     _rewrite(rewrites.move_to_import),
     _rewrite(rewrites.move_to_module),
+    _rewrite(rewrites.import_namesakes),
+    _rewrite(rewrites.shadow_imported_names),
     _rewrite(rewrites.inherit_model),
     _rewrite(rewrites.add_flaw),
     _rewrite(rewrites.delete_other_properties, BOTH, same_counts=False),

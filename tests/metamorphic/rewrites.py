@@ -7,7 +7,7 @@ from dataclasses import replace
 from random import Random
 
 from tests.metamorphic.questions import UNCAPTURED, VALID, NotCompared
-from tests.metamorphic.subjects import Claim, Subject, render
+from tests.metamorphic.subjects import Claim, Subject, declare_namesakes, render
 from tests.metamorphic.templates import split_blocks
 
 TAUTOLOGIES = (
@@ -89,6 +89,18 @@ def move_to_module(subject: Subject, random: Random) -> Subject:
     if subject.flaws:
         raise NotCompared("a flaw names a property of its own file")
     return replace(subject, layout="module")
+
+
+def import_namesakes(subject: Subject, random: Random) -> Subject:
+    """Imports a module that has gained every name of the specification."""
+    module = "\n".join(["module grown", *declare_namesakes(subject.declarations, ""), ""])
+    declarations = (*subject.declarations, "import grown")
+    return replace(subject, declarations=declarations, modules=subject.modules | {"grown.pspec": module})
+
+
+def shadow_imported_names(subject: Subject, random: Random) -> Subject:
+    """Moves the protocol to a file of its own, whose importer declares again every name that it does not use."""
+    return replace(subject, layout="import", shadows=True)
 
 
 def inherit_model(subject: Subject, random: Random) -> Subject:

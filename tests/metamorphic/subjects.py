@@ -40,6 +40,7 @@ class Subject:
     inherits: bool = False  # the model has its settings from another model
     extra_field: bool = False  # each record and message has a further field, with one value
     actions: tuple[str, ...] = ()  # names for `taken` and `enabled`
+    shadows: bool = False  # the importer declares the imported names that it does not use
 
     @property
     def flaws(self) -> list[str]:
@@ -98,8 +99,20 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
         }
     else:
         files = {name: [f"protocol {name}", *declarations, *claims, *model]}
+    if subject.shadows:
+        files[name] += declare_namesakes(subject.declarations, "\n".join([*files[name], *dict(subject.scales)]))
     texts = {f"{stem}.pspec": _fill_marks("\n".join(lines) + "\n", subject) for stem, lines in files.items()}
     return texts | subject.modules
+
+
+def declare_namesakes(declarations: tuple[str, ...], spared: str) -> list[str]:
+    """Returns a declaration without effect for each top-level name, unless the text `spared` contains it."""
+    keywords = "action|var|const|def|procedure|type|record|enum|union|message|quorum|role|sort"
+    namesakes = []
+    for keyword, name in re.findall(rf"(?m)^(?:[a-z]+ )*?({keywords}) (\w+)", "\n".join(declarations)):
+        if not re.search(rf"(\b|_){name}(\b|\d)", spared):
+            namesakes.append(f"action {name}: when false" if keyword == "action" else f"type {name} = bool")
+    return namesakes
 
 
 def _fill_marks(text: str, subject: Subject) -> str:

@@ -28,6 +28,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
 from pyspec.base.origin import Origin
 from pyspec.base.source import NOWHERE, Span
@@ -350,6 +351,8 @@ class Spec:
     unimported_flaws: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     # The constants of the library's modules on which nothing in this protocol depends. Results do not list them.
     unused_constants: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
+    # A warning for each declaration that shadows an imported one.
+    shadowings: tuple[Diagnostic, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     refines: tuple[Refines, ...] = ()
     files: tuple[str, ...] = ()
     imported_models: tuple[Model, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # for proofs

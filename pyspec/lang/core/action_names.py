@@ -61,11 +61,15 @@ def apply_where_typed(candidates: Iterable[Candidate], type_use: Callable[[Candi
 
 
 def _spell_fully(action: c.Action) -> tuple[str, ...]:
-    name = declared_name(action)
-    if action.role is None:
+    return spell_action(action.role, declared_name(action))
+
+
+def spell_action(role: str | None, name: str) -> tuple[str, ...]:
+    """The ways to name an action: without its role, and with it."""
+    if role is None:
         return (name,)
-    aliases, dot, _ = action.role.rpartition(".")
-    return name if "." in name else aliases + dot + name, f"{action.role}.{name}"
+    aliases, dot, _ = role.rpartition(".")
+    return name if "." in name else aliases + dot + name, f"{role}.{name}"
 
 
 def _spell_without_inner_aliases(action: c.Action) -> tuple[str, ...]:

@@ -59,8 +59,20 @@ def elaborate(linked: Linked) -> c.Spec:
 
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     """Like `elaborate`, but also returns the symbol table, for typing further expressions later."""
+    means_own = linked.imports.means_own_member
+    while True:
+        try:
+            return _run_phases(linked)
+        except SpecError as wrong:
+            ambiguous = [found.span for found in wrong.diagnostics if means_own.get(found.span) is False]
+            if not ambiguous:
+                raise
+            means_own.update(dict.fromkeys(ambiguous, True))
+
+
+def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     diagnostics: list[Diagnostic] = []
-    names = declare(linked.decls, diagnostics)
+    names = declare(linked.decls, diagnostics, linked.imports)
     names.generic_patterns = linked.generic_patterns
     if diagnostics:
         raise SpecError(list(dict.fromkeys(diagnostics))[:50])
@@ -138,7 +150,7 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
 
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics: list[Diagnostic] = []
-    names = declare(linked.decls + a.decls, diagnostics)
+    names = declare(linked.decls + a.decls, diagnostics, linked.imports)
     names.watch = out.names.watch
     names.generic_patterns = linked.generic_patterns
     below = Lowered(names)
@@ -311,6 +323,7 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         unimported=linked.unimported,
         unimported_flaws=linked.unimported_flaws,
         unused_constants=linked.unused_constants,
+        shadowings=tuple(linked.imports.warnings),
         files=linked.files,
         origin=linked.origin,
         assumptions=tuple(out.assumptions.items()),

@@ -21,7 +21,7 @@ from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.completes import TRUE, Completion
-from pyspec.lang.desugar.fairness import apply_by_role, parameters
+from pyspec.lang.desugar.fairness import apply_to_meant, parameters
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.access import qualified
@@ -93,7 +93,7 @@ def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     (asked,) = e.args
     call = asked if isinstance(asked, s.CallExpr) else s.CallExpr(asked, (), span=asked.span)
     actions, node = _find(call.func, env)
-    tests = apply_by_role(actions, partial(_test, word, e.span, call, node, env))
+    tests = apply_to_meant(actions, partial(_test, word, e.span, call, node, env), e.span, env.names)
     return tests[0] if len(tests) == 1 else c.Op(BOOL, "or", tuple(tests), span=e.span)
 
 

@@ -114,6 +114,17 @@ def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -
     return [lowered for group in groups for lowered in group]
 
 
+def apply_to_meant(actions: Iterable[c.Action], lower: Callable[[c.Action], T], use: Span, names: Names) -> list[T]:
+    """Like `apply_by_role`, without the actions that are shadowed in the file of `use`, or that shadow its own.
+
+    Handlers and faults are named after what they handle, so they are the same in every file.
+    """
+    fitting = apply_by_role(actions, lambda action: (action, lower(action)))
+    places = [action.span for action, _ in fitting if action.kind == "action"]
+    meant = names.imports.choose(declared_name(fitting[0][0]), places, use)
+    return [lowered for action, lowered in fitting if action.kind != "action" or action.span in meant]
+
+
 #: An entry of `fair A, B`, one action that it names, and that action's value for each quantified name.
 _Use = tuple[s.FairStep, c.Action, dict[str, c.Expr]]
 
@@ -123,7 +134,10 @@ def _lower_declaration(d: s.FairDecl, role: Role | None, out: Lowered) -> list[F
 
     A quantified name has one type, so actions that give it different types get a condition for each.
     """
-    uses = [apply_by_role(_find(step, role, out), partial(_build_use, step, role, out.names)) for step in d.steps]
+    uses = [
+        apply_to_meant(_find(step, role, out), partial(_build_use, step, role, out.names), d.span, out.names)
+        for step in d.steps
+    ]
     conditions = []
     for kinds in dict.fromkeys(map(_list_types, uses[0])):
         alike = [[use for use in of_step if _list_types(use) == kinds] for of_step in uses]

@@ -14,7 +14,7 @@ from pyspec.lang.core.action_names import declared_name, find_actions, find_role
 from pyspec.lang.core.scenarios import BodyPlace, StepArgument
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants
-from pyspec.lang.desugar.fairness import apply_by_role, parameters
+from pyspec.lang.desugar.fairness import apply_to_meant, parameters
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.access import qualified
@@ -43,7 +43,7 @@ def lower_step(step: s.ScenarioStep, out: Lowered) -> tuple[c.StepPattern, ...]:
     env = constant_env(out.names, "an argument in a scenario")
     call = step.action if isinstance(step.action, s.CallExpr) else s.CallExpr(step.action, (), span=step.span)
     actions, node = _find(call.func, out.actions, env)
-    return tuple(apply_by_role(actions, partial(_match, call, node, env)))
+    return tuple(apply_to_meant(actions, partial(_match, call, node, env), step.span, env.names))
 
 
 def _find(func: s.Expr, known: list[c.Action], env: Env) -> tuple[tuple[c.Action, ...], c.Expr | None]:

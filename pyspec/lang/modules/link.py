@@ -12,7 +12,7 @@ from itertools import chain
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.library import list_module_files
+from pyspec.base.library import home, list_module_files
 from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
@@ -24,8 +24,10 @@ from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, list_
 from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias, vocabulary
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.modules.scopes import Renaming
+from pyspec.lang.modules.shadowing import NameKey, follow_shadowing, locate_names, rename_shadowed
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
+from pyspec.lang.typing.import_graph import ImportGraph
 from pyspec.lang.typing.names import short
 
 #: Far above any written specification; it turns a log that was named by mistake into a short error.
@@ -45,6 +47,7 @@ class Linked:
     unimported_flaws: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
     unused_constants: frozenset[str] = dataclasses.field(default=frozenset(), kw_only=True)
     generic_patterns: dict[Span, set[str]] = dataclasses.field(default_factory=dict, kw_only=True, compare=False)
+    imports: ImportGraph = dataclasses.field(default_factory=ImportGraph, kw_only=True, compare=False)
     abstracts: tuple[Abstract, ...] = ()
     origin: Origin | None = None
     imported_models: tuple[s.ModelDecl, ...] = ()
@@ -59,12 +62,29 @@ class Files:
     unimported: dict[str, tuple[str, ...]] = dataclasses.field(default_factory=dict)
     unimported_flaws: list[str] = dataclasses.field(default_factory=list)
     generic_patterns: dict[Span, set[str]] = dataclasses.field(default_factory=dict)  # see `Names`
+    imports: ImportGraph = dataclasses.field(default_factory=ImportGraph)
+    prefixes: set[str] = dataclasses.field(default_factory=set)  # the aliases, and the names of refined protocols
+    shadowed: dict[Span, str] = dataclasses.field(default_factory=dict)  # the new name of each shadowed declaration
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
         file = self.texts.open(path, span)
         self.names.append(file.path)
         return file
+
+
+@dataclasses.dataclass(frozen=True)
+class _Imported:
+    """What a line `import` brings, before its arguments are put in and its names are changed."""
+
+    line: s.Import
+    header: s.Header
+    decls: tuple[s.Decl, ...]
+
+    @property
+    def is_of_library(self) -> bool:
+        """Whether the library has a file for this line. `pyspec new` makes copies, so the folder does not tell."""
+        return (home() / "specs" / Path(*self.line.path)).with_suffix(".pspec").is_file()
 
 
 def _nearest(path: Path) -> str | None:
@@ -148,7 +168,9 @@ def link_file(main: s.File, texts: Texts = DISK) -> Linked:
     unused = find_unused(main.path, decls, tuple(d for other in abstracts for d in other.decls))
     decls = tuple(d for d in decls if not any(d is law for law in unused.laws))
     files.unimported.update(unused.describe_laws())
-    linked = Linked(header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models)
+    linked = Linked(
+        header, header.doc or doc, decls, tuple(files.names), abstracts, imported_models=models, imports=files.imports
+    )
     linked = dataclasses.replace(linked, generic_patterns=files.generic_patterns, unused_constants=unused.constants)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
@@ -180,9 +202,10 @@ def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.De
     """Read the protocol that a `refines` names."""
     refined_path = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
     # What the refined protocol leaves out of its own imports was not asked of this one.
-    apart = dataclasses.replace(files, unimported={}, unimported_flaws=[])
+    apart = dataclasses.replace(files, unimported={}, unimported_flaws=[], shadowed={})
     other = _expand(files.open(refined_path, d.span), refined_path, apart, ())
     files.generic_patterns.update({span: set() for span in _list_binding_patterns(other)})  # a sort may become an enum
+    other = follow_shadowing(other, files.shadowed, {entry.name for entry in d.mapping})
     made = abstract(d, refined_path, other, decls)
     if made.quorums and not made.counts_majorities and _refines_majorities(other, apart, {refined_path}):
         return dataclasses.replace(made, counts_majorities=True)
@@ -214,18 +237,28 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     imports = [d for d in file.decls if isinstance(d, s.Import)]
     if not imports:
         return own
+    files.prefixes.update(d.alias for d in imports if d.alias)
+    files.prefixes.update(short(d.other) for d in own if isinstance(d, s.RefinesDecl))
+    opened = [_import(d, path, files, (*above, path.resolve()), own) for d in imports]
     parts: list[tuple[s.Decl, ...]] = []
-    is_protocol: list[bool] = []
-    for d in imports:
+    for imported in opened:
+        files.imports.add(file.path, imported.header.span.file)
         # The arguments are resolved in this file before they are put into the module, where a declaration of the same
         # name would capture them.
         here = closed((*_parameters_of(file), *own, *chain(*parts)))
-        part, kind = _import(d, path, files, (*above, path.resolve()), here, own)
-        parts.append(part)
-        is_protocol.append(kind != "module")
+        arguments = _match_arguments(imported.line, imported.header)
+        given = {name: here.expr(value) for name, value in arguments.items()}
+        if imported.line.alias:
+            parts.append(under_alias(imported.decls, imported.line.alias, given))
+        else:
+            parts.append(rename_shadowed(imported.decls, _name_shadowed(imported, opened, file, files), given))
+    is_protocol = [imported.header.kind != "module" for imported in opened]
     terminals.refuse_foreign_terminals(parts)
     links = behind_aliases(tuple(x for d, part in zip(imports, parts, strict=True) if d.alias for x in part), own)
     own = tuple(links.apply(d) for d in own) if links.uses else own
+    if files.shadowed:
+        prefixed = dataclasses.replace(behind_aliases(tuple(chain(*parts)), own), aliases=frozenset())
+        own = tuple(map(prefixed.apply, own))
     own, *plain = side_by_side([own, *(part for d, part in zip(imports, parts, strict=True) if not d.alias)])
     parts = [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
     own, parts = settle_networks(own, parts, is_protocol)
@@ -237,6 +270,33 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
         if not isinstance(d, s.Header | s.DocDecl)
     )
     return tuple(chain.from_iterable(in_order))
+
+
+def _name_shadowed(imported: _Imported, opened: list[_Imported], file: s.File, files: Files) -> dict[NameKey, str]:
+    """Choose a new name for each imported declaration that `file` shadows, and warn of it."""
+    header, _ = _find_header(file)
+    rivals: dict[NameKey, Span] = {}
+    # The library grows without its users, so it also yields to their other imports. Other imports are equals.
+    if imported.is_of_library:
+        for other in opened:
+            if not other.line.alias and not other.is_of_library:
+                rivals |= locate_names(other.decls)
+    if header is not None:
+        rivals |= {("value", param.name): param.span for param in header.params}
+    rivals |= locate_names(tuple(d for d in file.decls if d is not header))
+    places = locate_names(imported.decls)
+    prefix = imported.header.name
+    while prefix in files.prefixes or ("value", prefix) in rivals or ("value", prefix) in places:
+        prefix += "_"
+    new_names = {}
+    for key, place in places.items():
+        # A file that is imported twice does not shadow itself: its importers would each have their own state.
+        if key in rivals and rivals[key] != place:
+            _, name = key
+            new_names[key] = f"{prefix}.{name}"
+            files.shadowed[place] = new_names[key]
+            files.imports.warn(name, rivals[key], place, f"that one is called `{new_names[key]}` here")
+    return new_names
 
 
 def _refuse_repeated(file: s.File) -> None:
@@ -268,10 +328,8 @@ def find(d: s.Import, path: Path) -> Path:
     raise error("E0004", f"there is no module {'.'.join(d.path)}", d.span, closest(d.path[-1], names))
 
 
-def _import(
-    d: s.Import, path: Path, files: Files, above: tuple[Path, ...], here: Renaming, own: tuple[s.Decl, ...]
-) -> tuple[tuple[s.Decl, ...], str]:
-    """The declarations of an imported file, and its kind. `here` resolves the names in the arguments."""
+def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own: tuple[s.Decl, ...]) -> _Imported:
+    """Read an imported file, and keep the declarations that a file with the declarations `own` gets of it."""
     module_path = find(d, path)
     if module_path.resolve() in above:
         raise error("E0005", f"{module_path.name} imports itself", d.span)
@@ -287,7 +345,7 @@ def _import(
         off = (decl.name for decl in decls if isinstance(decl, s.FlawDecl) and decl.name not in flaws)
         files.unimported_flaws.extend(f"{name} of {header.name}" for name in off)
         behaviour = with_default_stated(_keep_behaviour(decls, flaws), header.span)
-        return (*behaviour, *_imported_models(decls, header.name)), header.kind
+        return _Imported(d, header, (*behaviour, *_imported_models(decls, header.name)))
     for scenario in (decl for decl in decls if isinstance(decl, s.ScenarioDecl)):
         raise error("E0560", "a module cannot have a scenario", scenario.span, "move it to the protocol")
     # Left in, the module's `terminal` would excuse deadlocks of the importer.
@@ -295,9 +353,10 @@ def _import(
         if ends := terminals.list_terminals(decls):
             files.unimported[header.name] = tuple(f"terminal {end.name}" for end in ends)
         decls = terminals.without_terminals(decls)
-    given = {name: here.expr(value) for name, value in _match_arguments(d, header).items()}
     if any(param.type is None for param in header.params):
-        written = {node.name for node in list_nodes(decls) if isinstance(node, s.Name)} - given.keys()
+        written = {node.name for node in list_nodes(decls) if isinstance(node, s.Name)} - {
+            p.name for p in header.params
+        }
         files.generic_patterns.update(dict.fromkeys(_list_binding_patterns(decls), written))
     # Added before the renaming, which resolves the type in the module's scope and puts the argument in.
     decls += tuple(
@@ -305,9 +364,7 @@ def _import(
         for param in header.params
         if param.type is not None
     )
-    if d.alias:
-        return under_alias(decls, d.alias, given), header.kind
-    return tuple(Renaming(given=given).apply(x) for x in decls) if given else decls, header.kind
+    return _Imported(d, header, decls)
 
 
 def _list_binding_patterns(module: tuple[s.Decl, ...]) -> list[Span]:

@@ -114,12 +114,13 @@ def _generated_actions(decls: Decls, alias: str) -> dict[str, str]:
         if isinstance(d, s.MessageDecl):
             full |= {f"{fault}_{d.name}": f"{fault}_{alias}.{d.name}" for fault in ("lose", "duplicate")}
         elif isinstance(d, s.RoleDecl):
-            for name in _list_generated(d):
+            for name in list_generated(d):
                 full |= _spell_action(d, name, alias)
     return full
 
 
-def _list_generated(role: s.RoleDecl) -> Iterator[str]:
+def list_generated(role: s.RoleDecl) -> Iterator[str]:
+    """Yield the names of the actions that desugaring may add to a role."""
     yield "crash"
     for item in role.items:
         if isinstance(item, s.RestartItem):

@@ -71,6 +71,9 @@ def _member(e: Member, env: Env, want: Want) -> c.Expr:
         raise error("E0203", f"{' and '.join(e.enums)} has no member `{e.name}`", e.span, closest(e.name, known))
     wanted = want.item if isinstance(want, t.Option) else want
     chosen = [holder for holder in holders if wanted is not None and same(holder[0], wanted)] or holders
+    own = [holder for holder in chosen if env.names.places[holder[0].name].file == e.span.file]
+    if len(chosen) > 1 and len(own) == 1 and env.names.imports.means_own_member.setdefault(e.span, False):
+        chosen = own
     if len(chosen) > 1:
         owners = " and ".join(kind.name for kind, _ in chosen)
         hint = f"write {short(chosen[0][0].name)}.{e.name}"

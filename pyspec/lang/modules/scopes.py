@@ -8,10 +8,11 @@ another file, so the traversal tracks the local names in scope.
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
@@ -95,6 +96,24 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     ModuleArgument: {"parameter": WORD, "type": WRITTEN_TYPE},
 }
 
+Namespace = Literal["value", "member", "action", "property", "model"]
+#: The fields whose names are not in the namespace "value", which types, messages, functions and flaws share.
+NAMESPACES: Final[Mapping[tuple[type, str], Namespace]] = {
+    (s.EnumDecl, "members"): "member",
+    (s.ActionDecl, "name"): "action",
+    (s.PropertyDecl, "name"): "property",
+    (s.PropertyDecl, "premises"): "property",
+    (s.LivenessDecl, "name"): "property",
+    (s.LivenessDecl, "assuming"): "property",
+    (s.ScenarioDecl, "name"): "property",
+    (s.FlawDecl, "violates"): "property",
+    (s.SettingDecl, "words"): "property",
+    (s.ModelDecl, "name"): "model",
+    (s.ModelDecl, "base"): "model",
+    (s.FlawDecl, "model"): "model",
+    (s.ScenarioDecl, "model"): "model",
+}
+
 #: The parts of a node in the order in which names come into scope, where that is not the order of its fields.
 ORDER: Final[Mapping[type[s.Node], tuple[str, ...]]] = {
     s.Binder: ("domain", "targets"),
@@ -130,6 +149,11 @@ class Renaming:
     unknown: Callable[[s.Name], None] | None = None  # called for a name that is neither declared nor local
     actions: Mapping[str, str] = field(default_factory=dict)
     action_names: frozenset[str] = frozenset()  # of all actions; they tell the two meanings of `taken` apart
+    namespaces: Mapping[Namespace, Mapping[str, str]] = field(default_factory=dict)  # each replaces `declared` there
+
+    def full_name(self, namespace: Namespace, name: str) -> str:
+        """The new name of a top-level declaration."""
+        return self.namespaces.get(namespace, self.declared).get(name, name)
 
     def apply(self, d: s.Decl) -> s.Decl:
         """A top-level declaration with its names replaced."""
@@ -164,7 +188,10 @@ class Renaming:
         for name in parts_of(kind):
             old = getattr(x, name)
             change = _CHANGES.get(kinds.get(name, ""), Renaming._visit)
-            changed[name] = old if old is None else change(self, old, inside)
+            renaming = self
+            if self.namespaces and (kind, name) in NAMESPACES:
+                renaming = Renaming(self.namespaces[NAMESPACES[kind, name]])
+            changed[name] = old if old is None else change(renaming, old, inside)
         return dataclasses.replace(x, **changed)
 
     def _keep(self, x: Any, here: Local) -> Any:
@@ -218,7 +245,11 @@ class Renaming:
         """`m[k]`, or a type: `map[K, V]`, `seq[T, 3]`."""
         holder = e.item.name if isinstance(e.item, s.Name) else ""
         if holder not in _CONTAINERS:
-            return self._parts(e, here)  # type: ignore[no-any-return]
+            e = self._parts(e, here)
+            if isinstance(e.item, Pool):  # `network.M[a, b]` is one queue, and no entry of a pool
+                network = s.Name("network", span=e.item.span)
+                return dataclasses.replace(e, item=s.Attr(network, e.item.message, span=e.item.span))
+            return e
         types = len(e.keys) if holder == "map" else 1
         keys = ((self._written_type if i < types else self._visit)(key, here) for i, key in enumerate(e.keys))
         return dataclasses.replace(e, keys=tuple(keys))
@@ -286,7 +317,7 @@ class Renaming:
         func = e.func
         if self._asks_about_an_action(e, here):
             return dataclasses.replace(e, args=tuple(self._action(argument, here) for argument in e.args))
-        func = self._callee(func, here)
+        func = self._callee(func, here - {dotted(func)})  # a field does not hide a function of another file
         keyed = isinstance(func, s.Name) and func.name in ("min", "max")
         args = self._visit(e.args, here)
         named = tuple(self._key(argument, here) for argument in e.named) if keyed else self._visit(e.named, here)
@@ -349,13 +380,25 @@ class Renaming:
         written = dotted(e) or ""
         if written in self.actions and f"action {written}" not in here and written.partition(".")[0] not in here:
             return s.Name(self.actions[written], span=e.span)
+        if isinstance(e, s.Attr):
+            if isinstance(e.item, s.Name) and e.item.name in self.aliases:
+                return e
+            e = dataclasses.replace(e, name=self._handler(e.name))
         if not isinstance(e, s.Name):
-            aliased = isinstance(e, s.Attr) and isinstance(e.item, s.Name) and e.item.name in self.aliases
-            return e if aliased else self._visit(e, here)
-        before, name = ("on_", e.name[3:]) if e.name.startswith("on_") and e.name not in self.declared else ("", e.name)
-        if f"action {name}" in here or name not in self.declared:
+            return self._visit(e, here)  # type: ignore[no-any-return]
+        if f"action {e.name}" in here:
             return e
-        return dataclasses.replace(e, name=before + self.declared[name])
+        return dataclasses.replace(e, name=self._handler(self.full_name("action", e.name)))
+
+    def _handler(self, name: str) -> str:
+        """Rename the message in `on_Ping` or `on_Ping_2`. Any other name stays."""
+        if not name.startswith("on_") or name in self.action_names:
+            return name
+        written = name.removeprefix("on_")
+        for message in (written, re.sub(r"_\d+$", "", written)):
+            if message in self.uses or message in self.declared:
+                return f"on_{self.full_name('value', message)}{written.removeprefix(message)}"
+        return name
 
     def _role(self, d: s.RoleDecl, here: Local) -> s.Decl:
         """Rename a role, with its items in scope."""

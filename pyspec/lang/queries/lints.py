@@ -20,11 +20,11 @@ def _warn(code: str, message: str, span: Span, hint: str | None = None) -> Diagn
 
 
 def lint(spec: c.Spec) -> list[Diagnostic]:
-    """Return the warnings for the main file, in source order. Imported files are not linted."""
+    """Return the warnings for the main file, in source order. In imported files only shadowing is reported."""
     found = [*_unread(spec), *_messages(spec), *_unused(spec), *_constant(spec), *_idle(spec), *_unclaimed(spec)]
     found += _unsigned(spec)
     main = spec.files[0] if spec.files else ""
-    here = [d for d in found if d.span.file == main]
+    here = [d for d in found if d.span.file == main] + list(spec.shadowings)
     return sorted(dict.fromkeys(here), key=lambda d: (d.span.line, d.span.column, d.code))
 
 

@@ -93,7 +93,7 @@ def _union_field(item: c.Expr, e: s.Attr, env: Env) -> c.Expr:
 
 def _node_field(item: c.Expr, e: s.Attr, env: Env) -> c.Expr:
     assert isinstance(item.type, t.Sort)
-    fields = env.names.fields_of(item.type.name)
+    fields = env.names.fields_of(item.type.name, e.span)
     if e.name in fields:
         return role_field(env, fields[e.name], item, e.span)
     raise _missing_field(item.type, list(fields), e)
@@ -263,7 +263,7 @@ def _method(e: s.CallExpr, func: s.Attr, env: Env, want: Want) -> c.Expr | None:
     if func.name == "with":
         return _with(item, e, env)
     if isinstance(item.type, t.Sort):
-        method = env.names.method(item.type.name, func.name)
+        method = env.names.method(item.type.name, func.name, func.span)
         if method is not None:
             return call_function(method, e, env, (item,))
     raise error("E0321", f"{article(item.type)} has no function `{func.name}`", func.span)

@@ -148,7 +148,7 @@ def _field_of_node(e: s.Attr, env: Env) -> _Target | None:
     item = infer(e.item, env)
     if not isinstance(item.type, t.Sort):
         return None
-    own = env.names.fields_of(item.type.name)
+    own = env.names.fields_of(item.type.name, e.span)
     if e.name not in own:
         raise error("E0316", f"a {item.type.name} has no field `{e.name}`", e.span, closest(e.name, own))
     var = env.names.vars[own[e.name]]

@@ -16,6 +16,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, same, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.builtins import BUILTINS
+from pyspec.lang.typing.import_graph import ImportGraph
 from pyspec.lang.typing.infer import check, domain, element_type
 from pyspec.lang.typing.names import FunctionSig, Message, Names, Role, short
 from pyspec.lang.typing.written_types import constant_env, param_types, resolve_type
@@ -253,8 +254,8 @@ def _role_item(item: s.Decl, role: Role, names: Names) -> None:
             _role_field(name, item, kind, role, names)
     elif isinstance(item, s.DefDecl):
         full = f"{role.name}.{item.name}"
-        role.functions[item.name] = full
         declare_function(item, names, full, role)
+        role.functions[item.name] = full
     elif isinstance(item, s.ProcedureDecl):
         role.procedures[item.name] = item
     elif isinstance(item, s.RestartItem):
@@ -271,9 +272,11 @@ def _role_field(name: s.Name, item: s.VarDecl, kind: t.Type, role: Role, names: 
             name.span,
             "a field cannot share its name with another declaration",
         )
-    other = names.fields_of(role.sort.name)
-    if name.name in other:
-        raise error("E0201", f"another role of {role.sort.name} has a field `{name.name}`", name.span)
+    for other in names.roles.values():
+        if other.sort == role.sort and name.name in other.fields:
+            place = names.vars[other.fields[name.name]].span
+            if not names.imports.note_shadowing(name.name, (name.span, place)):
+                raise error("E0201", f"another role of {role.sort.name} has a field `{name.name}`", name.span)
     full = f"{role.name}.{name.name}"
     role.fields[name.name] = full
     stable, ghost = item.storage in ("stable", "ghost"), item.storage == "ghost"
@@ -324,9 +327,9 @@ def _known(decls: tuple[s.Decl, ...]) -> tuple[s.Decl, ...]:
     return (*shared, *decls[at + 1 :])
 
 
-def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic]) -> Names:
+def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic], imports: ImportGraph | None = None) -> Names:
     """Build the symbol table. Errors are appended to `found`."""
-    names = Names()
+    names = Names(imports=imports or ImportGraph())
     functions = (d for d in decls if isinstance(d, s.DefDecl) and short(d.name) not in BUILTINS)
     names.undeclared = {d.name: partial(declare_function, d, names, d.name, None) for d in functions}
     decls = _known(decls)

@@ -11,6 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.text.messages import closest
+from pyspec.lang.typing.import_graph import ImportGraph
 
 
 def dotted_name(e: s.Expr) -> str | None:
@@ -115,6 +116,8 @@ class Names:
         None  # a hook that types expressions in place of `infer`; the editor uses it
     )
 
+    imports: ImportGraph = field(default_factory=ImportGraph)
+
     def declare(self, name: str, span: Span) -> None:
         """Record a declared name.
 
@@ -123,7 +126,9 @@ class Names:
         if name in self.places:
             first = self.places[name]
             note = (("first declared here", first),)
-            hint = None if first.file == span.file else "import the module under an alias: `import module as name`"
+            hint = (
+                None if first.file == span.file else "two imports declare it: rename one, or import a module with `as`"
+            )
             raise SpecError([Diagnostic("E0201", f"`{name}` is declared twice", span, hint, notes=note)])
         if short(name) in RESERVED:
             raise error("E0202", f"`{short(name)}` is a built-in name", span, "choose another name")
@@ -163,16 +168,23 @@ class Names:
             hint = f"this element is named in model `{where}` and is visible only there; declare a constant instead"
         return error("E0203", f"unknown {what} `{name}`", span, hint)
 
-    def fields_of(self, sort: str) -> dict[str, str]:
-        """Fields of all roles that nodes of this sort play: field -> state variable."""
-        return {f: v for role in self.roles.values() if role.sort.name == sort for f, v in role.fields.items()}
+    def fields_of(self, sort: str, use: Span = NOWHERE) -> dict[str, str]:
+        """Fields of all roles that nodes of this sort play, as the file of `use` sees them: field -> state variable."""
+        declared: dict[str, dict[Span, str]] = {}
+        for role in self.roles.values():
+            if role.sort.name == sort:
+                for name, var in role.fields.items():
+                    declared.setdefault(name, {})[self.vars[var].span] = var
+        return {name: places[self.imports.choose(name, list(places), use)[0]] for name, places in declared.items()}
 
-    def method(self, sort: str, name: str) -> str | None:
-        """The function that a role of this sort defines under this name."""
+    def method(self, sort: str, name: str, use: Span = NOWHERE) -> str | None:
+        """The function that a role of this sort defines under this name, as the file of `use` sees it."""
+        places: dict[Span, str] = {}
         for role in self.roles.values():
             if role.sort.name == sort and name in role.functions:
-                return role.functions[name]
-        return None
+                function = role.functions[name]
+                places.setdefault(self.functions[function].decl.span, function)
+        return next((places[place] for place in self.imports.choose(name, list(places), use)), None)
 
 
 @dataclass

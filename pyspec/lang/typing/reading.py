@@ -19,6 +19,8 @@ def _name(e: s.Name, env: Env, want: Want) -> c.Expr:
         return infer(found.init, env, want) if isinstance(found, Start) else found
     if env.role and name in env.role.fields:
         return role_field(env, env.role.fields[name], self_of(env, e.span), e.span)
+    if name in table.elements and table.elements[name] == value_of(want) and table.place_of(e) is None:
+        return c.Lit(table.elements[name], name, span=e.span)  # a model's own element shadows an imported name
     if name in table.vars:
         return state_var(env, name, e.span)
     if name in table.consts:
