@@ -22,7 +22,7 @@ from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, WRITTEN_OUT
-from pyspec.prove.dependencies import is_part, property_name
+from pyspec.prove.dependencies import property_name
 from pyspec.prove.models import discharge_ranges
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, folded, result_of
 
@@ -80,7 +80,7 @@ def _naming(result: ProofResult, action: str) -> ProofResult:
 
 def _with_claim(result: ProofResult, proofs: list[ObligationResult]) -> ProofResult:
     claim = PropertyProof(NAME, KIND, "proved", tuple(proofs) or (folded(NAME),))
-    used = {property_name(label) for proof in proofs for label in proof.core if is_part(label)}
+    used = {property_name(label) for proof in proofs for label in proof.rests_on}
     return replace(
         result,
         properties=(*result.properties, claim),

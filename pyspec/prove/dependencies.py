@@ -14,21 +14,16 @@ from pyspec.prove.result import ObligationResult, PropertyProof
 CYCLE = "a cycle"
 
 
-def is_part(label: str) -> bool:
-    """Whether a hypothesis is an invariant or lemma. All other labels contain a space."""
-    return " " not in label
-
-
 def resting(results: Iterable[ObligationResult]) -> set[str]:
     """The inductive conjuncts: all their obligations are proved, using only other inductive conjuncts."""
     everything = list(results)
     rests: dict[str, set[str]] = {}
     broken = circular(everything)
     for result in everything:
-        rests.setdefault(result.part, set()).update(filter(is_part, result.core))
+        rests.setdefault(result.part, set()).update(result.rests_on)
         if result.status != "proved":
             broken.add(result.part)
-    labels = {label for result in everything for label in result.core if is_part(label)} | set(rests)
+    labels = {label for result in everything for label in result.rests_on} | set(rests)
     while True:
         more = {label for label in labels - broken if rests.get(label, set()) & broken}
         if not more:
@@ -56,7 +51,7 @@ def circular(results: Iterable[ObligationResult]) -> set[str]:
     """The conjuncts whose truth or value is derived, in one state, from a cycle of such derivations."""
     left: dict[str, set[str]] = {}
     for result in filter(in_one_state, results):
-        left.setdefault(result.part, set()).update(filter(is_part, result.core))
+        left.setdefault(result.part, set()).update(result.rests_on)
     while founded := [label for label, used in left.items() if not used & left.keys()]:
         for label in founded:
             del left[label]
@@ -77,7 +72,7 @@ def used_properties(properties: Iterable[PropertyProof]) -> set[str]:
 
 
 def _rests_on(prop: PropertyProof) -> set[str]:
-    return {label for one in prop.obligations for label in one.core if is_part(label)}
+    return {label for result in prop.obligations for label in result.rests_on}
 
 
 def property_name(label: str) -> str:

@@ -48,7 +48,7 @@ from pyspec.prove.conditions.solve import (
 from pyspec.prove.counterexamples.finder import FLAWED as FLAWED
 from pyspec.prove.counterexamples.finder import Finder
 from pyspec.prove.counterexamples.induction import Cti, Target
-from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, is_part, resting, used_properties
+from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, resting, used_properties
 from pyspec.prove.models import discharge_ranges
 from pyspec.prove.quorums import discharge_quorums
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
@@ -188,7 +188,7 @@ class _Proof:
         results = [item.result for item in self.items]
         inductive = resting(results)
         defined = (one for one in results if one.kind == "defined")
-        safe = all(one.status == "proved" and set(filter(is_part, one.core)) <= inductive for one in defined)
+        safe = all(one.status == "proved" and one.rests_on <= inductive for one in defined)
         return safe and bool(results) and self.complete and not self.problem.unsupported
 
     def _in_turns(self) -> None:

@@ -29,7 +29,7 @@ from pyspec.prove.conditions.solve import LIKELY, QUICK
 from pyspec.prove.conditions.thresholds import law_of_sets, law_of_sizes, size_constant
 from pyspec.prove.counterexamples.sizes import resized
 from pyspec.prove.counterexamples.start import Question, without_steps
-from pyspec.prove.dependencies import is_part, property_name
+from pyspec.prove.dependencies import property_name
 from pyspec.prove.encoding.constants import byzantine_quorums, intersection_text, is_listed
 from pyspec.prove.encoding.logic import neg
 from pyspec.prove.models import collect_hypotheses, list_models, skip_model
@@ -160,7 +160,9 @@ def _with_claim(result: ProofResult, decl: core.ConstDecl, claim: PropertyProof,
 def _resting_on(axiom: str, properties: Sequence[PropertyProof]) -> set[str]:
     """The properties whose proofs use an axiom, directly or through other properties."""
     uses = {
-        prop.name: {property_name(label) if is_part(label) else label for one in prop.obligations for label in one.core}
+        prop.name: {
+            name for result in prop.obligations for name in (*result.granted, *map(property_name, result.rests_on))
+        }
         for prop in properties
     }
     resting = {axiom}

@@ -37,6 +37,12 @@ class ObligationResult:
     core: tuple[str, ...] = ()
     cached: bool = False
     script: str = field(default="", compare=False, repr=False)  # as SMT-LIB, with `Options.scripts`
+    granted: frozenset[str] = field(default=frozenset(), repr=False)  # the labels in `core` that need no proof
+
+    @property
+    def rests_on(self) -> set[str]:
+        """The hypotheses of its proof that need a proof themselves: conjuncts, and that evaluation succeeds."""
+        return set(self.core) - self.granted - {GOAL}
 
     @property
     def uses(self) -> tuple[str, ...]:
@@ -120,4 +126,5 @@ def result_of(one: Obligation, outcome: Outcome, script: str = "") -> Obligation
     """Combines an obligation and the solver's outcome."""
     label, name = (one.part.label, one.part.prop.name) if one.part else ("", "")
     said = (outcome.status, outcome.seconds, outcome.by, outcome.core, outcome.cached)
-    return ObligationResult(one.name, one.kind, one.action, label, name, *said, script)
+    granted = one.granted.intersection(outcome.core)
+    return ObligationResult(one.name, one.kind, one.action, label, name, *said, script, granted)

@@ -14,7 +14,7 @@ from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.prove.conditions.parts import EVALUATION, INDUCTIVE, STEPS
 from pyspec.prove.counterexamples.induction import Cti
-from pyspec.prove.dependencies import is_part, property_name, resting
+from pyspec.prove.dependencies import property_name, resting
 from pyspec.prove.result import Fate, ObligationResult, PropertyProof, Verdict, folded
 
 
@@ -34,7 +34,7 @@ def of_properties(
         own, cti, problem = tuple(one for one in results if one.prop == key), ctis.get(key), unsupported.get(key)
         if not own and complete and problem is None:
             own = (folded(key),)
-        weak = {label for one in own for label in one.core if is_part(label) and label not in sound}
+        weak = {label for result in own for label in result.rests_on if label not in sound}
         fate = _outcome(own, cti, problem, complete, bool(weak))
         others = sorted(label for label in weak if property_name(label) != key or not key)
         return PropertyProof(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from pyspec.base.diagnostics import SpecError
@@ -263,3 +265,12 @@ def test_a_model_that_lacks_a_set_is_no_counterexample():
     """The solver need not have a value for each set, so it can deny that the empty one is a subset."""
     text = "var held: set[0..2] = {}\ninvariant one: len(subsets(held)) == 1"
     assert prove(spec(text), options=OPTIONS).verdict != "refuted"
+
+
+def test_a_proof_rests_on_a_lemma_whatever_its_name():
+    text = "var x, y: bool = false\naction a: x = true\naction b: y = x\nlemma never: not x\ninvariant quiet: not y"
+    written = spec(text)
+    lemma, invariant = written.properties
+    renamed = replace(written, properties=(replace(lemma, name="never x"), invariant))
+    fates = {prop.name: prop.fate for prop in prove(renamed, options=OPTIONS).properties}
+    assert fates["quiet"] in ("depends", "refuted")

@@ -211,7 +211,9 @@ class Obligations:
     ) -> Obligation:
         named = [*self.encoder.opaque.definitions(), *self._axioms(kind, part), *given]
         kept = tuple((label, formula) for label, formula in named if formula is not True)
-        return Obligation(kind, action, part, kept, goal, span)
+        claimed = {EVALUATION, *(conjunct.label for conjunct in (*self.parts, *self.step_parts, *self.law_parts))}
+        granted = frozenset(label for label, _ in kept if label not in claimed)
+        return Obligation(kind, action, part, kept, goal, span, granted=granted)
 
     # -------------------------------------------------------------------------------------------- obligations
 

@@ -62,6 +62,8 @@ class Obligation:
     goal: Truth
     span: Span = NOWHERE
     subject: str = ""
+    #: The labels of the hypotheses that need no proof: axioms, types, assumptions and the step. Any other one does.
+    granted: frozenset[str] = frozenset()
 
     @property
     def name(self) -> str:
