@@ -23,6 +23,7 @@ from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
 from pyspec.lang.desugar.imported_models import type_imported_models
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
+    MAX_ERRORS,
     Lowered,
     check_premises,
     lower_action,
@@ -75,16 +76,14 @@ def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     names = declare(linked.decls, diagnostics, linked.imports)
     names.generic_patterns = linked.generic_patterns
     if diagnostics:
-        raise SpecError(list(dict.fromkeys(diagnostics))[:50])
+        raise SpecError(list(dict.fromkeys(diagnostics))[:MAX_ERRORS])
     out = lowered(linked.decls, names)
-    if out.found:
-        raise SpecError(out.found[:50])
+    out.raise_if_errors()
     settle(out)
     if linked.origin is None:  # TLA+ allows such a prime
         out.found.extend(idle_primes(out.functions, names))
     fairness = (*declared_fairness(linked.decls, out), *list_time_fairness(out))
-    if out.found:
-        raise SpecError(out.found[:50])
+    out.raise_if_errors()
     # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
     # variable, so it needs both to be final; and refinement uses the result.
     fairness = lower_byzantine(out, fairness, _list_observers(linked, out))
@@ -92,13 +91,11 @@ def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     expand_taken(out)
     for a in linked.abstracts:
         out.attempt(partial(refined, a, linked, out))
-    if out.found:
-        raise SpecError(out.found[:50])
+    out.raise_if_errors()
     models, flaws = models_of(linked, out)
     scenarios = () if out.found else lower_scenarios(linked.decls, out, conditions, models)
     out.found.extend(constant_calls(out.functions, names))
-    if out.found:
-        raise SpecError(out.found[:50])
+    out.raise_if_errors()
     spec = with_fairness(_assemble_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
     spec = replace(spec, scenarios=scenarios)
     check_ghosts(spec)

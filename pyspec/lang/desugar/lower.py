@@ -23,6 +23,9 @@ from pyspec.lang.typing.patterns import Lets, bind_fields, bind_pattern, conjunc
 from pyspec.lang.typing.reading import role_field
 from pyspec.lang.typing.written_types import constant_env, param_types, resolve_type
 
+#: More errors than this mostly follow from the first ones.
+MAX_ERRORS = 50
+
 
 @dataclass(frozen=True)
 class Delay:
@@ -62,6 +65,11 @@ class Lowered:
             run()
         except SpecError as wrong:
             self.found.extend(d for d in wrong.diagnostics if d not in self.found)
+
+    def raise_if_errors(self) -> None:
+        """Raise SpecError with the errors that were collected, if there are any."""
+        if self.found:
+            raise SpecError(self.found[:MAX_ERRORS])
 
 
 def op(name: str, type_: t.Type, span: Span, *args: c.Expr) -> c.Expr:
