@@ -24,7 +24,7 @@ from tests.metamorphic.questions import (
     Session,
     require_agreement,
 )
-from tests.metamorphic.rewrites import rename_state
+from tests.metamorphic.rewrites import rename_state, shadow_imported_names
 from tests.metamorphic.subjects import ANCHOR, Claim, Subject, render
 
 #: A proof that takes longer counts as not compared, so that load cannot fail the test.
@@ -246,6 +246,8 @@ def diff_rewritten(session: Session, question: Question) -> None:
     if result.newly_possible or result.no_longer_possible:
         if session.check(session.write(rewritten)).forges_by_steps != session.reference.forges_by_steps:
             raise NotCompared("the properties make forging a step in one version only")
+        if rewritten.shadows and re.search(r"\b(fifo|union|record)\b", "\n".join(rewritten.declarations)):
+            raise NotCompared("a value that shows a shadowed name is another value")
         raise Disagreement("`diff` finds a new or lost run after a rewrite")
     if result.exit_code == exits.WRONG or result.verdict == "unknown":
         raise NotCompared(f"diff: {result.verdict}")
@@ -254,7 +256,7 @@ def diff_rewritten(session: Session, question: Question) -> None:
 def diff_mutant(session: Session, question: Question) -> None:
     """`diff` does not exit 0 for a mutant that reaches other states, also if that is rewritten too."""
     # Without properties, only the comparison of runs can notice the mutant.
-    if rename_state in question.rewrites:
+    if {rename_state, shadow_imported_names} & set(question.rewrites):
         raise NotCompared("a renamed variable is in one version only, and is not compared")
     subject = session.subject.keep_claims(set())
     mutant = mutate_behaviour(subject, session.random)

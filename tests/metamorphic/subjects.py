@@ -100,7 +100,8 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
     else:
         files = {name: [f"protocol {name}", *declarations, *claims, *model]}
     if subject.shadows:
-        files[name] += declare_namesakes(subject.declarations, "\n".join([*files[name], *dict(subject.scales)]))
+        used = re.sub(rf"{name}_core\.\w+", "", "\n".join([*files[name], *dict(subject.scales)]))
+        files[name] += declare_namesakes(subject.declarations, used)
     texts = {f"{stem}.pspec": _fill_marks("\n".join(lines) + "\n", subject) for stem, lines in files.items()}
     return texts | subject.modules
 
