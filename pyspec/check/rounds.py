@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import NamedTuple, Protocol
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.interrupts import pass_on_interrupt
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.out_of_time import keep_counts
 from pyspec.model.instances.instance import Instance
@@ -62,6 +63,7 @@ class SearchRounds:
 
     def record(self, result: CheckResult) -> None:
         """Takes the result of a round, and prepares the next if one is needed."""
+        pass_on_interrupt(result.stopped_by)
         if self._rounds:
             result = _add_costs(self._rounds[-1].result, result)
         self.seconds = result.seconds

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check import driver
 from pyspec.check.mutation.mutants import mutants
 from pyspec.check.options import SearchOptions
@@ -116,7 +117,8 @@ class Coverage:
         for mutant in changed:
             share = SearchOptions(max_seconds=max_seconds / len(changed))
             try:
-                result = driver.search(instantiate(mutant.spec), share).result
+                with ending_at_interrupt():
+                    result = driver.search(instantiate(mutant.spec), share).result
             except SpecError:
                 continue
             violated = any(prop.verdict == "violated" for prop in result.properties) or result.error is not None

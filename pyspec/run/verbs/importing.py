@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.files import write_whole
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import diagnostics, outcomes
@@ -87,6 +88,7 @@ def import_tla(
     return ImportRun.conclude(checks, scope, out.text, report, specification=source.text, bounds_confirmed=confirmed)
 
 
+@ending_at_interrupt()
 def _tried(imported: Imported, max_states: int) -> tuple[bool, str]:
     """Searches with the guessed bounds, which widens them. Returns whether they are confirmed, and a line about it."""
     from pyspec.model.instances.instance import instantiate

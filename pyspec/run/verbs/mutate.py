@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from pyspec.base.deadline import refusing_after
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import outcomes
@@ -42,6 +43,7 @@ class MutateRun(Result):
 
 
 @failing_as(MutateRun)
+@ending_at_interrupt()
 def mutate(
     spec: PathLike,
     *,

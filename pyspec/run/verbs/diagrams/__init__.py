@@ -9,6 +9,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.files import write_whole
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
@@ -77,6 +78,7 @@ class Drawn:
         return {"protocol": self.protocol, "files": files, "notes": self.notes, **self.result.to_json()}
 
 
+@ending_at_interrupt()
 def draw(wanted: Wanted) -> Drawn:
     """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
     wanted = dataclasses.replace(wanted, spec=tla.fitted(wanted.spec, "roomy"))

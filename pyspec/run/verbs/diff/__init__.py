@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
 from pyspec.base.deadline import phase, refusing_after
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
@@ -68,6 +69,7 @@ class DiffRun(Result):
 
 
 @failing_as(DiffRun)
+@ending_at_interrupt()
 def diff(
     spec: PathLike,
     new: PathLike | None = None,

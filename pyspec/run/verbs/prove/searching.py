@@ -26,4 +26,6 @@ def search_for(seconds: float, request: Request, instance: Instance) -> CheckRes
             raise KeyboardInterrupt  # both engines then stop, and return what they have found
 
     result = execute(request, instance, stop_when_late)
+    if result.stopped_by == "interrupt" and until != math.inf:
+        raise KeyboardInterrupt  # the user's, which must end the proof too
     return replace(result, stopped_by="time") if until == math.inf and result.stopped_by else result

@@ -6,6 +6,7 @@ import os
 from dataclasses import dataclass, field
 from typing import Literal
 
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check.claims import BUDGETS
 from pyspec.check.scenario.scenarios import find_scenario
 from pyspec.check.walker import WalkError
@@ -49,6 +50,7 @@ class StoredRuns:
         self.runs.append(StoredRun(kind, name, doc, session))
 
 
+@ending_at_interrupt()
 def store_runs(path: str, choice: Choice, trace: PathLike | None = None, scenario: str | None = None) -> StoredRuns:
     """Searches for the runs of a specification. `scenario` is shown with the flaws of `choice`. Raises SpecError."""
     spec = runner.load(path)  # so that errors name the file as it was given
