@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from pyspec.base.diagnostics import error
-from pyspec.base.files import write_whole
+from pyspec.base.files import write_all
 from pyspec.base.source import Span
 from pyspec.check.testgen.encoding import FORM, GENERATOR
 
@@ -44,11 +44,7 @@ def _read_meta(path: Path) -> dict[str, object]:
 
 
 def replace_runs(folder: Path, protocol: str, texts: Iterable[str]) -> int:
-    """Removes the earlier runs, and writes these. Returns how many were removed. Raises SpecError or OSError."""
+    """Replaces the earlier runs, and returns their number. Raises SpecError or OSError, and then changes nothing."""
     earlier = list_saved_runs(folder, protocol)
-    # The old ones go first, so that an interrupt cannot leave runs of two versions of the model.
-    for path in earlier:
-        path.unlink()
-    for number, text in enumerate(texts, 1):
-        write_whole(folder / f"run-{number:05}.itf.json", text)
+    write_all(((folder / f"run-{number:05}.itf.json", text) for number, text in enumerate(texts, 1)), earlier)
     return len(earlier)

@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from pyspec.base.diagnostics import error
-from pyspec.base.files import write_whole
+from pyspec.base.files import write_all
 from pyspec.base.library import home
 from pyspec.cli.output.console import make_console
 from pyspec.run.reports import exits
@@ -54,8 +54,7 @@ def command(name: str, source: str | None) -> int:
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
         raise click.UsageError(f"{', '.join(taken)} already exists; nothing was written")
-    for file, text in files.items():
-        write_whole(file, text)
+    write_all((Path(file), text) for file, text in files.items())
     console = make_console()
     console.print(plain("wrote " + ", ".join(files)))
     console.print(plain(f"now: pyspec check {name}.pspec"))

@@ -9,7 +9,7 @@ import zlib
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.files import write_whole
+from pyspec.base.files import write_all
 from pyspec.base.source import Span
 from pyspec.tla.export.files import Export, file_names, scenario_prefix
 
@@ -35,11 +35,8 @@ def write(export: Export, folder: Path, force: bool = False) -> list[Path]:
     if precious:
         message, hint = "exists, and is not as an export wrote it", "choose another folder, or give --force"
         raise SpecError([Diagnostic("E0042", f"{path.name} {message}", Span(str(path)), hint) for path in precious])
-    for path in paths:
-        content = export.files[path.name].encode()
-        write_whole(path, content + _last_line(content))
+    contents = {path: export.files[path.name].encode() for path in paths}
     scenarios = (path.name for path in folder.glob(f"{scenario_prefix(export.module)}*") if path.suffix in _SUFFIXES)
-    for name in (*file_names(export.module), *scenarios):
-        if name not in export.files and _is_untouched(folder / name):
-            (folder / name).unlink()
+    earlier = [folder / name for name in (*file_names(export.module), *scenarios) if _is_untouched(folder / name)]
+    write_all(((path, content + _last_line(content)) for path, content in contents.items()), earlier)
     return paths

@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
+from pyspec.base.files import write_whole
 from pyspec.base.scope import VerdictScope
 from pyspec.refine import saving, unevaluated
 from pyspec.refine.loading import reference
@@ -93,8 +94,7 @@ def publish(
     """Writes the text, saves the regression test, and returns the result."""
     Transcript(on_line).print(conclusion.text)
     if conclusion.test is not None and save is not None:
-        Path(save).parent.mkdir(parents=True, exist_ok=True)
-        Path(save).write_text(conclusion.test, encoding="utf-8")
+        write_whole(Path(save), conclusion.test)
         on_progress(f"saved as {save}")
     data = conclusion.data
     outcome = Outcome(

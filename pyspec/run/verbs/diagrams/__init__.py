@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.files import write_whole
+from pyspec.base.files import write_all
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
@@ -104,11 +104,11 @@ def _draw(wanted: Wanted) -> Drawn:
             "E0806", f"{len(pictures)} diagrams do not fit into one file: {names}", hint="name a folder with -o"
         )
     ready = [(path, picture, content) for picture in pictures for path, content in _contents(picture, wanted, drawn)]
+    if not wanted.check:
+        write_all((path, content) for path, _, content in ready)
     for path, picture, content in ready:
         if wanted.check:
             drawn.status[str(path)] = _status(path, content)
-        else:
-            write_whole(path, content)
         drawn.files.append((str(path), picture.title))
         drawn.notes += [f"{path}: {note}" for note in print_notes(picture, form_of(path))]
     if wanted.check and wanted.all_to is not None:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
+from pyspec.base.files import write_all
 from pyspec.base.words import plural
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.verbs.prove.schema import ProofReport
@@ -62,22 +63,20 @@ def add_recheck(report: ProofReport, results: Sequence[ObligationResult], outcom
 def export(report: ProofReport, results: Sequence[ObligationResult], folder: Path) -> None:
     """Writes the scripts and their index, in place of those of an earlier export."""
     entries = []
+    files = {}
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for old in folder.iterdir():
-            if old.name == INDEX or SCRIPT.fullmatch(old.name):
-                old.unlink()
         for number, (entry, one) in enumerate(zip(report["obligations"], results, strict=True), 1):
             name = f"{number:04}-{re.sub('[^A-Za-z0-9_]+', '-', one.name)[:80]}.smt2" if one.script else None
             if name:
-                (folder / name).write_text(one.script, encoding="utf-8")
+                files[folder / name] = one.script
             kept = {key: value for key, value in entry.items() if key not in ("seconds", "cached")}
             entries.append({"file": name, "conjunct": one.part, **kept})
         properties = [
             {"name": prop["name"], "kind": prop["kind"], "verdict": prop["verdict"]} for prop in report["properties"]
         ]
         index = {"form": FORM, **{key: report.get(key) for key in SUMMARY}, "properties": properties}
-        (folder / INDEX).write_text(json.dumps(index | {"obligations": entries}, indent=1) + "\n", encoding="utf-8")
+        files[folder / INDEX] = json.dumps(index | {"obligations": entries}, indent=1) + "\n"
+        write_all(files.items(), [old for old in folder.glob("*") if SCRIPT.fullmatch(old.name)])
     except OSError as wrong:
         raise error("E0886", f"cannot export to {folder}: {wrong.strerror}") from None
     report["exported"] = {"folder": str(folder), "files": sum(entry["file"] is not None for entry in entries)}

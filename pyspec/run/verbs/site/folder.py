@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.files import write_whole
+from pyspec.base.files import write_all
 from pyspec.base.source import Span
 
 LIST = "pyspec-site.json"
@@ -31,13 +31,10 @@ def write_site(files: Mapping[str, bytes], folder: Path) -> list[Path]:
     obstacles = dict.fromkeys(filter(None, (_find_obstacle(folder, name, either[name]) for name in files)))
     if obstacles:
         raise SpecError([_refuse(path) for path in obstacles])
-    _write_list(folder / LIST, either)  # so that an interrupted run can be repeated
-    for name, content in files.items():
-        write_whole(folder / name, content)
-    for name in earlier.keys() - files.keys():
-        if _find_obstacle(folder, name, earlier[name]) is None:
-            (folder / name).unlink(missing_ok=True)
-    _write_list(folder / LIST, listed)
+    obsolete = [folder / name for name in earlier if _find_obstacle(folder, name, earlier[name]) is None]
+    # The list is removed last and written first, so that a run that is killed in between can be repeated.
+    contents = {LIST: (json.dumps({"form": FORM, "files": listed}, indent=1) + "\n").encode(), **files}
+    write_all(((folder / name, content) for name, content in contents.items()), obsolete)
     return [folder / name for name in files]
 
 
@@ -72,7 +69,3 @@ def _read_list(path: Path) -> dict[str, list[str]]:
     if not is_valid or any(Path(name).is_absolute() or ".." in Path(name).parts for name in listed):
         raise SpecError([_refuse(path)])
     return listed
-
-
-def _write_list(path: Path, listed: Mapping[str, list[str]]) -> None:
-    write_whole(path, json.dumps({"form": FORM, "files": listed}, indent=1) + "\n")
