@@ -44,6 +44,19 @@ def in_folders() -> dict[str, str]:
     return {path.stem: f"{path.parent.name}/{path.stem}" for path in paths}
 
 
+def name_in_library(file: str) -> str | None:
+    """The name for which `find` gives this path, such as `raft` or `lib/logs`; None for any other path."""
+    specs = home() / "specs"
+    if Path(file).suffix == ".pspec" and Path(file).is_relative_to(specs):
+        return Path(file).relative_to(specs).with_suffix("").as_posix()
+    return None
+
+
+def is_installed() -> bool:
+    """Whether the library lies inside the package, and not in a checkout."""
+    return home() != _PACKAGE.parent
+
+
 def find(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
     """The path for a path or a library name. An existing file wins over the library; so does a folder, if `folders`."""
     name = os.fspath(spec)

@@ -124,3 +124,70 @@ def test_a_budget_that_runs_out_leaves_the_other_verdicts(folder: Path) -> None:
 def test_wrong_budgets(folder: Path, given: str, said: str) -> None:
     done = CliRunner().invoke(cli, ["check", "steps.pspec", "--budget", given])
     assert done.exit_code == 2 and said in done.output
+
+
+def edit(path: Path, old: str, new: str) -> None:
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+GAINED = """const EXTRA: bool = false
+flaw leaps violates small
+action leap:
+    when EXTRA or leaps
+    x = 4
+invariant natural: x >= 0
+reachable one: x == 1
+scenario climbs:
+    up
+"""
+
+
+def test_what_was_gained_without_effect_passes_and_an_update_records_it(folder: Path) -> None:
+    check("--flaws", "--update-snapshot")
+    edit(folder / "steps.pspec", "model ci", GAINED + "model ci")
+    assert check("--flaws").return_value == 0
+    check("--flaws", "--update-snapshot")
+    assert "scenario climbs: holds" in (folder / "counts.txt").read_text()
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("  depth", "  invariant lost: holds\n  depth"),
+        ("  depth", "  law lost: holds\n  depth"),
+        ("  depth", "  action lost: 0\n  depth"),
+        ("  action up: 3\n", ""),
+        ("  states: 4\n", ""),
+        ("small: holds", "small: violated"),
+        ("holds, 3 steps", "holds, 2 steps"),
+        ("N = 2", "N = 3"),
+        ("model ci", "model other"),
+    ],
+)
+def test_any_other_difference_fails(folder: Path, old: str, new: str) -> None:
+    edit(folder / "steps.pspec", "model ci", "const M: int = 1\nconst N: int = 2\nmodel ci")
+    check("--update-snapshot")
+    edit(folder / "counts.txt", old, new)
+    assert check().return_value == 1
+
+
+def test_the_laws_of_the_library_may_have_left_an_importer(folder: Path) -> None:
+    edit(folder / "steps.pspec", "var x", "import lib.dotted(bool, bool, 1)\nvar x")
+    check("--update-snapshot")
+    edit(folder / "counts.txt", "  depth", "  law commutative: holds\n  depth")
+    assert check().return_value == 0
+
+
+@pytest.mark.parametrize(
+    "heading", ["fenced_lock", "/other/lib/pyspec/bundled/specs/fenced_lock.pspec", "/gone/specs/fenced_lock.pspec"]
+)
+def test_a_specification_of_the_library_is_known_by_its_name(folder: Path, heading: str) -> None:
+    check("fenced_lock", "--update-snapshot")
+    written = (folder / "counts.txt").read_text()
+    edit(folder / "counts.txt", "\nfenced_lock, model ci", f"\n{heading}, model ci")
+    assert check("fenced_lock").return_value == check().return_value == 0
+    check("fenced_lock", "--update-snapshot")
+    assert (folder / "counts.txt").read_text() == written
+    edit(folder / "counts.txt", "\nfenced_lock, model ci", f"\n{heading}, model ci\n  states: 1")
+    assert check("fenced_lock").return_value == 1

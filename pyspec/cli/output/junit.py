@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.paths import shown
+from pyspec.run.reports.paths import name_portably
 
 #: Characters that XML 1.0 cannot hold.
 _NOT_XML = {c: "?" for c in (*range(32), 0xFFFE, 0xFFFF) if c not in (9, 10, 13)}
@@ -25,7 +25,7 @@ def junit(found: Sequence[Outcome]) -> str:
     failures = str(sum(bool(o.problem) for o in found))
     root = ET.Element("testsuites", name="pyspec", tests=str(len(found)), failures=failures)
     for (name, spec), cases in suites.items():
-        _suite(root, _xml(f"{name} ({shown(spec)})" if uses[name] > 1 else name), cases)
+        _suite(root, _xml(f"{name} ({name_portably(spec)})" if uses[name] > 1 else name), cases)
     ET.indent(root)
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ET.tostring(root, encoding="unicode") + "\n"
 
@@ -43,7 +43,7 @@ def _suite(root: ET.Element, name: str, cases: Sequence[Outcome]) -> None:
             ET.SubElement(case, "skipped", message=_xml(o.skipped))
         if o.problem:
             failure = ET.SubElement(case, "failure", message=_xml(o.problem), type=o.code or "failure")
-            failure.text = _xml(f"{shown(o.file)}:{o.line}\n{o.story}" if o.file else o.story)
+            failure.text = _xml(f"{name_portably(o.file)}:{o.line}\n{o.story}" if o.file else o.story)
 
 
 def _xml(text: str) -> str:

@@ -8,6 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.library import home, is_installed, name_in_library
+
 #: Parts of a report that hold the user's values and no path.
 _TRACES = ("trace", "error_trace")
 
@@ -16,6 +18,22 @@ def shown(file: str) -> str:
     """Returns a file name for display: relative to the working directory, if it is inside."""
     path = Path(os.path.abspath(file))
     return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else Path(file).as_posix()
+
+
+def name_portably(file: str) -> str:
+    """Like `shown`, for a report that is read elsewhere: a file of the library has its name instead of its path.
+
+    In a checkout of pyspec, the library's files are those of the working directory, and keep their paths.
+    """
+    if is_installed() or os.path.isabs(shown(file)):
+        return name_in_library(file) or shown(file)
+    return shown(file)
+
+
+def locate_library(report: Mapping[str, Any]) -> dict[str, Any]:
+    """Undoes `name_portably` in a report, with the library of this installation."""
+    paths = {name_in_library(str(path)): str(path) for path in (home() / "specs").rglob("*.pspec")}
+    return renamed(report, {name: path for name, path in paths.items() if name and not os.path.isfile(name)})
 
 
 def in_repository(file: str) -> str:
@@ -34,7 +52,7 @@ def in_repository(file: str) -> str:
 
 
 def renamed(report: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, Any]:
-    """Renames files in a report: in the fields `file` and `files`, and as `FILE:LINE` in messages."""
+    """Renames files in a report: in the fields `file`, `files` and `spec`, and as `FILE:LINE` in messages."""
     either = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
     place = re.compile(rf"(?<![^\s(])({either})(?=:\d)")
 
@@ -45,6 +63,8 @@ def renamed(report: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, An
             return [change(key, inner) for inner in value]
         if not isinstance(value, str) or not names:
             return value
-        return names.get(value, value) if key in ("file", "files") else place.sub(lambda m: names[m[1]], value)
+        if key in ("file", "files", "spec"):
+            return names.get(value, value)
+        return place.sub(lambda match: names[match[1]], value)
 
     return {key: change(key, value) for key, value in report.items()}

@@ -1,18 +1,20 @@
 """Snapshots: the counts and verdicts of every model, in one text file that is committed.
 
 A change that shrinks the state space, such as a guard that is too strong, violates no invariant. The snapshot shows it
-to the reviewer as a diff.
+to the reviewer as a diff. A specification that only grew still matches, since the library grows without its users.
 """
 
 from __future__ import annotations
 
 import difflib
+import os
 import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
+from pyspec.base.library import find, home, name_in_library
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, lines_of, read_text
 from pyspec.run.reports.report import is_complete, only_searched
@@ -21,6 +23,9 @@ from pyspec.run.reports.schema import FlawGroup, FlawReport, ModelReport, Report
 HEAD = "# Counts and verdicts of searches, for review. Written by `pyspec check ... --snapshot FILE --update-snapshot`."
 FORM = 1  #: the format version; a newer file has a line such as `# form 2`
 Sections = dict[str, list[str]]
+_CONSTANTS = "  constants: "
+#: The lines that a section may gain: a property that holds, an action that never fires, and a flaw that is caught.
+_HARMLESS = re.compile(r"  \w+ .+: holds(, \d+ steps)?|  action .+: 0|  \S+ \(model .+\): violates .+")
 
 
 def sections(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup]) -> Sections:
@@ -48,12 +53,16 @@ def title(report: Report) -> str:
 
 
 def _file(name: str) -> str:
-    return Path(name).as_posix()
+    return name_in_library(name) or Path(name).as_posix()
+
+
+def _file_of(heading: str) -> str:
+    return heading.rpartition(", ")[0]
 
 
 def _lines(report: Report) -> Iterable[str]:
     if report.get("constants"):
-        yield f"  constants: {report['constants']}"
+        yield f"{_CONSTANTS}{report['constants']}"
     kind = f" up to symmetry of {', '.join(report['symmetry'])}" if report["symmetry"] else ""
     yield f"  states: {report['distinct']:,}{kind}"
     yield f"  generated: {report['generated']:,}"
@@ -107,7 +116,7 @@ def write(found: Sections) -> str:
 
 def merged(old: Sections, new: Sections) -> Sections:
     """Updates the old sections with the new ones, and drops those of deleted files."""
-    kept = {name: lines for name, lines in old.items() if Path(name.rpartition(", ")[0]).exists()}
+    kept = {name: lines for name, lines in old.items() if Path(find(_file_of(name))).exists()}
     return {**kept, **new}
 
 
@@ -128,9 +137,64 @@ def compare(path: str, reports: Sequence[ModelReport], flawed: Sequence[FlawGrou
 
     Raises OSError or SpecError if the file cannot be read or written. A file that does not exist is an empty snapshot.
     """
-    old = parse(read(path)) if Path(path).exists() else {}
+    stored = parse(read(path)) if Path(path).exists() else {}
     new = sections(reports, flawed)
-    found = drift(path, old, new)
-    if update and found:
+    old = {heading if heading in new else _update_heading(heading): lines for heading, lines in stored.items()}
+    if not update:
+        return drift(path, _accept_growth(old, new, reports), new)
+    found = drift(path, stored, new)
+    if found:
         write_whole(path, write(merged(old, new)))
     return found
+
+
+def _update_heading(heading: str) -> str:
+    """Names a specification of the library in a heading that has its path in some installation, as up to 0.3.0."""
+    file = _file_of(heading)
+    written = re.fullmatch(r"(/.*)/specs/(.+)\.pspec", file)
+    if written is None or not (home() / "specs" / f"{written[2]}.pspec").is_file():
+        return heading
+    root = Path(written[1])
+    may_be_checkout = os.path.isdir(root / "pyspec/base") or not os.path.exists(root)
+    if root.match("pyspec/bundled") or may_be_checkout:
+        return written[2] + heading.removeprefix(file)
+    return heading
+
+
+def _accept_growth(old: Sections, new: Sections, reports: Sequence[ModelReport]) -> Sections:
+    """The old sections, with the new ones in place of those whose counts and verdicts they repeat."""
+    accepted = dict(old)
+    files = {title(report): report.get("files", ()) for report in only_searched(reports)}
+    compared = {_file_of(heading) for heading in old.keys() & new.keys()}
+    for heading, lines in new.items():
+        file = _file_of(heading)
+        if heading in old:
+            if _has_only_grown(old[heading], lines, files.get(heading, ())):
+                accepted[heading] = lines
+        elif heading in files and file in compared and name_in_library(find(file, folders=False)):
+            accepted[heading] = lines  # a pattern such as `ci*` matches a model that the library gained
+    return accepted
+
+
+def _has_only_grown(old: list[str], new: list[str], files: Iterable[str]) -> bool:
+    old_constants = _read_constants(old)
+    if any(old_constants.get(name, value) != value for name, value in _read_constants(new).items()):
+        return False
+    changed = {line for line in set(old) ^ set(new) if not line.startswith(_CONSTANTS)}
+    lost = changed.intersection(old)
+    if lost and not lost <= _select_library_laws(lost, files):
+        return False
+    return all(_HARMLESS.fullmatch(line) for line in changed - lost)
+
+
+def _read_constants(lines: list[str]) -> dict[str, str]:
+    listed = "".join(line.removeprefix(_CONSTANTS) for line in lines if line.startswith(_CONSTANTS))
+    settings = (setting.partition(" = ") for setting in re.split(r", (?=[\w.]+ = )", listed))
+    return {name: value for name, _, value in settings}
+
+
+def _select_library_laws(lines: set[str], files: Iterable[str]) -> set[str]:
+    """The lines about laws of the library's modules, which earlier versions checked in every importer."""
+    modules = [file for file in files if Path(file).parent == home() / "specs" / "lib"]
+    laws = {name for module in modules for name in re.findall(r"(?m)^law (\w+)", read_text(module))}
+    return {line for line in lines if (law := re.fullmatch(r"  law (\w+\.)*(\w+): holds", line)) and law[2] in laws}

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from pyspec.base.program import identity
-from pyspec.run.reports.paths import renamed, shown
+from pyspec.run.reports.paths import name_portably, renamed
 from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.sources import resolve
 
@@ -51,9 +51,9 @@ class Shard:
 
 
 def _in_order(paths: Sequence[str]) -> list[str]:
-    return sorted(paths, key=lambda path: (Path(path).name, shown(path)))
+    return sorted(paths, key=lambda path: (Path(path).name, name_portably(path)))
 
 
 def portable(report: Mapping[str, object], paths: Sequence[str]) -> JsonObject:
     """Makes a report's paths relative to the working directory, so that another checkout can merge it."""
-    return renamed(report, {file: shown(file) for path in paths for file in resolve(path).files})
+    return renamed(report, {file: name_portably(file) for path in paths for file in resolve(path).files})

@@ -18,6 +18,7 @@ from pyspec.base.source import Span
 from pyspec.base.text import read_text
 from pyspec.run.reports import diagnostics, exits, outcomes, story, summary, table
 from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.paths import locate_library
 from pyspec.run.reports.schema import ModelReport
 from pyspec.run.reports.scope import join_reports, write_scope, write_summary
 from pyspec.run.reports.text import OnLine, Transcript, plain
@@ -68,7 +69,9 @@ def _read_shard(file: str) -> ShardJson:
         raise UnusableInput(f"{file} is not a report of `--shard K/N --json`: did its job finish?") from None
     if form != FORM:
         raise UnusableInput(f"a later version of pyspec wrote {file}")
-    return shard
+    if shard["shard"].get("command") == "campaign":  # it names protocols, and no files
+        return shard
+    return locate_library(shard)
 
 
 def _require_each_once(labels: Sequence[dict[str, Any]]) -> None:

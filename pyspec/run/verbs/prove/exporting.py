@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_all
+from pyspec.base.library import name_in_library
 from pyspec.base.words import plural
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.verbs.prove.schema import ProofReport
@@ -75,6 +76,7 @@ def export(report: ProofReport, results: Sequence[ObligationResult], folder: Pat
             {"name": prop["name"], "kind": prop["kind"], "verdict": prop["verdict"]} for prop in report["properties"]
         ]
         index = {"form": FORM, **{key: report.get(key) for key in SUMMARY}, "properties": properties}
+        index["file"] = name_in_library(report["file"]) or report["file"]
         files[folder / INDEX] = json.dumps(index | {"obligations": entries}, indent=1) + "\n"
         write_all(files.items(), [old for old in folder.glob("*") if SCRIPT.fullmatch(old.name)])
     except OSError as wrong:
