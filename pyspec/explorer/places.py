@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import zlib
 from dataclasses import dataclass
+from itertools import chain, combinations, islice
 from urllib.parse import parse_qsl, urlencode
 
 from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
+from pyspec.model.data.state import State
 
 #: The format version (docs/formats.md). Later ones state it, as in `v=2`.
 FORM = 1
+#: How many sets of variables `find_gained` tries. Each has a chance of 1 in 2**32 to match by accident.
+MAX_GUESSES = 20_000
 
 
 @dataclass(frozen=True)
@@ -50,3 +54,16 @@ def place_of(text: str) -> Place:
 def fingerprint(state: object) -> str:
     """A short checksum of a state that is the same in every process."""
     return f"{zlib.crc32(str(state).encode(errors='replace')):08x}"
+
+
+def find_gained(state: State, check: str) -> tuple[str, ...] | None:
+    """The fewest variables without which a state has this fingerprint; None if no such variables are found.
+
+    A link does not list its variables, and the specification may have gained some since it was made.
+    """
+    rows = {name: f"{name} = {value}" for name, value in state.rows()}
+    guesses = chain.from_iterable(combinations(rows, count) for count in range(1, len(rows)))
+    for gained in islice(guesses, MAX_GUESSES):
+        if fingerprint("\n".join(row for name, row in rows.items() if name not in gained)) == check:
+            return gained
+    return None

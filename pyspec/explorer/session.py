@@ -29,7 +29,7 @@ from pyspec.draw.outdated import open_trace
 from pyspec.draw.saved import Saved, read_json, traces_in
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.logs import follow_log
-from pyspec.explorer.places import Place, fingerprint, place_of
+from pyspec.explorer.places import Place, find_gained, fingerprint, place_of
 from pyspec.explorer.searching import Searcher
 from pyspec.explorer.unfolding import Unfolding
 from pyspec.lang import core
@@ -336,7 +336,10 @@ class Session:
         path.along(list(wanted.numbers))
         self._enter(path, wanted.choice)
         if wanted.check and wanted.check != fingerprint(path.state):
-            self.said = "the specification has changed since this position was saved: this is a different state"
+            if gained := find_gained(path.state, wanted.check):
+                self.said = f"this position was saved without {', '.join(gained)}; the rest is as it was"
+            else:
+                self.said = "the specification has changed since this position was saved: this is a different state"
         return self
 
     def mark(self, name: str) -> Self:
