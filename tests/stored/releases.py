@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import tarfile
+from collections.abc import Sequence
 from io import BytesIO
 from pathlib import Path
 
@@ -13,12 +14,13 @@ from pyspec.runtime.processes import cluster
 from tests.impl.live import Live
 
 FIRST, SECOND = "419b15f", "f3dd30c"
+RELEASES = (FIRST, SECOND, "9029895e", "3b0d4e04")
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def checkout(release: str, folder: Path) -> Path:
+def checkout(release: str, folder: Path, parts: Sequence[str] = ("impl", "pyspec")) -> Path:
     """Unpack a release's source into a folder. Skips the test if the history does not have it."""
-    done = subprocess.run(["git", "archive", release, "impl", "pyspec"], cwd=ROOT, capture_output=True, check=False)
+    done = subprocess.run(["git", "archive", release, *parts], cwd=ROOT, capture_output=True, check=False)
     if done.returncode:
         pytest.skip(f"the history with {release} is not here: {done.stderr.decode().strip()}")
     with tarfile.open(fileobj=BytesIO(done.stdout)) as archive:

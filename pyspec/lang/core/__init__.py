@@ -136,6 +136,12 @@ class Action:
     #: "tick", "elapse", "timeout", or "expiry" for the timeout of a timer without a handler. No engine reads it.
     timing: str | None = field(default=None, compare=False, repr=False, kw_only=True)
 
+    def __post_init__(self) -> None:
+        given: object = self.restarts
+        if isinstance(given, Span):  # earlier releases had `span` in this position
+            object.__setattr__(self, "span", given)
+            object.__setattr__(self, "restarts", False)
+
 
 @tree_node
 class Function:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import html
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
-from typing import Literal
+from functools import wraps
+from typing import Any, Literal, TypeVar
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.expectation import Expectation
@@ -52,6 +53,28 @@ class Assessment:
     scope: VerdictScope = field(default_factory=VerdictScope)
 
 
+_Class = TypeVar("_Class")
+
+
+def _accept_earlier_order(cls: type[_Class]) -> type[_Class]:
+    """Lets the constructor also take its arguments in the order of the releases that had no `guided`."""
+    construct: Callable[..., None] = cls.__init__
+    names = vars(cls)["__match_args__"]
+    guided = names.index("guided")
+    partial = names.index("partial")
+
+    @wraps(construct)
+    def construct_either(self: _Class, /, *args: Any, **named: Any) -> None:
+        # Then the number `beyond` stands where the flag `partial` does now. A shorter call fits both orders.
+        if len(args) > partial and type(args[partial]) is int:
+            args = (*args[:guided], False, *args[guided:])
+        construct(self, *args, **named)
+
+    cls.__init__ = construct_either  # type: ignore[method-assign, assignment]
+    return cls
+
+
+@_accept_earlier_order
 @dataclass(frozen=True, repr=False)
 class CheckResult:
     """The outcome of one search.
