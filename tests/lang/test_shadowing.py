@@ -11,6 +11,7 @@ from pyspec.check.search import check
 from pyspec.lang import load_spec
 from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
+from pyspec.run import check as check_file
 
 #: Each declares `NAME` and depends on its meaning. `@` makes the other names differ between two files.
 KINDS = {
@@ -160,6 +161,19 @@ def test_the_library_yields_to_another_import(imports: str, tmp_path: Path) -> N
     spec = load(tmp_path, f"{imports}\ninvariant i: last_term() == 7", mine="module mine\ndef last_term(): 7")
     assert search(spec)[2] == ["holds"]
     assert len(list_warnings(spec)) == 1
+
+
+STEPS = ("action go: x@ = true", "role R@ of Node:\n    action go: x@ = true")
+
+
+@pytest.mark.parametrize(("imported", "own"), list(product(STEPS, repeat=2)))
+def test_a_saved_scenario_tells_two_actions_of_one_name_apart(imported: str, own: str, tmp_path: Path) -> None:
+    part = f"module part\nsort Node\nvar x1: bool = false\n{imported.replace('@', '1')}"
+    main = f"import part\nvar x2: bool = false\n{own.replace('@', '2')}\ninvariant apart: not (x1 and x2)\n{MODEL}\n"
+    load(tmp_path, main, part=part)
+    check_file(tmp_path / "main.pspec", engine="python", save_scenario=tmp_path / "saved.txt")
+    load(tmp_path, main + (tmp_path / "saved.txt").read_text())
+    assert check_file(tmp_path / "main.pspec", engine="python", only=["violates_apart"]).ok
 
 
 TWO_ACTIONS = "module a\nvar x: bool = false\naction go: x = true\nrole R:\n    action go: x = false\nfair go"

@@ -8,6 +8,7 @@ action that is declared with it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from pathlib import Path
 from typing import TypeVar
 
 from pyspec.base.diagnostics import SpecError
@@ -34,7 +35,13 @@ def find_actions(actions: Iterable[c.Action], name: str) -> tuple[c.Action, ...]
     for spell in (_spell_fully, _spell_without_inner_aliases):
         if named := tuple(action for action in actions if name in spell(action)):
             return named
-    return tuple(action for action in actions if action.name == name)
+    numbered = tuple(action for action in actions if action.name == name)
+    return numbered or tuple(action for action in actions if qualify_action(action) == name)
+
+
+def qualify_action(action: c.Action) -> str:
+    """The name of an action after its role, or else its file. No importer's action shadows that."""
+    return f"{action.role or Path(action.span.file).stem}.{declared_name(action)}"
 
 
 def find_role_actions(actions: Iterable[c.Action], role: str, name: str) -> tuple[c.Action, ...]:

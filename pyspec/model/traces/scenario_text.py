@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from pyspec.base.diagnostics import error
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.action_names import declared_name
+from pyspec.lang.core.action_names import declared_name, find_actions, qualify_action
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.errors import EvaluationError
@@ -78,7 +78,10 @@ def _write_step(instance: Instance, step: Step) -> str:
     if action.message is not None:
         arguments, has_node = _spread_message(action, arguments)
     name = declared_name(action)
-    if has_node and "." not in name:
+    namesakes = find_actions(instance.spec.actions, name)
+    if action.kind == "action" and any(other.span.file != action.span.file for other in namesakes):
+        name = qualify_action(action)
+    elif has_node and "." not in name:
         name = f"{show(arguments.pop(0)[1])}.{name}"
     else:
         name = action.name
