@@ -5,6 +5,7 @@
 
 import json
 import lzma
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -55,7 +56,7 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_every_release_is_recorded() -> None:
     sizes = {release: len(record["protocols"]) for release, record in RELEASES.items()}
-    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76}
+    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79}
     reports = [protocol["report"] for record in RELEASES.values() for protocol in record["protocols"].values()]
     assert {report["properties"][0]["verdict"] for report in reports} == {"violated"}
 
@@ -97,6 +98,23 @@ def test_an_importer_of_a_protocol_still_passes(release: str, file: str, importe
     result = check(instantiate(load_spec(path)), max_states=100)
     assert result.error is None
     assert [prop.name for prop in result.properties if prop.verdict == "violated"] == []
+
+
+@pytest.mark.slow
+@each_protocol("importer")
+def test_an_importer_may_have_every_name_that_was_gained(release: str, file: str, importer: str, library: Path) -> None:
+    old = {name.split()[1] for name in RELEASES[release]["protocols"][file]["names"]}
+    today = [name.split()[:2] for name in list_names(library_spec(SPECS / file))]
+    gained = {(kind, re.split(r"[/(]", name)[0].rpartition(".")[2]) for kind, name in today if name not in old}
+    used = {"from", "to", *re.findall(r"\w+", importer)}
+    own = {f"action {n}: when false" if kind == "action" else f"type {n} = bool" for kind, n in gained if n not in used}
+    path = (library / file).with_name("mine.pspec")
+    counts = set()
+    for text in {importer, importer + "\n".join(sorted(own))}:
+        path.write_text(text, encoding="utf-8")
+        result = check(instantiate(load_spec(path)), max_states=20, symmetry=False)
+        counts.add((result.verdict, result.error, result.distinct, result.generated))
+    assert len(counts) == 1
 
 
 CHAT = """protocol chat
