@@ -13,25 +13,11 @@ from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import BINDERS, DECLARATIONS, list_bound
 from pyspec.lang.desugar.fairness import Member
 
 #: Where something is written, and the words around it.
-_IGNORED = frozenset({"span", "doc", "written", "files", "text"})
-#: For each construct that binds names: the fields that have them, and the fields in which they are visible.
-_BINDERS: dict[type, tuple[tuple[str, ...], tuple[str, ...]]] = {
-    core.LetExpr: (("name",), ("body",)),
-    core.Quant: (("var",), ("body",)),
-    core.MapComp: (("var",), ("body",)),
-    core.Choose: (("var",), ("cond",)),
-    core.Fold: (("acc", "var"), ("body",)),
-    core.For: (("var",), ("body",)),
-    core.Any: (("var",), ("cond",)),
-    core.Let: (("name",), ()),
-    core.Gen: (("var",), ()),
-    core.Param: (("name",), ()),
-}
-#: The constructs whose name is also visible in what follows them in a tuple.
-_DECLARATIONS = (core.Any, core.Let, core.Gen, core.Param)
+_IGNORED = frozenset({"span", "doc", "written", "hides", "files", "text"})
 #: For each construct with a list of declarations: that field, and the fields in which its names are visible.
 _HEADS: dict[type, tuple[str, tuple[str, ...]]] = {
     core.SetComp: ("gens", ("cond", "body")),
@@ -77,7 +63,7 @@ def _strip(node: Any, scope: _Scope, actions: Mapping[str, core.Action]) -> obje
         parts = []
         for part in node:
             parts.append(_strip(part, scope, actions))
-            scope += _list_declared(part) if isinstance(part, _DECLARATIONS) else ()
+            scope += list_bound(part) if isinstance(part, DECLARATIONS) else ()
         return tuple(parts)
     if isinstance(node, dict):
         return tuple((name, _strip(part, scope, actions)) for name, part in node.items())
@@ -94,8 +80,8 @@ def _open_scope(
     node: Any, fields: dict[str, Any], actions: Mapping[str, core.Action]
 ) -> tuple[_Scope, tuple[str, ...]]:
     """The names that a node binds, and the fields that see them. Takes the names out of `fields`."""
-    if type(node) in _BINDERS:
-        names, visible = _BINDERS[type(node)]
+    if type(node) in BINDERS:
+        names, visible = BINDERS[type(node)]
         return tuple(fields.pop(name) for name in names), visible
     if isinstance(node, Member) and node.action in actions:
         return tuple(param.name for param in actions[node.action].params), ("values",)
@@ -106,8 +92,4 @@ def _open_scope(
         fields[head] = tuple(of for _, of in node.params)
         return tuple(name for name, _ in node.params), visible
     declarations = fields[head] if isinstance(fields[head], tuple) else (fields[head],)
-    return tuple(name for declaration in declarations for name in _list_declared(declaration)), visible
-
-
-def _list_declared(node: object) -> _Scope:
-    return tuple(getattr(node, field) for field in _BINDERS[type(node)][0])
+    return tuple(name for declaration in declarations for name in list_bound(declaration)), visible

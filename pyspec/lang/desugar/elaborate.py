@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import rename_hiding
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
@@ -216,6 +217,7 @@ def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lower
     """Lower actions, then functions and properties, which may use `enabled` on the actions."""
     out.attempt(partial(declare_time, decls, out))
     _lower_actions(decls, out)
+    out.actions[:] = map(rename_hiding, out.actions)
     out.attempt(partial(add_tick, out))
     note_actions(out)
     for name in functions:

@@ -13,6 +13,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, same, value_type
 from pyspec.lang.core.walk import descendants, locals_in, tabulate_reads, variables_read_by_table
@@ -74,12 +75,12 @@ def _choices(e: s.Expr, kind: t.Type, env: Env) -> c.Expr:
 
 def _maps(kind: t.Map, role: Role, choices: c.Expr, span: Span) -> c.Expr:
     """All maps whose values are among the choices of each node."""
-    whole = c.Local(kind, "initial", span=span)
+    whole = c.Local(kind, name_apart("initial", {role.decl.self_name, *locals_in(choices)}), span=span)
     node = c.Local(role.sort, role.decl.self_name, span=span)
     chosen = op("set.in", BOOL, span, op("map.at", value_type(kind.value), span, whole, node), choices)
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
     cond = c.Quant(BOOL, "all", role.decl.self_name, everyone, chosen, span=span)
-    return c.SetComp(t.Set(kind), (c.Gen("initial", c.Domain(t.Set(kind), kind, span=span)),), cond, whole, span=span)
+    return c.SetComp(t.Set(kind), (c.Gen(whole.name, c.Domain(t.Set(kind), kind, span=span)),), cond, whole, span=span)
 
 
 # ---------------------------------------------------------------------------------------- values that depend on others

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import partial
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -104,23 +104,33 @@ def _match(call: s.CallExpr, node: c.Expr | None, env: Env, action: c.Action) ->
 def _list_choices(node: object) -> dict[str, None]:
     """The names that an `any` at or below a node chooses."""
     choices = (part for part in descendants(node) if isinstance(part, c.Any))
-    return dict.fromkeys(choice.var for choice in choices if isinstance(choice.domain.type, t.Set | t.Seq))
+    return dict.fromkeys(
+        choice.hides or choice.var for choice in choices if isinstance(choice.domain.type, t.Set | t.Seq)
+    )
 
 
 def _find_choice(name: str, block: c.Block, span: Span, path: BodyPlace = ()) -> list[_Site | BodyPlace]:
     """Where a block makes a choice, and the starts of the branches that do not make it."""
     for number, statement in enumerate(block, 1):
-        if isinstance(statement, c.Any) and statement.var == name and isinstance(statement.domain.type, t.Set | t.Seq):
-            return [_Site((*path, number), c.Local(value_type(statement.domain.type.item), name), statement.domain)]
+        if isinstance(statement, c.Any) and name in _list_choices(statement):
+            assert isinstance(statement.domain.type, t.Set | t.Seq)
+            if name in _list_choices(block[number:]):
+                raise _refuse_ambiguous(name, span)
+            chosen = c.Local(value_type(statement.domain.type.item), statement.var)
+            return [_Site((*path, number), chosen, statement.domain)]
     holders = [(at, statement) for at, statement in enumerate(block) if name in _list_choices(statement)]
     if not holders:
         return [(*path, 0)]
     at, holder = holders[0]
     if len(holders) > 1 or not isinstance(holder, c.If | c.Either):
-        hint = "say what the step did with a `when` line after it"
-        raise error("E0324", f"one step may choose `{name}` more than once", span, hint)
+        raise _refuse_ambiguous(name, span)
     branches = holder.branches if isinstance(holder, c.Either) else (holder.then, holder.other)
     return [site for n, branch in enumerate(branches) for site in _find_choice(name, branch, span, (*path, at, n))]
+
+
+def _refuse_ambiguous(name: str, span: Span) -> SpecError:
+    hint = "say what the step did with a `when` line after it"
+    return error("E0324", f"one step may choose `{name}` more than once", span, hint)
 
 
 def _list_values(action: c.Action, names: Names) -> tuple[list[str], dict[str, _Site]]:
