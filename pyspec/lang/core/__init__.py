@@ -27,6 +27,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
@@ -103,6 +104,8 @@ class Var:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     #: "timer", or "ages" for the ages of messages. Only output and the front end read it.
     timing: str | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: For "ages": the variable of the network, whose capacity this one shares.
+    ages_of: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
 @tree_node
@@ -135,6 +138,10 @@ class Action:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     #: "tick", "elapse", "timeout", or "expiry" for the timeout of a timer without a handler. No engine reads it.
     timing: str | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: Which fault of a node or a connection it is. Its name does not tell, since that may begin with the role's.
+    fault: Literal["crash", "restart", "disconnect"] | None = field(
+        default=None, compare=False, repr=False, kw_only=True
+    )
 
     def __post_init__(self) -> None:
         given: object = self.restarts

@@ -13,6 +13,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.initial import in_order
 from pyspec.lang.desugar.lower import Lowered, op
@@ -109,23 +110,24 @@ def type_switch(flaw: s.Expr, names: Names) -> c.Expr:
 def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
     """Statements that empty the fifo channels of a crashed node, in both directions."""
     stmts: list[c.Stmt] = []
+    ends = name_apart("ends", {role.decl.self_name})
     for var in out.vars:
         if var.kind != "channel":
             continue
         assert isinstance(var.type, t.Map) and isinstance(var.type.key, t.Tuple)
         a, b = var.type.key.items
-        touched = [op("eq", BOOL, span, c.Proj(x, c.Local(var.type.key, "ends", span=span), i, span=span), node)
+        touched = [op("eq", BOOL, span, c.Proj(x, c.Local(var.type.key, ends, span=span), i, span=span), node)
                    for i, x in enumerate((a, b)) if x == role.sort]  # fmt: skip
         if not touched:
             continue
         cond = touched[0] if len(touched) == 1 else c.Op(BOOL, "or", tuple(touched), span=span)
-        key = c.Local(var.type.key, "ends", span=span)
+        key = c.Local(var.type.key, ends, span=span)
         empty = c.SeqLit(value_type(var.type.value), (), span=span)
         held = op(
             "map.at", value_type(var.type.value), span, c.StateVar(value_type(var.type), var.name, span=span), key
         )
         body = c.IfExpr(empty.type, cond, empty, held, span=span)
-        stmts.append(c.Assign(var.name, (), c.MapComp(var.type, "ends", body, span=span), span=span))
+        stmts.append(c.Assign(var.name, (), c.MapComp(var.type, ends, body, span=span), span=span))
     return stmts
 
 
@@ -158,11 +160,17 @@ def crashes(role: Role, out: Lowered) -> None:
 
 
 def _fault(
-    name: str, params: tuple[c.Param, ...], body: c.Block, role: Role | None, out: Lowered, span: Span
+    fault: Literal["crash", "restart"],
+    params: tuple[c.Param, ...],
+    body: c.Block,
+    role: Role | None,
+    out: Lowered,
+    span: Span,
 ) -> c.Action:
+    name: str = fault
     if role is not None and any(a.name == name for a in out.actions):
         name = f"{role.name}.{name}"
-    return c.Action(name, params, body, "fault", role.name if role else None, span=span)
+    return c.Action(name, params, body, "fault", role.name if role else None, span=span, fault=fault)
 
 
 def _pool_fault(kind: Literal["lose", "duplicate"], message: Message, out: Lowered) -> None:
@@ -227,7 +235,7 @@ def _channel_faults(var: c.Var, messages: list[Message], out: Lowered, span: Spa
         apart = (c.When(op("ne", BOOL, span, *ends), span=span),)
     body = (*required("disconnects", None, out, span), *apart, *cut)
     name = "disconnect" if not any(x.name == "disconnect" for x in out.actions) else f"disconnect_{short}"
-    out.actions.append(c.Action(name, params, body, "fault", span=span))
+    out.actions.append(c.Action(name, params, body, "fault", span=span, fault="disconnect"))
 
 
 def network_faults(out: Lowered) -> None:

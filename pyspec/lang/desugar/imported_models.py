@@ -45,4 +45,4 @@ def mentions_crashes(role: str, variables: Iterable[c.Var], budgets: Container[s
 
 def is_crash(action: c.Action) -> bool:
     """Whether an action is the crash of a node."""
-    return action.kind == "fault" and action.name.rpartition(".")[2] == "crash"
+    return action.fault == "crash"

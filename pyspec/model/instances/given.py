@@ -63,6 +63,10 @@ class Given:
         capacity = self._capacity((container,), concretizer)
         return DEFAULT_CAPACITY[container] if capacity is None else capacity
 
+    def has_default(self, container: str, concretizer: Constants) -> bool:
+        """Whether that capacity is pyspec's choice, since neither the model nor an override sets it."""
+        return self.capped and self._capacity((container,), concretizer) is None
+
     def capacity(self, var: core.Var, concretizer: Constants) -> int | None:
         """The capacity given to a variable by its name, full or short."""
         short = var.name.rsplit(".", 1)[-1]
@@ -160,9 +164,11 @@ class Given:
 
 
 def all_settings(spec: core.Spec) -> list[core.Setting]:
-    """The settings of every model and flaw, also those of imported protocols."""
+    """The settings of every model, flaw and scenario, also those of imported protocols."""
     models = (model.settings for model in (*spec.models, *spec.imported_models))
-    return [setting for block in (*models, *(flaw.overrides for flaw in spec.flaws)) for setting in block]
+    flaws = (flaw.overrides for flaw in spec.flaws)
+    scenarios = (scenario.overrides for scenario in spec.scenarios)
+    return [setting for block in (*models, *flaws, *scenarios) for setting in block]
 
 
 def _unknown(kind: str, name: str, known: set[str], span: Span) -> SpecError:

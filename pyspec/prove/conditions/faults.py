@@ -1,8 +1,9 @@
 """Decides which faults a proof for any size includes.
 
 A model bounds faults with budgets; a proof for any size covers any number of them. The exception is a role for which
-the specification never mentions crashes: no model has a crash budget, no field is stable, and there is no `restart
-later`. Such nodes crash in no model, so a crash is not a valid counterexample. The models of imported protocols count.
+the specification never mentions crashes: no model or scenario has a crash budget, no field is stable, and there is no
+`restart later`. Such nodes crash in no model, so a crash is not a valid counterexample. The models of imported
+protocols count.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ def never_crash(spec: core.Spec) -> tuple[str, ...]:
 
 
 def never_disconnect(spec: core.Spec) -> bool:
-    """Whether every model has `disconnects <= 0`, and no flaw and no imported model allows more."""
+    """Whether every model has `disconnects <= 0`, and no flaw, scenario or imported model allows more."""
 
     def budgets(settings: Iterable[core.Setting]) -> set[object]:
         named = (setting for setting in settings if (setting.kind, setting.name) == ("budget", "disconnects"))
@@ -50,7 +51,7 @@ def without_crashes(spec: core.Spec) -> core.Spec:
     never = never_crash(spec)
     kept = [action for action in spec.actions if not (is_crash(action) and action.role in never)]
     if never_disconnect(spec):
-        kept = [action for action in kept if not (action.kind == "fault" and action.name.startswith("disconnect"))]
+        kept = [action for action in kept if action.fault != "disconnect"]
     return replace(spec, actions=tuple(kept)) if len(kept) < len(spec.actions) else spec
 
 
