@@ -76,7 +76,26 @@ def narrowed(expr: core.Expr, names: Names = NONE) -> ty.Type:
         return ty.Tuple(tuple(narrowed(item, names) for item in expr.items))
     if isinstance(expr.type, ty.Set | ty.Bag | ty.Seq):
         return type(expr.type)(item_type(expr, names))
-    return place_type(expr, names) or expr.type
+    if isinstance(expr, core.MapLit) and isinstance(expr.type, ty.Map) and expr.items:
+        return ty.Map(expr.type.key, _union(*(narrowed(value, names) for _, value in expr.items)))
+    if isinstance(expr, core.MapComp) and isinstance(expr.type, ty.Map):
+        return ty.Map(expr.type.key, narrowed(expr.body, {**names, expr.var: expr.type.key}))
+    return place_type(expr, names) or _drop_unchecked(expr)
+
+
+def _drop_unchecked(expr: core.Expr) -> ty.Type:
+    """The type of an expression without the bounds of map values, which are checked only when a map is stored."""
+
+    def drop(of: ty.Type) -> ty.Type:
+        if isinstance(of, ty.Map):
+            return ty.Map(of.key, drop(value_type(of.value)))
+        if isinstance(of, ty.Tuple):
+            return ty.Tuple(tuple(map(drop, of.items)))
+        if isinstance(of, ty.Option | ty.Set | ty.Bag | ty.Seq):
+            return type(of)(drop(of.item))
+        return of
+
+    return expr.type if isinstance(expr, core.Lit) else drop(expr.type)  # a constant was checked against its type
 
 
 def item_type(domain: core.Expr, names: Names = NONE) -> ty.Type:
@@ -100,8 +119,9 @@ def item_type(domain: core.Expr, names: Names = NONE) -> ty.Type:
 
 
 def _item(domain: core.Expr) -> ty.Type:
-    assert isinstance(domain.type, ty.Set | ty.Bag | ty.Seq)
-    return domain.type.item
+    of = _drop_unchecked(domain)
+    assert isinstance(of, ty.Set | ty.Bag | ty.Seq)
+    return of.item
 
 
 def _of_comprehension(gens: tuple[core.Gen, ...], body: core.Expr, names: Names) -> ty.Type:
