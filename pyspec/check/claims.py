@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import variables_read
+from pyspec.lang.core.walk import descendants_through_calls, variables_read
 from pyspec.lang.desugar.clocks import TIME_GOES_ON
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.lang.queries.vacuous import list_vacuous
 from pyspec.model.data.domains import cardinality
+from pyspec.model.instances.given import DEFAULT_CAPACITY
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.model.traces.vacuity import NO_STATE_WITHIN
@@ -83,6 +85,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
+    skipped += list_untried_values(instance, searched)
     return VerdictScope(
         tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
     )
@@ -254,12 +257,46 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
         yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
     budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     yield from _list_unimported_faults(instance, budgets)
+    yield from list_overridden_budgets(instance)
+
+
+def list_untried_values(instance: Instance, searched: Container[str] = ()) -> Iterator[SkippedClaim]:
+    """The values beyond a default capacity, wherever a step or a `searched` property tries all values of a type."""
+    if not instance.truncated or instance.spec.origin is not None:
+        return
+    spec = instance.spec
+    properties = tuple(prop for prop in spec.properties if prop.name in searched)
+    functions = {function.name: function for function in spec.functions}
+    nodes = descendants_through_calls((spec.vars, spec.init_where, spec.actions, properties), functions)
+    tried = [(node.span, node.of) for node in nodes if isinstance(node, core.Domain)]
+    tried += [(prop.span, of) for prop in properties for _, of in prop.params]
+    for line, kind in dict.fromkeys(
+        (key[0].line, instance.truncated[key]) for key in tried if key in instance.truncated
+    ):
+        claim = f"a {kind} of more than {DEFAULT_CAPACITY[kind]} items in line {line}"
+        yield SkippedClaim(
+            claim, f"nobody wrote this bound: write `{kind}[T, N]`, or `capacity {kind} = N` in the model"
+        )
+
+
+def list_overridden_budgets(instance: Instance) -> Iterator[SkippedClaim]:
+    """The common budgets that have no effect, because every role has a smaller one."""
+    budgets = {name: value for name, value in instance.constants.items() if isinstance(value, int)}
     for fault in ("crashes", "byzantine", "pauses"):
         common = budgets.get(f"budget.{fault}", 0)
         own = [value for name, value in budgets.items() if re.fullmatch(rf"budget\..+\.{fault}", name)]
         if own and min(own) >= 0 and sum(own) < common:
             reason = f"every role has a smaller budget of its own (`ROLE.{fault}`)"
             yield SkippedClaim(f"{fault} = {common}", reason)
+
+
+def warn_of_no_traitor(instance: Instance) -> Iterator[Diagnostic]:
+    """A warning for each Byzantine role that has no budget, not even 0."""
+    for var in instance.spec.vars:
+        budgets = (f"budget.{var.role}.byzantine", "budget.byzantine")
+        if var.kind == "byzantine" and all(instance.constants.get(name) == -1 for name in budgets):
+            hint = "write `byzantine = 1` in the model, or `byzantine = 0` if that is meant"
+            yield Diagnostic("W0710", f"no node of {var.role} is Byzantine", var.span, hint, severity="warning")
 
 
 def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:

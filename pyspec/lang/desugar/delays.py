@@ -66,7 +66,9 @@ def _build_ages(message: Message, held: t.Type, bound: c.Expr, d: s.DelayDecl) -
         kind = t.Map(held.key, t.Seq(ages))
     else:
         kind = t.Map(ages, held)
-    return c.Var(f"{message.record.name}.aged", kind, _build_empty(kind), span=d.span, timing="ages")
+    return c.Var(
+        f"{message.record.name}.aged", kind, _build_empty(kind), span=d.span, timing="ages", ages_of=message.var
+    )
 
 
 def _build_empty(kind: t.Type) -> c.Expr:

@@ -65,6 +65,11 @@ def _one(value: core.Expr, of: ty.Type) -> core.Expr | None:
     if isinstance(of, ty.Seq):
         items = _op("seq.set", ty.Set(value_type(of.item)), value)
         return _all([_short("seq.len", value, of.capacity), _each(items, of.item)])
+    if isinstance(of, ty.Bag):
+        items = _op("bag.support", ty.Set(value_type(of.item)), value)
+        return _all([_short("bag.size", value, of.capacity), _each(items, of.item)])
+    if isinstance(of, ty.Option) and (present := _one(_op("unwrap", value_type(of.item), value), of.item)):
+        return _op("or", BOOL, _op("eq", BOOL, value, core.Lit(value_type(of), None, span=value.span)), present)
     return None
 
 

@@ -21,7 +21,9 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import DECLARATIONS
 from pyspec.lang.core.calls import cycles
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.membership import belongs, included
@@ -54,10 +56,13 @@ class Concretizer:
         self._values: dict[str, Value] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
         self._elements: dict[str, tuple[str, ...]] = {}
         self._types: dict[tuple[ty.Type, bool], ty.Type] = {}
+        self.has_wider_scopes = False  # whether the names of a constant branch now reach beyond it
         self._busy: list[str] = []
         self._functions = {function.name: function for function in spec.functions}
         self._cycles = cycles(spec.functions)
         self._folded: dict[str, core.Function] = {}
+        #: For the types whose values are tried, by place and concrete type: the collection that a default cuts short.
+        self.truncated: dict[tuple[Span, ty.Type], str] = {}
         self._vars: dict[str, ty.Type] = {}
         self._same_types: dict[tuple[int, bool], tuple[ty.Type, ty.Type]] = {}  # by identity: hashing a type is slow
 
@@ -239,7 +244,7 @@ class Concretizer:
         """The concrete type of a state variable, with the capacity that the model gives to it by name."""
         if var.name not in self._vars:
             kind = self.type(var.type)
-            capacity = self.given.capacity(var, self)
+            capacity = self.given.capacity(self._declared.get(var.ages_of, var), self)
             self._vars[var.name] = kind if capacity is None else with_capacity(kind, capacity)
         return self._vars[var.name]
 
@@ -262,7 +267,40 @@ class Concretizer:
                 assert isinstance(kind, ty.Range)
                 return core.Lit(ty.Int(), kind.lo, span=expr.span)
             return core.StateVar(kind, expr.name, span=expr.span)
+        if isinstance(expr, core.Domain):
+            self.note_truncation(expr.of, expr.span)
+        if isinstance(expr, core.Op) and expr.op in ("set.in", "set.subset") and isinstance(expr.args[1], core.Domain):
+            whole = dataclasses.replace(self.node(expr.args[1]), of=self._type_as_written(expr.args[1].of))
+            return simplify(dataclasses.replace(expr, args=(self.expr(expr.args[0]), whole)))
         return simplify(self.node(expr))
+
+    def _type_as_written(self, of: ty.Type) -> ty.Type:
+        """A type for a test of membership. A default capacity is a matter of storage, and must not make one false.
+
+        Records keep theirs, since no record can be built that exceeds them.
+        """
+        stored = self.type(of)
+        if isinstance(of, Container) and isinstance(stored, Container):
+            return type(of)(self._type_as_written(of.item), None if of.capacity is None else stored.capacity)
+        if isinstance(of, ty.Option):
+            return ty.Option(self._type_as_written(of.item))
+        if isinstance(of, ty.Tuple):
+            return ty.Tuple(tuple(map(self._type_as_written, of.items)))
+        if isinstance(of, ty.Map):
+            return ty.Map(self.type(of.key), self._type_as_written(of.value))
+        return stored
+
+    def note_truncation(self, of: ty.Type, span: Span) -> None:
+        """Records it if a default capacity keeps some values of a type from being tried."""
+        parts = [of]
+        while parts:
+            part = parts.pop()
+            parts += type_parts(part)
+            if isinstance(part, Container) and part.capacity is None:
+                name = _CONTAINERS[type(part)]
+                stored = self.type(part)
+                if isinstance(stored, Container) and stored.capacity and self.given.has_default(name, self):
+                    self.truncated[span, self.type(of)] = name
 
     def _element(self, sort: ty.Sort, name: str, span: Span) -> Value:
         """Resolve the name of a sort element used in a model."""
@@ -302,7 +340,9 @@ class Concretizer:
             new = self.node(statement)
             # A literal condition cannot fail, and the other branch never runs, so its errors cannot occur.
             if isinstance(new, core.If) and isinstance(new.cond, core.Lit):
-                statements += new.then if new.cond.value else new.other
+                branch = new.then if new.cond.value else new.other
+                statements += branch
+                self.has_wider_scopes |= any(isinstance(part, DECLARATIONS) for part in branch)
             elif not (isinstance(new, core.When | core.Assert) and is_lit(new.cond, True)):
                 statements.append(new)
         return tuple(statements)

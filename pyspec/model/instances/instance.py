@@ -10,9 +10,10 @@ from dataclasses import dataclass, field
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.source import Source
+from pyspec.base.source import Source, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import rename_hiding
 from pyspec.lang.core.walk import bodies, descendants, variables_written
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
 from pyspec.model.data.domains import LISTABLE, cardinality, describe
@@ -54,6 +55,8 @@ class Instance:
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
     #: The settings that were given in place of the model's, as `NAME = VALUE`. Only captions use them.
     overridden: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: See `Concretizer.truncated`.
+    truncated: Mapping[tuple[Span, ty.Type], str] = field(default_factory=dict, compare=False, repr=False, kw_only=True)
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
     recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
 
@@ -176,7 +179,12 @@ def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:
 def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], searched: bool) -> Instance:
     constants = _evaluate_constants(make)
     actions, switched_off = _fold_actions(make)
+    if make.has_wider_scopes:
+        actions = tuple(map(rename_hiding, actions))
     folded = _fold(make, actions)
+    for prop in make.spec.properties:
+        for _, of in prop.params:
+            make.note_truncation(of, prop.span)
     unrolled = dataclasses.replace(folded, vars=tuple(map(key_by_key, folded.vars)))
     if searched:
         _check_domains(unrolled)
@@ -200,7 +208,7 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
         notes = (f"no reduction by symmetry: {reason}",)
     files = make.spec.files
     instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
-    return dataclasses.replace(instance, switched_off=switched_off)
+    return dataclasses.replace(instance, switched_off=switched_off, truncated=make.truncated)
 
 
 def _evaluate_constants(make: Concretizer) -> dict[str, Value]:

@@ -212,7 +212,7 @@ def search_and_report(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check import driver
-    from pyspec.check.claims import scope_of_search
+    from pyspec.check.claims import scope_of_search, warn_of_no_traitor
     from pyspec.check.rounds import SearchedInstance
     from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint
@@ -256,7 +256,7 @@ def search_and_report(
     if request.guided:
         context["seed"] = request.seed
         context["guided"] = True
-    warnings = [*map(to_json, lints), *compared["warnings"]]
+    warnings = [*map(to_json, (*lints, *warn_of_no_traitor(instance))), *compared["warnings"]]
     return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
 
@@ -272,6 +272,10 @@ def _list_notes(
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
     notes += result.notes
     notes += instance.notes if request.symmetry else []
+    for flaw in spec.flaws:
+        has_other_settings = flaw.model not in (None, instance.model.name) or (flaw.overrides and not request.bounds_of)
+        if flaw.name in request.flaws and has_other_settings and result.verdict == "holds":
+            notes += [f"flaw {flaw.name} declares other settings: `pyspec flaws --flaw {flaw.name}` uses them"]
     if result.stopped_by and not (result.sample and result.sample.level):  # a sample gives better advice
         with uninterrupted():  # the time limit may be what ended the search
             notes += endless(spec, instance)

@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
-from pyspec.check.claims import BUDGETS
+from pyspec.check.claims import BUDGETS, list_overridden_budgets, list_untried_values
 from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, list_goals, run_scenario
 from pyspec.lang import core
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, choose_model, describe_constants
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.replay import violates
 from pyspec.model.traces.result import CheckResult, Verdict, overall
+from pyspec.model.traces.trace import Trace
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import PropertyReport, Report
 from pyspec.run.search.request import Request
@@ -94,7 +99,10 @@ class _Decision:
         run = self.run
         flaws = f" with {', '.join(self.claim.flaws)}" if self.claim.flaws else ""
         if run.outcome == "possible":
-            return f"possible{flaws}, in {plural(len(run.trace or ()), 'step')}"
+            summary = f"possible{flaws}, in {plural(len(run.trace or ()), 'step')}"
+            if run.trace is not None and not flaws and (violated := list(_list_violated(run.trace))):
+                summary += f", which violate {', '.join(violated)}"
+            return summary
         if self.is_vacuous:
             return f"impossible{flaws}, but {run.vacuity}"
         if run.outcome == "impossible" and run.blocked is not None:
@@ -102,6 +110,25 @@ class _Decision:
         if run.error is not None:
             return f"an evaluation error{flaws}"
         return f"undecided{flaws}: {BUDGETS[run.stopped_by] if run.stopped_by else run.reason[0]}"
+
+
+def _list_violated(trace: Trace) -> Iterator[str]:
+    """The invariants and step properties that a run violates. The search of the model may have other settings."""
+    assert trace.instance is not None
+    names = [prop.name for prop in trace.instance.spec.properties if prop.kind in ("invariant", "step")]
+    machine = Machine(trace.instance, only=names)
+    states = trace.states()
+    for name in names:
+        with suppress(EvaluationError):
+            if any(violates(machine, name, states[max(0, at - 1) : at + 1]) for at in range(len(states))):
+                yield name
+
+
+def _list_narrowing(scenario: core.Scenario, run: ScenarioRun) -> Iterator[SkippedClaim]:
+    """What may have made a scenario impossible, by the rules for the search of a model."""
+    if run.outcome == "impossible" and run.trace is not None and (instance := run.trace.instance):
+        for omission in (*list_overridden_budgets(instance), *list_untried_values(instance)):
+            yield replace(omission, claim=f"{omission.claim} for scenario {scenario.name}")
 
 
 def add_scenarios(report: Report, request: Request, spec: core.Spec, search: GoalSearch) -> Report:
@@ -120,6 +147,7 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         decisions = [_Decision(claim, run, is_witnessed) for claim, run in zip(scenario.claims, runs, strict=True)]
         properties.append(_report(scenario, decisions))
         stopped_by = next(filter(None, (stopped_by, *(decision.run.stopped_by for decision in decisions))), None)
+        skipped += dict.fromkeys(omission for run in runs for omission in _list_narrowing(scenario, run))
         for decision in decisions:
             if decision.run.outcome == "undecided" or decision.is_vacuous:
                 skipped.append(SkippedClaim(scenario.name, decision.summary))
