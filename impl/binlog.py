@@ -8,14 +8,13 @@ All replicas must take part, because any one of them may be the only one with th
 from dataclasses import dataclass
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import tentative
 from impl.shared.copies import Part
 from impl.shared.sessions import NONE, Entry
 from impl.shared.tentative import Logged, Tentative
 from impl.shared.timeless import STORE
 from pyspec.runtime.core.effects import Failure, Persist, Request, Rewrite, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn
 

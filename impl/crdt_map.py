@@ -9,12 +9,11 @@ from bisect import bisect_left
 from random import Random
 from typing import Any, NamedTuple
 
-from immutables import Map
-
 from impl.shared.arguments import NOT_AN_INTEGER, as_integer
 from impl.shared.keyed import Keyed
 from impl.shared.large_maps import LargeMaps
 from pyspec.runtime.core.effects import OK, Command, Failure, Result
+from pyspec.runtime.core.maps import Map
 
 LIMIT = 1 << 62
 

@@ -9,8 +9,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from immutables import Map
-
 from impl import multi_paxos
 from impl.multi_paxos import Alive, MultiPaxos
 from impl.shared import keyspace, leading
@@ -20,6 +18,7 @@ from impl.shared.sessions import NONE
 from impl.shared.timeless import STORE
 from pyspec.runtime.core.codec import check_of
 from pyspec.runtime.core.effects import BUSY, Command, Failure, Reply, Request, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack, unpack
 from pyspec.runtime.core.turn import Turn, timer
 

@@ -8,13 +8,12 @@ specs/multi_paxos.pspec. Clients, sessions and snapshots are handled by `impl.sh
 from dataclasses import dataclass
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import leading
 from impl.shared.copies import Decided
 from impl.shared.keys import KEYS
 from impl.shared.leading import Leading
 from impl.shared.sessions import NONE, NOOP, Entry
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 

@@ -15,12 +15,11 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import joined
 from impl.shared.joined import Change, Digest, Item, Joined
 from impl.shared.keyed import Keyed
 from pyspec.runtime.core.effects import OK, Command, Failure, Request, Result, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import Unreadable, pack, unpack
 from pyspec.runtime.core.turn import Turn
 

@@ -55,6 +55,7 @@ PROVIDED_BY = {
     "needs java, and the jars of {name} in $PYSPEC_SERVERS/{name}-VERSION/lib": "maven PYSPEC_SERVERS",
     # Python packages; `make setup` installs the dependencies and the extra `dev`
     "backports.zstd": "setup",
+    "immutables": "setup",
     "kazoo.client": "setup",
     "mcp": "setup",
     "cvc5": "cvc5",

@@ -3,11 +3,10 @@
 import hashlib
 from dataclasses import dataclass
 
-from immutables import Map
-
 from impl.crdt_set.orset import Context, Delta, Shard, whole
 from impl.shared.gossip import Life
 from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack
 
 Dots = tuple[tuple[str, int], ...]

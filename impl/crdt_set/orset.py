@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from immutables import Map
+from pyspec.runtime.core.maps import Map
 
 Dot = tuple[str, int]
 Element = tuple[bytes, bytes]

@@ -3,10 +3,9 @@
 import zlib
 from dataclasses import dataclass
 
-from immutables import Map
-
 from impl.crdt_set.orset import EMPTY, NO_SHARD, Shard
 from impl.shared import gossip
+from pyspec.runtime.core.maps import Map
 
 
 @dataclass(frozen=True)

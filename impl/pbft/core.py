@@ -8,8 +8,6 @@ replicas are in `impl.pbft.signed`.
 from dataclasses import dataclass, field
 from typing import Any
 
-from immutables import Map
-
 from impl.pbft.signed import state
 from impl.pbft.signed.checkpoints import after
 from impl.pbft.signed.messages import (
@@ -24,6 +22,7 @@ from impl.pbft.signed.messages import (
 )
 from impl.pbft.signed.service import SignedOrder
 from impl.shared.sessions import NONE
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.signing import Signed, digest
 from pyspec.runtime.core.turn import Turn, timer
 

@@ -2,11 +2,10 @@
 
 from dataclasses import replace
 
-from immutables import Map
-
 from impl.raft import config, spreading
 from impl.raft.messages import Kind, RequestVote, TimeoutNow, VoteReply
 from impl.raft.state import CANDIDATE, FOLLOWER, LEADER, PRECANDIDATE, Impossible, Progress, State, Turn, majority
+from pyspec.runtime.core.maps import Map
 
 
 def become_follower(turn: Turn, term: int, leader: str | None) -> None:

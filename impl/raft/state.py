@@ -5,8 +5,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from itertools import accumulate
 
-from immutables import Map
-
 from impl.raft.log import Log
 from impl.raft.machine import EMPTY
 from impl.raft.messages import Hard, Members, Snapshot
@@ -14,6 +12,7 @@ from impl.shared import ordered
 from impl.shared.gateway import Clients
 from impl.shared.sessions import NONE, Replica
 from pyspec.runtime.core import turn
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import timer
 
 FOLLOWER, PRECANDIDATE, CANDIDATE, LEADER = "follower", "precandidate", "candidate", "leader"

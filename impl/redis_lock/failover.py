@@ -1,7 +1,5 @@
 """Leader election for the lock service: claims, promises, heartbeats and the leader's lease."""
 
-from immutables import Map
-
 from impl.redis_lock import clients, stream
 from impl.redis_lock.messages import Beat, BeatReply, Claim, Grant, Promise
 from impl.redis_lock.state import (
@@ -15,6 +13,7 @@ from impl.redis_lock.state import (
     Turn,
     data_time,
 )
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import majority
 
 

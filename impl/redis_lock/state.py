@@ -3,12 +3,11 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from immutables import Map
-
 from impl.redis_lock.messages import Change, Position, Promise
 from impl.shared.keyspace import Keyspace
 from pyspec.runtime.core import turn
 from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import timer
 
 REPLICA, PRECLAIMANT, CLAIMANT, LEADER = "replica", "preclaimant", "claimant", "leader"

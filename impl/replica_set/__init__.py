@@ -7,8 +7,6 @@ specs/replica_set_messages.pspec. Every secondary uses the primary as its sync s
 from dataclasses import dataclass, replace
 from typing import Any
 
-from immutables import Map
-
 from impl.replica_set.documents.store import CONCERN, DOCUMENTS, LOCAL, for_oplog
 from impl.shared import tentative
 from impl.shared.copies import Part
@@ -17,6 +15,7 @@ from impl.shared.machine import beside
 from impl.shared.sessions import NONE, NOOP, Entry
 from impl.shared.tentative import Logged, Tentative
 from pyspec.runtime.core.effects import Failure, Request, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 

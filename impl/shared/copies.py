@@ -8,12 +8,11 @@ from dataclasses import dataclass, replace
 from itertools import accumulate, islice
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import sessions
 from impl.shared.machine import StateMachine
 from impl.shared.sessions import NONE, Entry, Outcome, Replica
 from pyspec.runtime.core.effects import Rewrite, Save, Saved
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import Turn, timer
 
 ENTRY_BYTES = 200

@@ -8,12 +8,11 @@ the orderer confirms. The core's state must have `me`, `options`, `clients`, `or
 from dataclasses import dataclass, replace
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import sessions
 from impl.shared.machine import StateMachine
 from impl.shared.sessions import NONE, Batch, Kind, Outcome
 from pyspec.runtime.core.effects import BUSY, NO_LEADER, UNKNOWN, Request
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import Turn, timer
 
 LARGE = 1 << 20

@@ -8,10 +8,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from immutables import Map
-
 from impl.shared.sessions import NONE
 from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Setup, Stepped
 from pyspec.runtime.core.replacing import Records
 from pyspec.runtime.core.turn import Core, Turn, timer

@@ -14,13 +14,12 @@ from operator import itemgetter
 from random import Random
 from typing import Any, ClassVar
 
-from immutables import Map
-
 from impl.shared import gossip
 from impl.shared.gossip import Gossip, Life
 from pyspec.runtime.core import versions
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.core.replacing import FromPeers

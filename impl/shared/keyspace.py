@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, NamedTuple
 
-from immutables import Map
-
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack
 
 SWEEP_EVERY = 1000

@@ -10,11 +10,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import joined
 from impl.shared.joined import NONE, Digest, Item, Joined
 from pyspec.runtime.core.effects import Command, Result
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.turn import Turn
 

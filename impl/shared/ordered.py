@@ -18,14 +18,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from immutables import Map
-
 from impl.shared import copies, gateway, sessions
 from impl.shared.copies import Copies, Copy, Decided, Part
 from impl.shared.gateway import Clients, Gateway
 from impl.shared.sessions import NONE, Entry, Kind, Replica
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Changed, Effect, Peers, Request, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Protocol, Setup
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Core, Turn, timer, untimed

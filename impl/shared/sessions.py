@@ -5,10 +5,9 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Any
 
-from immutables import Map
-
 from impl.shared.machine import Results, StateMachine
 from pyspec.runtime.core.effects import Command, Failure, Result, Status
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import Unreadable, extension, pack, unpack
 from pyspec.runtime.core.versions import ANY, FIRST
 

@@ -8,14 +8,13 @@ and serve reads from the tail.
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import ordered, sessions
 from impl.shared.copies import Decided, first_of
 from impl.shared.machine import Results
 from impl.shared.ordered import Ordered
 from impl.shared.sessions import NONE, Entry, Kind, Replica
 from pyspec.runtime.core.effects import BUSY, UNKNOWN, Request, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.turn import Turn, timer
 
 RESEND_BYTES = 1 << 16

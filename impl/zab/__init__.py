@@ -11,8 +11,6 @@ replicated state is ZooKeeper's tree of znodes together with a Redis keyspace.
 from dataclasses import dataclass, replace
 from typing import Any
 
-from immutables import Map
-
 from impl.shared import leading
 from impl.shared.copies import Missing, Snapshot, first_of
 from impl.shared.keys import KEYS
@@ -20,6 +18,7 @@ from impl.shared.leading import Leading
 from impl.shared.machine import beside
 from impl.shared.sessions import NONE, Entry, Kind, unowned
 from impl.zab.tree import LOOK, ZNODES
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.replacing import AfterBarrier
 from pyspec.runtime.core.turn import Turn, majority, reached, timer
 

@@ -17,10 +17,9 @@ from ipaddress import ip_address, ip_network
 from random import Random
 from typing import Any
 
-from immutables import Map
-
 from impl.shared.machine import Results, StateMachine
 from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack, unpack
 
 TREE, LOOK = b"TREE", b"LOOK"

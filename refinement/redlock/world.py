@@ -9,13 +9,13 @@ import math
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from immutables import Map
 from redis import exceptions
 
 from impl import redlock
 from impl.redlock.client import Redlock
 from impl.shared.sessions import NONE
 from pyspec.runtime.core.effects import AdminCommand, Event
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Stepped, every_field
 from pyspec.runtime.core.turn import Turn
 from pyspec.runtime.fronts.scripts import RENEW

@@ -3,13 +3,13 @@
 from typing import Any
 
 import pytest
-from immutables import Map
 
 from impl.redis_lock import core, stream
 from impl.redis_lock.clients import UNKNOWN
 from impl.redis_lock.messages import Answer, Ask, Beat, BeatReply, Claim, Grant, Position, Promise, Stream, Sync
 from impl.redis_lock.state import LEADER, PRECLAIMANT, Follower, State
 from pyspec.runtime.core.effects import Command, Effect, Receive, Reply, Request, Send, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Setup
 
 NODES = ("n1", "n2", "n3")

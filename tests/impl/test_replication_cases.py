@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 import pytest
-from immutables import Map
 
 from impl import causal_crdt, galera, multi_paxos
 from impl.causal_crdt import Accounts
@@ -13,6 +12,7 @@ from impl.raft.messages import Append, AppendReply, Hard, Install, Members, Read
 from impl.raft.state import Progress, pieces_of
 from impl.shared.copies import Copies, Part
 from pyspec.runtime.core.effects import Failure, Receive, Reply, Request
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Setup
 from tests.impl.mutants import edited
 from tests.impl.raft_node import NODES, Drive, elected, logs

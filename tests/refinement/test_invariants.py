@@ -6,7 +6,6 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from immutables import Map
 
 from impl.raft import PROTOCOL as RAFT
 from impl.raft import reads
@@ -22,6 +21,7 @@ from impl.shared.keyspace import Keyspace
 from pyspec.refine.mapping import Step
 from pyspec.refine.specification.cursor import Position, SpecCursor
 from pyspec.runtime.core.effects import NO_LEADER, UNKNOWN, AdminCommand, Event, Receive, Reply, Request, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Protocol, Setup
 from refinement.raft import MAPPING as RAFT_MAPPING
 from refinement.raft import elections, serving

@@ -4,7 +4,6 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from immutables import Map
 
 from impl.causal_crdt import Accounts
 from impl.crdt_counter import Counters
@@ -23,6 +22,7 @@ from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.strategies.campaign import walk_of
 from pyspec.refine.strategies.chaos import random_single_fault
 from pyspec.runtime.core.effects import AdminCommand, Receive
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Setup
 from refinement import binlog, causal_crdt, crdt_counter, galera, multi_paxos, pbft, raft, redis_lock, replica_set
 from tests.impl.mutants import edited

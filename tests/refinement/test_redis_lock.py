@@ -3,7 +3,6 @@
 from copy import copy
 
 import pytest
-from immutables import Map
 
 from impl.redis_lock import core, stream
 from impl.redis_lock.messages import Beat, Promise, Sync
@@ -12,6 +11,7 @@ from impl.shared.commands import execute
 from pyspec.refine.checker.refiner import Refiner
 from pyspec.refine.mapping import Step
 from pyspec.runtime.core.effects import Receive, Request
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.protocol import Setup
 from refinement.redis_lock import MAPPING
 from tests.impl.mutants.redis_lock import MUTANTS

@@ -11,8 +11,6 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from immutables import Map
-
 from impl.galera import CERTIFIED
 from impl.raft import machine as raft
 from impl.redis_lock import stream
@@ -52,11 +50,13 @@ def snapshots(name: str, value: Any, result: Any) -> list[bytes]:
     if name != "keys":
         pair = beside(KEYS, MACHINES[name])
         return list(pair.dump(dataclasses.replace(pair.empty, second=value), True))
-    replica = sessions.Replica(value, Map({1: sessions.Session("n1", 2, 3, Map({3: (result,)}), 4)}), 5, 6)
+    replica = sessions.Replica(
+        value, sessions.Map({1: sessions.Session("n1", 2, 3, sessions.Map({3: (result,)}), 4)}), 5, 6
+    )
     return [
         *sessions.dump(KEYS, replica, True),
         raft.dump(replica),
-        signed.dump(KEYS, signed.Replica(value, Map({"client": (3, (result,))}), 5, 1, replaced=("n2",))),
+        signed.dump(KEYS, signed.Replica(value, sessions.Map({"client": (3, (result,))}), 5, 1, replaced=("n2",))),
         stream.image(State("n1", (), Options(), 0, keys=value)).data,
     ]
 

@@ -3,13 +3,12 @@
 from dataclasses import dataclass, replace
 from typing import Any
 
-from immutables import Map
-
 from impl.pbft.signed.members import MEMBERS, Roster, convicts, evidence_in
 from impl.pbft.signed.messages import NULL, Operation
 from impl.shared.machine import Results, StateMachine
 from impl.shared.sessions import NONE, pack_result, unpack_result
 from pyspec.runtime.core.effects import OK, Command
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import Unreadable, pack, unpack
 from pyspec.runtime.core.signing import Keys
 from pyspec.runtime.core.versions import ANY

@@ -3,8 +3,6 @@
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from immutables import Map
-
 from impl.pbft.signed.members import Roster
 from impl.pbft.signed.messages import (
     NOTHING,
@@ -19,6 +17,7 @@ from impl.pbft.signed.messages import (
 )
 from impl.pbft.signed.replica import Replica
 from impl.shared.sessions import NONE
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.signing import Keys
 from pyspec.runtime.core.turn import timer
 

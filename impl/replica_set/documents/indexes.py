@@ -4,11 +4,10 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any
 
-from immutables import Map
-
 from impl.replica_set.documents import queries
 from impl.replica_set.documents.queries import Document, Problem, index_key, not_offered
 from impl.shared.sessions import NONE
+from pyspec.runtime.core.maps import Map
 
 PRIMARY = {"v": 2, "key": {"_id": 1}, "name": "_id_"}
 

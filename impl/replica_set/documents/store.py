@@ -19,7 +19,6 @@ from typing import Any
 import bson
 from bson import CodecOptions, DatetimeConversion, ObjectId
 from bson.errors import BSONError
-from immutables import Map
 
 from impl.replica_set.documents import checks, queries
 from impl.replica_set.documents.checks import LARGEST as LARGEST
@@ -29,6 +28,7 @@ from impl.replica_set.documents.queries import Document, Problem, index_key, not
 from impl.shared.machine import Results, StateMachine
 from impl.shared.sessions import NONE
 from pyspec.runtime.core.effects import Command, Failure
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack, unpack
 
 FIND, CHANGE, CHANGE_2 = b"DOCUMENTS.FIND", b"DOCUMENTS.CHANGE", b"DOCUMENTS.CHANGE2"

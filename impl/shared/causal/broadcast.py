@@ -10,11 +10,10 @@ from dataclasses import dataclass
 from operator import le
 from typing import Any, ClassVar
 
-from immutables import Map
-
 from impl.shared.joined import NONE, DataType, Item
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Peers, Request, Result, Rewrite, Tick
+from pyspec.runtime.core.maps import Map
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
 from pyspec.runtime.core.replacing import FromPeers, Inconsistent, Records

@@ -11,8 +11,7 @@ import functools
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-import immutables
-
+from pyspec.base import maps
 from pyspec.lang.core import types as ty
 from pyspec.model.data.values import Atom, Bag, Map, Persistent, Rec, Value, element_types, sort_key
 from pyspec.model.persistent.vector import Vector
@@ -159,9 +158,9 @@ class Pool(Persistent):
 
     def __init__(self, bag: bool, keep: int = 0) -> None:
         self.bag, self.keep = bag, 0 if bag else keep
-        self.counts: immutables.Map[Value, int] = immutables.Map()
+        self.counts: maps.Map[Value, int] = maps.Map()
         self.size = 0
-        self.indexes: tuple[tuple[tuple[int, ...], immutables.Map[Value, Any]], ...] = ()
+        self.indexes: tuple[tuple[tuple[int, ...], maps.Map[Value, Any]], ...] = ()
         self.old: Pool | None = None
         self.forgotten = self.again = 0
         self._digest = 0
@@ -191,7 +190,7 @@ class Pool(Persistent):
         made = Pool(False, self.keep)
         made.old = self._copy()
         made.old.old, made.old.again = None, 0
-        made.indexes = tuple([(at, immutables.Map()) for at, _ in self.indexes])
+        made.indexes = tuple([(at, maps.Map()) for at, _ in self.indexes])
         made.forgotten = self.forgotten + (0 if self.old is None else self.old.size)
         return made
 
@@ -230,7 +229,7 @@ class Pool(Persistent):
                     chain = chain[1]
                 return
         if positions and len(self.counts) > SHORT:
-            made: immutables.Map[Value, Any] = immutables.Map()
+            made: maps.Map[Value, Any] = maps.Map()
             for item in self.counts:
                 made = _indexed(made, positions, item, True)
             self.indexes = (*self.indexes, (positions, made))
@@ -322,9 +321,7 @@ def _mixed(item: Value, count: int) -> int:
     return ((hash((item, count)) * 0x9E3779B97F4A7C15) >> 3) & _MASK if count else 0
 
 
-def _indexed(
-    index: immutables.Map[Value, Any], at: tuple[int, ...], item: Any, there: bool
-) -> immutables.Map[Value, Any]:
+def _indexed(index: maps.Map[Value, Any], at: tuple[int, ...], item: Any, there: bool) -> maps.Map[Value, Any]:
     """The index with a message added at the head of its chain, or taken out of it."""
     key = tuple([item._values[position] for position in at])
     chain = index.get(key)

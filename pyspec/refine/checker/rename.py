@@ -6,7 +6,7 @@ import dataclasses
 import itertools
 from typing import Any
 
-from immutables import Map
+from pyspec.base.maps import Map
 
 Names = dict[str, str]
 

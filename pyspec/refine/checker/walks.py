@@ -9,8 +9,7 @@ from itertools import chain
 from random import Random
 from typing import Any
 
-from immutables import Map
-
+from pyspec.base.maps import Map
 from pyspec.refine.checker.byzantine import Behavior, with_byzantine_nodes
 from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
 from pyspec.refine.mapping import ProtocolMapping, Step

@@ -6,8 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from immutables import Map as Facts
-
+from pyspec.base.maps import Map as Facts
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Map, Rec, Value, show

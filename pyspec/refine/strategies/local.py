@@ -9,8 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from immutables import Map
-
+from pyspec.base.maps import Map
 from pyspec.refine.checker.refiner import stopped
 from pyspec.refine.checker.rename import Renaming
 from pyspec.refine.checker.walks import CheckedCluster

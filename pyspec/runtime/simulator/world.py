@@ -14,8 +14,7 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import Any, TypeAlias
 
-from immutables import Map
-
+from pyspec.base.maps import Map
 from pyspec.runtime.core.effects import (
     AdminCommand,
     Command,

@@ -27,10 +27,9 @@ PYODIDE_FILES: Final = {
     "pyodide-lock.json": "pyodide-lock.json",
     "python_stdlib.zip": "python_stdlib.zip",
 }
-#: The packages of pyspec that exploring and checking import, and the libraries that those import. All are plain Python:
-#: `immutables` falls back to it without its extension module.
+#: The packages of pyspec that exploring and checking import, and the libraries that those import. All are plain Python.
 PACKAGES = ("base", "lang", "model", "check", "native", "inference", "conform", "draw", "explorer", "run")
-LIBRARIES = ("lark", "immutables", "graphviz")
+LIBRARIES = ("lark", "graphviz")
 _NOT_FOR_BROWSERS = (".pyc", ".pyi", ".so", ".pyd", ".c", ".h", ".html", ".css", ".js")
 
 
