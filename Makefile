@@ -1,10 +1,13 @@
-# `make check`, `make test` and `make test-long` must pass. Each sets everything up in .venv first; see README.md.
+# `make check`, `make test`, `make test-installed` and `make test-long` must pass. Each sets everything up in .venv first.
 PYTHON_BIN := .venv/bin/python
+# These tests run against the installed wheel, and not in the checkout.
+INSTALLED  := tests/installed tests/sim tests/codecheck tests/plugin tests/ext tests/refinement/test_own.py tests/conform/test_docs.py \
+              $(patsubst %,tests/docs/test_%.py,commands language notebook python stated_results)
 # Lets pytest cache the byte code of tests that changed since `make setup`.
-PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest
+PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest $(INSTALLED:%=--ignore=%)
 # For two cores. A third worker pays for collecting the tests only where cluster tests spend their time waiting.
 test: WORKERS ?= 2
-test-long nightly-tests: WORKERS ?= 3
+test-long test-installed nightly-tests nightly-installed: WORKERS ?= 3
 SPECS      ?= specs
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
@@ -12,11 +15,11 @@ REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 SHARDED      := $(if $(SHARD),--shard $(SHARD))
 RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 PYSPEC_METAMORPHIC=1600
 
-.PHONY: help setup check test test-long prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
+.PHONY: help setup check test test-long test-installed prove refine bench docs nightly nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
-	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
+	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
 
 setup:           ## make .venv with the pinned dependencies (repeats only when they change)
 	@sh .ci/setup
@@ -29,6 +32,9 @@ test: setup lint ## lint, types and the quick tests
 
 test-long: setup ## the tests that need a compiler, a solver, processes, mutants or the library
 	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "long and not slow and not bench$(REDIS)"
+
+test-installed: setup ## the manual, the examples and the checks of users' code, against the installed wheel
+	@sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not slow and not bench$(REDIS)" $(INSTALLED)
 
 lint: setup      ## ruff, formatting, strict types
 	@$(PYTHON_BIN) -m ruff check -q .
@@ -44,7 +50,7 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 
 nightly: setup   ## all flaws, proofs and tests, with the slow ones; SHARD=2/8 runs the second of eight parts
 	@sh .ci/redis-tools
-	@$(MAKE) --no-print-directory --keep-going nightly-flaws nightly-proofs nightly-tests
+	@$(MAKE) --no-print-directory --keep-going nightly-flaws nightly-proofs nightly-installed nightly-tests
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
@@ -56,6 +62,9 @@ nightly-proofs: setup
 ifeq ($(filter-out 1/%,$(SHARD)),)
 	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 specs/proofs
 endif
+
+nightly-installed: setup
+	@$(RANDOM_CASES) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
 
 nightly-tests: setup
 	@$(RANDOM_CASES) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)

@@ -16,7 +16,6 @@ from hypothesis import HealthCheck, settings
 from pyspec.native.search import build
 from tests import levels
 from tests.browser import browser  # noqa: F401  a fixture
-from tests.wheel import installed  # noqa: F401  a fixture
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -35,6 +34,8 @@ settings.load_profile("repeatable")
 
 #: Specifications below tests/ are test data, not tests: some are wrong on purpose, some have no model.
 collect_ignore_glob = ["*.pspec"]
+#: These need an installed wheel, so they run only when they are named; see .ci/installed.
+collect_ignore = ["installed"]
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -9,9 +9,24 @@ jobs:
         python: ["3.11", "3.13"]
     steps:
       - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # the compatibility tests read earlier releases
       - uses: actions/setup-python@v5
         with: {python-version: "${{ matrix.python }}"}
-      - run: bash .ci/run  # make check, make test, make test-long
+      - run: bash .ci/run  # make check, make test, make test-installed, make test-long
+  wheel:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: {python-version: "${{ matrix.python }}"}
+      - run: sh .ci/installed --fresh python tests/installed/test_isolation.py tests/installed/test_main_commands.py
+      - name: the extras need no compiler either
+        run: pip install --dry-run --only-binary=':all:' '.[compiler,cvc5,diagrams,docs,editor,mcp,mkdocs,mpi,pdf,sphinx,tla]'
   docs:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -6,6 +6,8 @@ import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tests.repository import ROOT
+
 BLOCK = re.compile(r"^(?:<!-- (.*?) -->\n)?```([a-z]*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
@@ -60,3 +62,11 @@ def commands_in(kind: str, body: str) -> list[Command]:
             elif found:
                 found[-1].output.append(line)
     return found
+
+
+def write_examples(folder: Path) -> None:
+    """Write the core and the mapping that the manual shows."""
+    for page in ("clusters.md", "refinement.md"):
+        for step in commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
+            if isinstance(step, Edit) and step.what.startswith("file "):
+                step.apply(folder)

@@ -15,7 +15,7 @@ import os
 import re
 import shutil
 import subprocess
-import sys
+import sysconfig
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -50,25 +50,16 @@ def pattern(lines: list[str]) -> re.Pattern[str]:
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A copy of what the pages' commands read, and a `pyspec` and a `python` on the path."""
+    """A copy of what the pages' commands read."""
     folder = tmp_path_factory.mktemp("docs")
     shutil.copytree(ROOT / "specs", folder / "specs")
-    (folder / "bin").mkdir()
-    for name, arguments in (("pyspec", "-m pyspec"), ("python", "")):
-        script = folder / "bin" / name
-        script.write_text(f'#!/bin/sh\nPYTHONPATH="{ROOT}" exec "{sys.executable}" {arguments} "$@"\n')
-        script.chmod(0o755)
-    python = folder / "bin" / "python"
-    python.write_text(f'#!/bin/sh\nPYTHONPATH="{ROOT}" exec "{sys.executable}" "$@"\n')
-    python.chmod(0o755)
     yield folder
     if (folder / ".cluster").exists():  # a page that failed half-way
-        run("python -m impl down", folder, {**os.environ, "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"})
+        run("pyspec cluster down", folder)
 
 
 @pytest.mark.parametrize("page", pages(), ids=lambda p: p.relative_to(ROOT).as_posix())
 def test_commands_of_a_page(page: Path, place: Path) -> None:
-    environment = {**os.environ, "PATH": f"{place / 'bin'}:{os.environ['PATH']}", "NO_COLOR": "1", "TZ": "UTC"}
     for command in commands(page.read_text(encoding="utf-8")):
         if isinstance(command, Edit):
             command.apply(place)
@@ -78,7 +69,7 @@ def test_commands_of_a_page(page: Path, place: Path) -> None:
         if command.line.startswith("make"):
             subprocess.run([*command.line.partition("#")[0].split(), "-n"], cwd=ROOT, check=True, capture_output=True)
             continue
-        done = run(command.line, place, environment)
+        done = run(command.line, place)
         said = done.stdout + done.stderr
         assert done.returncode == command.code, f"{command.line}\n{said}"
         assert "Traceback" not in said
@@ -87,11 +78,13 @@ def test_commands_of_a_page(page: Path, place: Path) -> None:
             assert any(map(pattern(command.output).fullmatch, variants)), f"{command.line}\n{said}"
 
 
-def run(line: str, place: Path, environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
+def run(line: str, place: Path) -> subprocess.CompletedProcess[str]:
+    """Run a line with the `pyspec` and the `python` of this environment."""
+    path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
     return subprocess.run(
         ["bash", "-c", line],
         cwd=place,
-        env=environment,
+        env={**os.environ, "PATH": path, "NO_COLOR": "1", "TZ": "UTC"},
         capture_output=True,
         text=True,
         timeout=300,

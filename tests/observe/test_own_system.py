@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import os
-import subprocess
 import sys
 from pathlib import Path
 
@@ -33,18 +30,6 @@ def _logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("good").write_text("1 2 3")
     Path("bad").write_text("1 2 2")
-
-
-@pytest.mark.processes
-def test_it_works_from_a_wheel(installed: Path) -> None:
-    make(Path("my-system"))
-    command = [sys.executable, "-P", "-m", "pyspec", "observe", "my-system/", "good", "bad", "--json"]
-    environment = {**os.environ, "PYTHONPATH": str(installed)}
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300)
-    assert done.returncode == 1, done.stderr
-    report = json.loads(done.stdout)
-    assert (report["system"], report["protocol"]) == ("my-system", "tickets")
-    assert [trace["verdict"] for trace in report["traces"]] == ["accepted", "rejected"]
 
 
 def test_two_systems_in_one_process_keep_their_own_modules() -> None:

@@ -14,14 +14,14 @@ from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.strategies import campaign, chaos, report
 from pyspec.run.verbs.cores.conclusion import conclude
 from pyspec.runtime.core.effects import Persist, Receive, Rewrite
-from tests.wheel import examples
+from tests.docs.steps import write_examples
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     """The manual's example."""
     found = tmp_path_factory.mktemp("inferred")
-    examples(found)
+    write_examples(found)
     return found
 
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.wheel import ROOT, examples
+from tests.docs.steps import write_examples
+from tests.repository import ROOT
 
 pytestmark = pytest.mark.processes
 
@@ -19,7 +20,7 @@ def project(tmp_path: Path) -> Path:
     """A folder with the manual's examples."""
     folder = tmp_path / "my project"
     folder.mkdir()
-    examples(folder)
+    write_examples(folder)
     return folder
 
 

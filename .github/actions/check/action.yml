@@ -2,7 +2,7 @@ name: pyspec check
 description: Check specifications; annotate the lines that are wrong and chart the counterexamples in the job summary.
 inputs:
   specs:
-    description: Files or folders.
+    description: Files or folders. Name each TLA+ module, as in `specs tla/*.tla`.
     default: specs
   options:
     description: More options of `pyspec check`, for example `--flaws -m 'ci*' --snapshot specs/counts.txt`.
@@ -12,7 +12,7 @@ runs:
   steps:
     - name: install pyspec
       shell: bash
-      run: python3 -m venv "$RUNNER_TEMP/pyspec" && "$RUNNER_TEMP/pyspec/bin/pip" install --quiet "$ACTION/../../.."
+      run: python3 -m venv "$RUNNER_TEMP/pyspec" && "$RUNNER_TEMP/pyspec/bin/pip" install --quiet "$ACTION/../../..[tla]"
       env:
         ACTION: ${{ github.action_path }}
     - name: verdicts of earlier runs
