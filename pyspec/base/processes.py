@@ -11,12 +11,13 @@ import os
 import signal
 import threading
 import traceback
+import warnings
 from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from multiprocessing.connection import Connection, wait
-from multiprocessing.context import ForkContext, SpawnContext
+from multiprocessing.context import ForkContext, ForkProcess, SpawnContext
 from multiprocessing.process import BaseProcess
 from typing import Generic, Literal, TypeVar
 
@@ -125,10 +126,23 @@ def _describe_exit(code: int) -> str:
     return signal.Signals(-code).name if -code in set(signal.Signals) else f"exit code {code}"
 
 
+class _QuietForkProcess(ForkProcess):
+    def start(self) -> None:
+        # Python warns of a fork beside another thread, and every worker has one: see `end_with_parent`. Where warnings
+        # are errors, as in many test suites, Python 3.15 raises it after the child has started.
+        with warnings.catch_warnings():
+            warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
+            super().start()
+
+
+class _QuietForkContext(ForkContext):
+    Process = _QuietForkProcess
+
+
 def context() -> ForkContext | SpawnContext:
     """Returns the fork context where the platform has one, since forking is much faster than spawning."""
     if "fork" in multiprocessing.get_all_start_methods():
-        return multiprocessing.get_context("fork")
+        return _QuietForkContext()
     return multiprocessing.get_context("spawn")
 
 

@@ -9,11 +9,12 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
 
-from pyspec.base.processes import ChildDied, as_they_finish, call_in_child, call_with_progress
+from pyspec.base.processes import ChildDied, as_they_finish, call_in_child, call_with_progress, worker_pool
 
 pytestmark = pytest.mark.processes
 
@@ -96,3 +97,12 @@ def work():
         send(parent.pid, number)
         parent.communicate(timeout=120)  # the pipes end only when the last child has
     assert parent.returncode == -number
+
+
+@pytest.mark.filterwarnings("error")
+def test_workers_start_beside_a_thread_when_warnings_are_errors() -> None:
+    with ThreadPoolExecutor(1) as threads:
+        threads.submit(int).result()  # its thread now waits for more
+        assert call_in_child(os.getppid) == os.getpid()
+        with worker_pool(1) as pool:
+            assert pool.submit(os.getppid).result() == os.getpid()

@@ -159,7 +159,6 @@ def test_without_an_initial_state_nothing_holds() -> None:
             "sort S\nquorum Q of S\nvar x: set[S] = {}\naction a:\n    any q in Q\n    x = q\nmodel ci: S = 40\n",
             "E0713",
         ),
-        (COUNTER + "invariant deep: " + "not " * 200 + "x > 0\n", "E0712"),
         (COUNTER + "action a:\n" + "".join(f"    any a{n} in 0..0\n" for n in range(150)) + "    x = 0\n", "E0712"),
     ],
 )
@@ -167,6 +166,15 @@ def test_what_cannot_be_made_concrete_is_a_diagnostic(text: str, code: str) -> N
     with pytest.raises(SpecError) as caught:
         check(instance(text))
     assert [one.code for one in caught.value.diagnostics] == [code]
+
+
+def test_a_deep_expression_gets_its_verdict_or_a_diagnostic() -> None:
+    """How deep it may be depends on the version of Python."""
+    try:
+        outcome = check(instance(COUNTER + "invariant deep: " + "not " * 200 + "x > 0\n")).verdict
+    except SpecError as refusal:
+        outcome = refusal.diagnostics[0].code
+    assert outcome in ("violated", "E0712")
 
 
 @pytest.mark.parametrize(("pinned", "verdict"), [("", "incomplete"), (": expect 100 states", "violated")])
