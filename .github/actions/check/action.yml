@@ -2,7 +2,7 @@ name: pyspec check
 description: Check specifications; annotate the lines that are wrong and chart the counterexamples in the job summary.
 inputs:
   specs:
-    description: Files or folders. Name each TLA+ module, as in `specs tla/*.tla`.
+    description: Files or folders. Name each TLA+ module, as in `specs tla/Queue.tla`.
     default: specs
   options:
     description: More options of `pyspec check`, for example `--flaws -m 'ci*' --snapshot specs/counts.txt`.
