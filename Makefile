@@ -11,11 +11,14 @@ test-long test-installed nightly-tests nightly-installed: WORKERS ?= 3
 SPECS      ?= specs
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
-# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail; RANDOM_CASES= keeps the counts of `make test`.
-SHARDED      := $(if $(SHARD),--shard $(SHARD))
-RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 PYSPEC_METAMORPHIC=1600
+# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the seeds of tests/sweeps.py, and
+# SCALE multiplies their number; NIGHT= keeps the usual seeds.
+SHARDED    := $(if $(SHARD),--shard $(SHARD))
+NIGHT      := $(shell date -u +%F)
+SCALE      := 1
+SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
 
-.PHONY: help setup check test test-long test-installed prove refine bench docs nightly nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
+.PHONY: help setup check test test-long test-installed prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
@@ -48,9 +51,11 @@ fmt: setup       ## format Python and specifications
 bench: setup     ## measure the engines against baselines; writes docs/performance.md
 	@$(PYTEST) -m bench tests/bench
 
-nightly: setup   ## all flaws, proofs and tests, with the slow ones; SHARD=2/8 runs the second of eight parts
+nightly: setup   ## all flaws, proofs and tests, with the slow ones and new seeds, and the site; SHARD=2/8 runs the second of eight parts
 	@sh .ci/redis-tools
-	@$(MAKE) --no-print-directory --keep-going nightly-flaws nightly-proofs nightly-installed nightly-tests
+	@$(MAKE) --no-print-directory --keep-going NIGHT=$(NIGHT) nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests
+
+nightly-docs: $(if $(filter-out 1/%,$(SHARD)),,docs)  # in the first shard
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
@@ -64,10 +69,10 @@ ifeq ($(filter-out 1/%,$(SHARD)),)
 endif
 
 nightly-installed: setup
-	@$(RANDOM_CASES) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
+	@$(SWEEPS) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
 
 nightly-tests: setup
-	@$(RANDOM_CASES) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
+	@$(SWEEPS) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
 
 PROVED := fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core
 # These are proved without refinement: they refine nothing, or `make check` checks it on their models.

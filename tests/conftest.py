@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from pyspec.native.search import build
-from tests import levels
+from tests import levels, sweeps
 from tests.browser import browser  # noqa: F401  a fixture
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -27,7 +27,7 @@ pytest.register_assert_rewrite("tests.impl.raft_node", "tests.impl.redlock_rules
 settings.register_profile(
     "repeatable",
     deadline=None,
-    derandomize="PYSPEC_RANDOM" not in os.environ,
+    derandomize=not sweeps.NIGHT,
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("repeatable")

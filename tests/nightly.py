@@ -1,13 +1,20 @@
-"""The pytest options of `make nightly`: `--shard I/N` runs a part of the tests, `--no-skips` makes a skip a failure."""
+"""The pytest options of `make nightly`: `--shard I/N` runs a part of the tests, `--no-skips` makes a skip a failure.
+
+With the seeds of a night, the summary has the command that repeats each failure.
+"""
 
 from __future__ import annotations
 
+import os
 import re
+import shlex
 import zlib
 from collections import Counter
 from collections.abc import Generator
 
 import pytest
+
+from tests import sweeps
 
 #: Reasons to skip a generated case that does not apply. No installation makes such a case run.
 DOES_NOT_APPLY = (
@@ -32,7 +39,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--no-skips", action="store_true", help="report a skipped test or module as a failure")
 
 
+@pytest.hookimpl(tryfirst=True)  # before Hypothesis reads its option
 def pytest_configure(config: pytest.Config) -> None:
+    if sweeps.NIGHT:
+        config.option.hypothesis_seed = sweeps.choose_first_seed()
     if config.getoption("--no-skips"):
         config.pluginmanager.register(NoSkips())
 
@@ -53,6 +63,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if others:
         items[:] = selected
         config.hook.pytest_deselected(items=others)
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    failures = terminalreporter.stats.get("failed", [])
+    if not sweeps.NIGHT or not failures:
+        return
+    runner = ".venv/bin/python -m pytest"
+    if "PYSPEC_CHECKOUT" in os.environ:
+        runner = "sh .ci/installed"
+    terminalreporter.section("to repeat a failure")
+    for report in failures:
+        settings = f"PYSPEC_NIGHT={sweeps.NIGHT} PYSPEC_SWEEP_SCALE={sweeps.SCALE}"
+        terminalreporter.write_line(f"{settings} {runner} {shlex.quote(report.nodeid)}")
 
 
 class NoSkips:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from tests import sweeps
 from tests.nightly import DOES_NOT_APPLY
 
 pytestmark = pytest.mark.processes
@@ -86,6 +87,11 @@ def test_sweep(seed): pass
 def test_one(): pass
 def test_another(): pass
 """
+FAILS_AT_NIGHT = """from tests import sweeps
+
+@sweeps.run_each("ltl")
+def test_sweep(seed): assert seed != sweeps.choose_seeds("ltl")[-1], f"bad seed {seed}"
+"""
 SKIPS = """import pytest
 
 @pytest.mark.skipif(True, reason="no etcd")
@@ -125,6 +131,35 @@ def test_skipped_tests_and_modules_fail(tmp_path: Path) -> None:
     assert strict.returncode == 1
     assert "1 failed, 1 skipped, 1 xfailed, 2 errors" in strict.stdout
     assert "skipped under --no-skips: no etcd" in strict.stdout
+
+
+def test_nights_have_their_own_seeds_and_other_runs_the_usual_ones(monkeypatch: pytest.MonkeyPatch) -> None:
+    def choose_on(night: str, scale: float) -> dict[str, range]:
+        monkeypatch.setattr(sweeps, "NIGHT", night)
+        monkeypatch.setattr(sweeps, "SCALE", scale)
+        return {name: sweeps.choose_seeds(name) for name in sweeps.SWEEPS}
+
+    usual = choose_on("", 100)
+    long_night = choose_on("2030-12-31", 100)
+    next_night = choose_on("2031-01-01", 1)
+    for name, sweep in sweeps.SWEEPS.items():
+        assert usual[name] == sweep.usual
+        assert usual[name].stop <= long_night[name].start < long_night[name].stop <= next_night[name].start
+        assert len(long_night[name]) == 100 * len(next_night[name])
+
+
+def test_the_printed_command_repeats_a_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "test_a.py").write_text(FAILS_AT_NIGHT)
+    (tmp_path / ".venv").symlink_to(sys.prefix)
+    with monkeypatch.context() as night:
+        night.setenv("PYSPEC_NIGHT", "2030-05-06")
+        night.setenv("PYSPEC_SWEEP_SCALE", "0.1")
+        output = pytest_in(tmp_path).stdout
+    (command,) = re.findall(r"^PYSPEC_NIGHT=.*", output, re.MULTILINE)
+    environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    again = subprocess.run(command, shell=True, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert "1 failed in" in again.stdout
+    assert re.search(r"bad seed \d+", output)[0] in again.stdout
 
 
 def format_reason(node: ast.expr) -> str:

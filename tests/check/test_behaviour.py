@@ -15,6 +15,7 @@ from pyspec.check.diff.projection import Projection
 from pyspec.check.search import Budget
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
+from tests import sweeps
 
 DEPTH = 8  # of the runs that the oracle lists
 
@@ -93,7 +94,7 @@ def assert_agrees(graph: Graph, other: Graph, verdict: str, path: list[int] | No
         assert has_trace(other, trace) == ("no" if verdict == "found" else "perhaps")
 
 
-@pytest.mark.parametrize("seeds", [range(200), pytest.param(range(200, 5000), marks=pytest.mark.slow)], ids=str)
+@sweeps.run_in_batches("diff_graphs", 200)
 def test_random_graphs(seeds: range) -> None:
     verdicts: Counter[str] = Counter()
     for seed in seeds:
@@ -102,7 +103,7 @@ def test_random_graphs(seeds: range) -> None:
             verdict = "found" if found.certain else "unknown" if found.path else "none"
             assert_agrees(graph, other, verdict, found.path and list(found.path))
             verdicts[verdict] += 1
-    assert min(verdicts[name] for name in ("found", "unknown", "none")) > 10
+    sweeps.require_variety(min(verdicts[name] for name in ("found", "unknown", "none")) > 10, verdicts)
 
 
 def test_a_stopped_search_never_claims_inclusion() -> None:
@@ -136,7 +137,7 @@ def verdicts_of(old: str, new: str, max_states: int | None = None) -> tuple[str,
     return found.added.verdict, found.removed.verdict
 
 
-@pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 150), marks=pytest.mark.slow)], ids=str)
+@sweeps.run_in_batches("diff_specifications", 12)
 def test_random_specifications(seeds: range) -> None:
     for seed in seeds:
         old, new = random_pair(seed)

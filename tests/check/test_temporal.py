@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from typing import Any
 
@@ -17,12 +16,11 @@ from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.native.search import engine, liveness
+from tests import sweeps
 from tests.check import ltl_oracle
 
 pytestmark = pytest.mark.compiler
 
-#: `PYSPEC_RANDOM_LTL=FIRST:END` selects other seeds. Each seed is a graph with 40 properties.
-SEEDS = range(*map(int, os.environ.get("PYSPEC_RANDOM_LTL", "0:12").split(":")))
 Check = Callable[..., CheckResult]
 
 
@@ -54,7 +52,7 @@ def why(result: CheckResult, name: str) -> list[str]:
     return trace.explanation()
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("ltl")
 def test_random_formulas_agree_with_an_independent_procedure(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(liveness, "LARGEST", 0)
     text, expected = ltl_oracle.problem(seed, 40)

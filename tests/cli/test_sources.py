@@ -17,6 +17,7 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang.modules.link import link, read
 from pyspec.run.search import discovery, sources
+from tests import sweeps
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("", "lib", "a", "a/lib", "a/b", "a/b/lib")
@@ -56,8 +57,9 @@ def random_tree(rng: random.Random, root: Path) -> str:
 
 
 def test_the_sources_are_the_files_that_the_linker_reads(tmp_path: Path) -> None:
-    cases, linked = int(os.environ.get("PYSPEC_RANDOM", "60")), 0
-    for seed in range(cases):
+    seeds = sweeps.choose_seeds("imports")
+    linked = 0
+    for seed in seeds:
         main = random_tree(random.Random(seed), tmp_path / "tree")
         try:
             assert set(sources.resolve(main).files) == set(link(read(Path(main))).files), seed
@@ -65,7 +67,7 @@ def test_the_sources_are_the_files_that_the_linker_reads(tmp_path: Path) -> None
         except SpecError:
             pass
         shutil.rmtree(tmp_path / "tree")
-    assert linked > cases * 0.8
+    assert linked > len(seeds) * 0.8
 
 
 def test_a_chain_of_refinements_is_cached(pyspec_command: Any) -> None:

@@ -3,7 +3,6 @@ they use."""
 
 from __future__ import annotations
 
-import os
 import random
 import tempfile
 from collections.abc import Iterator
@@ -17,12 +16,9 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.persistent.machine import FastModel
+from tests import sweeps
 from tests.conform.successors import fast_steps, runs, slow_steps
 from tests.random_specs import write_spec
-
-COUNT = int(os.environ.get("PYSPEC_RANDOM_SPECS", "140"))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-CHUNK = 20
 
 
 def instance_of(seed: int) -> Instance | None:
@@ -69,12 +65,12 @@ def successors(model: FastModel, state: object) -> Iterator[object]:
 
 
 @pytest.mark.parametrize("short", [24, 1])
-@pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
+@sweeps.run_in_batches("persistent_stepper", 20)
 @pytest.mark.sampled(5)
-def test_same_steps_as_the_interpreter(first: int, short: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_same_steps_as_the_interpreter(seeds: range, short: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also when nearly every sequence is a long one, which is kept in another form."""
     monkeypatch.setattr("pyspec.model.persistent.values.SHORT", short)
-    for seed in range(first, min(first + CHUNK, FIRST + COUNT)):
+    for seed in seeds:
         instance = instance_of(seed)
         if instance is not None:
             agree(instance, seed)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 import signal
 from dataclasses import replace
@@ -17,12 +16,11 @@ from pyspec.histories.linear.history import FOREVER, make_history
 from pyspec.histories.linear.search import Search
 from pyspec.histories.linear.table import Unclear
 from pyspec.native.search import build
+from tests import sweeps
 from tests.histories.all_orders import CALLS, fits, in_any_order, random_operations
 from tests.histories.simulated import Record, Workload, simulate
 
 pytestmark = [pytest.mark.compiler, pytest.mark.skipif(not build.available(), reason="there is no C compiler")]
-SCALE = int(os.environ.get("PYSPEC_HISTORY_SCALE", "1"))
-"""Multiplies the number of random histories."""
 TEXTS = ("get", "get", "put", "append", "append")
 ODD = [1, "1", 2, 2.0, 1.5, "1.5", [1], "a", None]
 SMALL = {
@@ -45,9 +43,9 @@ def history_of(records: list[Record]) -> History:
 
 @pytest.mark.parametrize("name", SMALL)
 def test_agrees_with_all_orders(name: str) -> None:
-    dice = random.Random(name)
     verdicts = []
-    for _ in range(3_000 * SCALE):
+    for seed in sweeps.choose_seeds("all_orders"):
+        dice = random.Random(seed)
         model = MODELS[name](dice.choice([None, None, 1, "a"]))
         history = History("random", random_operations(dice, dice.choice(SMALL[name])))
         (operations,) = prepared_parts(history, model).values()
@@ -94,7 +92,8 @@ def assert_fails_first(operations: list[Operation], bad: Operation, name: str) -
 def test_agrees_with_python(name: str) -> None:
     model = MODELS[name]()
     verdicts = []
-    for seed in range(300 * SCALE):
+    seeds = sweeps.choose_seeds("linearizability")
+    for seed in seeds:
         history = random_history(name, seed)
         ours = check_history(history, model, compiled=True)
         oracle = check_history(history, model, 2, compiled=False)
@@ -108,7 +107,7 @@ def test_agrees_with_python(name: str) -> None:
         if ours.failure and ours.failure.operation != oracle.failure.operation:
             assert_fails_first(prepared_parts(history, model)[ours.failure.key], ours.failure.operation, name)
         verdicts.append(ours.linearizable)
-    assert len(verdicts) > 250 * SCALE and 0.2 < sum(verdicts) / len(verdicts) < 0.8
+    assert len(verdicts) > len(seeds) * 5 / 6 and 0.2 < sum(verdicts) / len(verdicts) < 0.8
 
 
 @pytest.fixture

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from random import Random
 from typing import Any, NamedTuple
@@ -11,8 +10,9 @@ import pytest
 
 from pyspec.histories.linear import MODELS, check_history
 from pyspec.histories.linear.history import make_history
+from tests import sweeps
 
-COUNT = int(os.environ.get("PYSPEC_RANDOM", "1500"))
+SEEDS = sweeps.choose_seeds("locks")
 
 
 class Call(NamedTuple):
@@ -83,12 +83,12 @@ def random_calls(rng: Random) -> list[Call]:
 @pytest.mark.parametrize("model", ["lock", "lease"])
 def test_verdicts_agree_with_all_orders(model: str) -> None:
     seen = Counter[bool]()
-    for seed in range(COUNT):
+    for seed in SEEDS:
         calls = random_calls(Random(seed))
         expected = has_order(calls, expires=model == "lease")
         assert verdict(model, calls) == ("linearizable" if expected else "not linearizable"), f"seed {seed}"
         seen[expected] += 1
-    assert min(seen[True], seen[False]) > COUNT // 10
+    assert min(seen[True], seen[False]) > len(SEEDS) // 10
 
 
 @pytest.mark.parametrize(

@@ -2,11 +2,12 @@
 
 import pytest
 
+from tests import sweeps
 from tests.inference.raft_runs import make_checker, observe, observe_repair
 
 
 @pytest.mark.parametrize("causal", [True, False])
-@pytest.mark.parametrize("seeds", [range(20, 26), pytest.param(range(100), marks=pytest.mark.slow)])
+@sweeps.run_in_batches("inferred_repairs", 10)
 def test_a_log_that_is_overwritten_in_pieces(causal, seeds):
     """A piece with an entry too many comes close to the view, and no later message removes that entry (seed 23)."""
     checker = make_checker(values="xy")
@@ -14,7 +15,7 @@ def test_a_log_that_is_overwritten_in_pieces(causal, seeds):
         assert checker.check(observe_repair(checker, seed, "xy", causal), effort=0).verdict == "accepted", seed
 
 
-@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 20), marks=pytest.mark.slow)])
+@sweeps.run_in_batches("inferred_runs", 10)
 def test_random_runs_with_partitions_and_crashes(seeds):
     checker = make_checker()
     for seed in seeds:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 import re
 from pathlib import Path
@@ -13,6 +12,7 @@ from hypothesis import strategies as st
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import load_spec, load_text
+from tests import sweeps
 
 pytestmark = pytest.mark.library
 
@@ -65,7 +65,7 @@ def mutated(text: str, draw: random.Random) -> str:
 
 
 @given(st.sampled_from(SPECS), st.randoms(use_true_random=False))
-@settings(max_examples=int(os.environ.get("PYSPEC_RANDOM", "100")))
+@settings(max_examples=len(sweeps.choose_seeds("mutated_text")))
 def test_mutated_specifications(text: str, draw: random.Random) -> None:
     mistakes(mutated(text, draw))
 

@@ -1,23 +1,20 @@
-"""Pairs of changes do not alter a result. `PYSPEC_METAMORPHIC` is the number of seeds of the long run."""
+"""Pairs of changes do not alter a result."""
 
 from __future__ import annotations
 
-import os
 import zlib
 from pathlib import Path
 
 import pytest
 
 from pyspec import run
+from tests import sweeps
 from tests.metamorphic.campaign import Tally, run_seed
 from tests.metamorphic.changes import CHANGES, Change
 from tests.metamorphic.questions import Answer, Disagreement, Question, require_agreement
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized")]
 
-FIRST_SEED = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-LONG_RUN = int(os.environ.get("PYSPEC_METAMORPHIC", "0"))
-BATCH = 20  # seeds in one case of the long run
 SHORT_PAIRS = 1  # compared pairs for each change in the short run
 MAX_SEEDS = 120  # to find specifications that a change applies to
 MOVES = "liveness moves: eventually x > 0\n"
@@ -68,10 +65,10 @@ def test_a_stopped_search_may_find_a_fair_cycle_but_not_invent_one(tmp_path: Pat
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(FIRST_SEED, FIRST_SEED + max(LONG_RUN, BATCH), BATCH))
-def test_random_pairs(first: int, tmp_path: Path) -> None:
+@sweeps.run_in_batches("metamorphic", 20)
+def test_random_pairs(seeds: range, tmp_path: Path) -> None:
     tally = Tally()
-    for seed in range(first, first + BATCH):
+    for seed in seeds:
         run_seed(seed, tmp_path, tally)
     require_no_failure(tally)
-    assert tally.compared >= 3 * BATCH, f"{tally}\n{tally.not_compared}"
+    assert tally.compared >= 3 * len(seeds), f"{tally}\n{tally.not_compared}"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 import re
 from typing import Any
 
@@ -15,12 +14,12 @@ from pyspec.model.data.domains import values_of
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search import engine, fairgraph, liveness
+from tests import sweeps
 from tests.native.random_liveness import random_text
 
 pytestmark = pytest.mark.compiler
 
 #: Specifications, with eight properties each; more where more random ones are asked for at all.
-COUNT = int(os.environ.get("PYSPEC_RANDOM_LIVENESS", "200" if "PYSPEC_RANDOM" in os.environ else "20"))
 
 
 def native_only(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -30,10 +29,11 @@ def native_only(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(liveness, "Explored", refuse)
 
 
-def test_it_agrees_with_the_interpreter(monkeypatch: pytest.MonkeyPatch) -> None:
+@sweeps.run_in_batches("liveness", 20)
+def test_it_agrees_with_the_interpreter(seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
     native_only(monkeypatch)
     seen: dict[tuple[str, str], int] = {}
-    for seed in range(COUNT):
+    for seed in seeds:
         instance = instantiate(load_text(random_text(seed)))
         expected = {p.name: p.verdict for p in search.check(instance).properties}
         found = engine.check(instance, threads=1 + seed % 2, draft=seed % 5 != 0)
@@ -41,7 +41,8 @@ def test_it_agrees_with_the_interpreter(monkeypatch: pytest.MonkeyPatch) -> None
         for p in found.properties:
             assert (p.trace is not None) == (p.verdict == "violated")
             seen[p.kind, p.verdict] = seen.get((p.kind, p.verdict), 0) + 1
-    assert len(seen) == 15, f"every kind of property holds, is violated and is unknown within a limit: {seen}"
+    # Every kind of property holds, is violated, and is unknown within a limit.
+    sweeps.require_variety(len(seen) == 15, seen)
 
 
 def shortest(machine: Machine, prop: core.Property) -> int | None:
@@ -62,9 +63,10 @@ def shortest(machine: Machine, prop: core.Property) -> int | None:
     return None
 
 
-def test_the_shortest_run_is_shown() -> None:
+@sweeps.run_in_batches("shortest_lasso", 10)
+def test_the_shortest_run_is_shown(seeds: range) -> None:
     kinds = set()
-    for seed in range(100, 100 + COUNT // 2):
+    for seed in seeds:
         text = re.sub("^(strongly )?fair (?=action)", "", random_text(seed), flags=re.M)
         instance = instantiate(load_text(re.sub("^(strongly )?fair .*", "", text, flags=re.M)))
         machine = Machine(instance)
@@ -76,7 +78,7 @@ def test_the_shortest_run_is_shown() -> None:
             lengths = [None if one.trace is None else len(one.trace) for one in (p, q)]
             assert lengths == [shortest(machine, prop)] * 2, text
             kinds.add(prop.kind)
-    assert len(kinds) == 3
+    sweeps.require_variety(len(kinds) == 3, kinds)
 
 
 @pytest.mark.parametrize("check", [engine.check, search.check])

@@ -1,14 +1,12 @@
 """What a specification calls things changes nothing in what generated C and Python do.
 
 Specifications are renamed with the words of the code that was generated for them, and must give the same results.
-PYSPEC_RANDOM_SPECS sets the number of random specifications.
 """
 
 import ast
 import builtins
 import io
 import keyword
-import os
 import re
 import tokenize
 from functools import cache
@@ -34,13 +32,12 @@ from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.steps import every_argument
 from pyspec.native.codegen.model import generate
 from pyspec.native.search import engine
+from tests import sweeps
 from tests.random_specs import write_spec
 
 pytestmark = pytest.mark.compiler
 
 EVERY_NAME = Path(__file__).with_name("names.pspec").read_text()
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM_SPECS", "6")))
 #: Words that the language gives a meaning in some place.
 LANGUAGE = {*HARD, *SOFT, *RESERVED, *BUILTINS, "self", "sender", "msg", "_"} | set(
     """via later fifo lossy duplicating unordered eventually always leads free violates unless crashes losses
@@ -173,7 +170,7 @@ def test_a_name_may_be_one_that_the_generators_make_up_or_rely_on(names):
 
 
 @needs_compiler
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("renaming")
 def test_a_random_specification_may_be_renamed_with_the_words_of_its_own_code(seed, tmp_path):
     """Half of the names stay, so that the new ones meet what the generators derive from those."""
     path, random = write_spec(seed, tmp_path), Random(seed)

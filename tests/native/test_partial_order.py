@@ -1,6 +1,5 @@
-"""Partial-order reduction changes no verdict. PYSPEC_RANDOM sets how many random specifications are tried."""
+"""Partial-order reduction changes no verdict."""
 
-import os
 import re
 from pathlib import Path
 from random import Random
@@ -17,11 +16,11 @@ from pyspec.native.reduction.accesses import Mode
 from pyspec.native.reduction.visible import visible
 from pyspec.native.search import engine
 from pyspec.native.search.library import Search
+from tests import sweeps
 from tests.native import random_processes, random_specs
 
 pytestmark = pytest.mark.compiler
 
-SEEDS = range(int(os.environ.get("PYSPEC_RANDOM", "6")))
 RING = Path(__file__).with_name("ring.pspec")
 REDUCED = SearchOptions(partial_order=True, draft=True, keep_going=True)
 
@@ -52,13 +51,13 @@ def kept(instance, options, folder):
         return ends, seen, list(map(bool, running.counters()[0]))
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("partial_order")
 def test_random_processes_end_in_the_same_states(seed, tmp_path):
     instance = made(tmp_path, random_processes.text(seed))
     assert kept(instance, REDUCED, tmp_path) == kept(instance, SearchOptions(), tmp_path)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("partial_order")
 def test_random_specifications_have_the_verdicts_of_the_interpreter(seed):
     instance = instantiate(random_specs.make(seed), "random")
     full = search.check(instance, keep_going=True, max_states=3000)
@@ -69,7 +68,7 @@ def fair(text, chance, random):
     return re.sub(r"(?m)^    (?=action |on )", lambda _: "    fair " if random.random() < chance else "    ", text)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("partial_order")
 def test_random_processes_have_the_same_liveness(seed, tmp_path):
     random = Random(seed)
     one, other = random.sample(["seen == 0", "seen != 0", "seen != 1", "seen != 2", "marks == {}", "cells[0] == 0"], 2)

@@ -1,6 +1,4 @@
-"""A search with partial-order reduction fails whenever the full search does. PYSPEC_RANDOM sets the number of seeds."""
-
-import os
+"""A search with partial-order reduction fails whenever the full search does."""
 
 import pytest
 
@@ -9,10 +7,9 @@ from pyspec.check.options import SearchOptions
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, reduced
+from tests import sweeps
 from tests.native import random_failures
 
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM", "18")))
 REDUCED = SearchOptions(partial_order=True, draft=True, threads=1)
 
 pytestmark = [pytest.mark.compiler, pytest.mark.skipif(not engine.available(), reason="there is no C compiler")]
@@ -44,7 +41,7 @@ def borderline(seed):
     return random_failures.text(seed, max(capacity - (seed % 3 > 0), 1))
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("partial_order_failures")
 def test_random_specifications_fail_as_in_the_full_search(seed):
     full, found = both(borderline(seed), keep_going=seed % 2 == 0)
     assert found.verdict == full.verdict

@@ -1,24 +1,19 @@
 """Random specifications: the native search and the Python search agree in counts, verdicts and lengths of shortest
 traces, with and without symmetry, with several threads and with next to no memory.
 
-PYSPEC_RANDOM sets how many (60 by default), PYSPEC_RANDOM_SEED the first seed.
 """
-
-import os
 
 import pytest
 
 from pyspec.check import search
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
+from tests import sweeps
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
 pytestmark = pytest.mark.compiler
 
-COUNT = int(os.environ.get("PYSPEC_RANDOM", "60"))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
-CHUNK = 20
 MOST = 3000  # states; larger ones are not compared
 
 
@@ -37,9 +32,8 @@ def compare(seed: int, symmetry: bool) -> bool:
     return True
 
 
-@pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
+@sweeps.run_in_batches("native", 20)
 @pytest.mark.sampled(2)
-def test_native_and_python_agree(first: int) -> None:
-    seeds = range(first, min(first + CHUNK, FIRST + COUNT))
+def test_native_and_python_agree(seeds: range) -> None:
     too_large = [seed for seed in seeds if not compare(seed, seed % 2 == 0)]
-    assert len(too_large) <= len(seeds) // 10, "too few specifications were compared"
+    sweeps.require_variety(len(too_large) <= len(seeds) // 10, too_large)

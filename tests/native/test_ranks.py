@@ -17,6 +17,7 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, ranks
 from pyspec.native.search.levels import Levels
+from tests import sweeps
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
@@ -60,7 +61,7 @@ def shared(instance, size, **options):
     return first
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("PYSPEC_RANDOM", "8"))))
+@sweeps.run_each("ranks")
 def test_random_specifications(seed):
     instance, options = instantiate(make(seed), "random"), {"keep_going": seed % 2 == 0}
     expected = search.check(instance, max_states=3000, **options)

@@ -1,7 +1,5 @@
 """Native random walks find what the exhaustive search finds and nothing else, whatever the number of threads."""
 
-import os
-
 import pytest
 
 from pyspec.check import search
@@ -11,6 +9,7 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import replay
 from pyspec.native.search import walks
 from pyspec.native.search.walks import simulate
+from tests import sweeps
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
@@ -21,7 +20,7 @@ def decided(result):
     return {p.name for p in result.properties if p.trace is not None}
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("PYSPEC_RANDOM", "60")) // 6))
+@sweeps.run_each("walks")
 def test_random_specifications(seed):
     instance = instantiate(make(seed), "random")
     walked = simulate(instance, runs=2000, steps=30)

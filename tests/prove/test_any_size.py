@@ -6,7 +6,6 @@ A proof shows that no such state violates the goal; were one that exists left ou
 
 from __future__ import annotations
 
-import os
 import random
 from collections import Counter
 from collections.abc import Sequence
@@ -18,14 +17,12 @@ from pyspec.lang import core, load_spec, load_text
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
+from tests import sweeps
 from tests.prove.closed import SPECS, Closed
 from tests.prove.pinned import walk
 from tests.random_specs import random_spec
 
 pytestmark = pytest.mark.solver
-
-COUNT = int(os.environ.get("PYSPEC_RANDOM_PROOFS", "24"))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
 
 
 def hold(spec: core.Spec, instance: Instance, states: Sequence[State], name: str) -> Counter[str]:
@@ -35,16 +32,17 @@ def hold(spec: core.Spec, instance: Instance, states: Sequence[State], name: str
     return closed.seen
 
 
-def test_random_specifications() -> None:
+@sweeps.run_in_batches("encoding_any_size", 24)
+def test_random_specifications(seeds: range) -> None:
     seen: Counter[str] = Counter()
-    for seed in range(FIRST, FIRST + COUNT):
+    for seed in seeds:
         try:
             spec = load_text(random_spec(seed), f"random_{seed}")
             instance = instantiate(spec)
             seen += hold(spec, instance, list(walk(Machine(instance), random.Random(seed), 2)), f"seed {seed}")
         except SpecError:
             continue
-    assert seen["step"] > seen["unknown"] and seen["invariant"] > 0
+    sweeps.require_variety(seen["step"] > seen["unknown"] and seen["invariant"] > 0, seen)
 
 
 @pytest.mark.parametrize("name", ["two_phase_commit", "fenced_lock", "voting", "redis_lock"])

@@ -2,13 +2,11 @@
 reached, and the same evaluation errors met, after each number of steps.
 
 Search is by far the faster way to find such a state (docs/decisions/prove.md), so this is no command: it holds the
-encoding of initial states and of several steps in a row against the interpreter. `PYSPEC_RANDOM_BOUNDED` says how many
-(few by default), `PYSPEC_RANDOM_FROM` where to start.
+encoding of initial states and of several steps in a row against the interpreter.
 """
 
 from __future__ import annotations
 
-import os
 import tempfile
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -33,13 +31,11 @@ from pyspec.prove.encoding.execute import Run, execute
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import equal, fits
 from pyspec.prove.encoding.values import Val
+from tests import sweeps
 from tests.random_specs import write_spec
 
 pytestmark = pytest.mark.solver
 
-COUNT = int(os.environ.get("PYSPEC_RANDOM_BOUNDED", "16"))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-CHUNK = 4
 DEPTH = 3
 MOST_STATES = 400
 MOST_SECONDS = 10.0  # for one specification
@@ -166,14 +162,14 @@ def compare(instance: Instance, where: str) -> Counter[str]:
     return seen
 
 
-@pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
+@sweeps.run_in_batches("bounded_search", 4)
 @pytest.mark.sampled(4)
-def test_the_same_properties_are_reached_at_each_depth(first: int) -> None:
+def test_the_same_properties_are_reached_at_each_depth(seeds: range) -> None:
     seen: Counter[str] = Counter()
-    for seed in range(first, min(first + CHUNK, FIRST + COUNT)):
+    for seed in seeds:
         with tempfile.TemporaryDirectory() as folder:
             seen += compare(instantiate(load_spec(write_spec(seed, Path(folder)))), f"seed {seed}")
-    assert seen["agreed"] > 2 * seen["unknown"]
+    sweeps.require_variety(seen["agreed"] > 2 * seen["unknown"], seen)
 
 
 def test_a_step_that_the_encoding_misses_would_be_noticed(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 
 import pytest
@@ -10,23 +9,23 @@ import pytest
 from pyspec.lang.core.walk import rewritten
 from pyspec.prove.conditions import smtlib, solve
 from pyspec.prove.encoding import equals
+from tests import sweeps
 from tests.prove.differential.cases import run
 
 pytestmark = pytest.mark.solver
 
 #: `make nightly` runs 2,000 seeds.
-COUNT, BATCH = int(os.environ.get("PYSPEC_RANDOM_SPECS", "50")), 25
 
 
-@pytest.mark.parametrize("first", range(0, COUNT, BATCH))
-def test_what_is_proved_holds(first, tmp_path):
+@sweeps.run_in_batches("proofs", 25)
+def test_what_is_proved_holds(seeds: range, tmp_path):
     counts = Counter()
-    for seed in range(first, first + BATCH):
+    for seed in seeds:
         case = run(seed, tmp_path)
         assert not case.false_proofs, f"seed {seed}:\n{case.text}"
         counts += case.counts
-    assert any(what.startswith("true") and what.endswith(": proved") for what in counts)
-    assert any(what.startswith("false") for what in counts)
+    sweeps.require_variety(any(what.startswith("true") and what.endswith(": proved") for what in counts), counts)
+    sweeps.require_variety(any(what.startswith("false") for what in counts), counts)
 
 
 def unescaped_names(monkeypatch):

@@ -12,6 +12,7 @@ from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Task, solve
 from pyspec.prove.encoding.ground import grounded
+from tests import sweeps
 
 pytestmark = pytest.mark.solver
 
@@ -56,7 +57,7 @@ def test_instances_prove_agreement_from_the_lemmas_and_not_from_fewer() -> None:
         assert solve(task("\n".join(fewer) + "\n", instances)).status == "unknown"
 
 
-@pytest.mark.parametrize("seed", range(40))
+@sweeps.run_each("ground_instances")
 def test_instances_of_what_has_a_model_have_a_model(seed: int) -> None:
     """Random claims about numbers, things and sets of nodes: where z3 has a model, the instances are not refuted."""
     chance, context = random.Random(seed), z3.Context()

@@ -28,6 +28,7 @@ from pyspec.prove.lemmas.relational.symbolic import variable
 from pyspec.prove.lemmas.relational.system import System
 from pyspec.prove.lemmas.relational.walks import Walker
 from pyspec.prove.lemmas.spell import lemma_line
+from tests import sweeps
 from tests.prove import lemma_table
 
 pytestmark = pytest.mark.solver
@@ -215,7 +216,7 @@ def test_walks_in_the_circuit_reach_the_states_that_the_interpreter_reaches(text
     assert sum(map(bool, columns)) > 0.9 * len(reached)
 
 
-@pytest.mark.parametrize("seed", range(30))
+@sweeps.run_each("cubes")
 def test_a_cube_matches_where_trying_all_values_finds_it(seed: int) -> None:
     random, width = Random(seed), 2
     pairs = list(itertools.product(range(3), repeat=2))

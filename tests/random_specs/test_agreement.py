@@ -1,12 +1,10 @@
 """The engines agree on random specifications: counts, verdicts, lengths of shortest traces, evaluation errors.
 
-`PYSPEC_RANDOM_SPECS` says how many (many at night) and `PYSPEC_RANDOM_FROM` where to start; without them it is a few
-that use every construct of the language.
+The usual seeds use every construct of the language.
 """
 
 from __future__ import annotations
 
-import os
 import random
 import tempfile
 from collections.abc import Callable
@@ -25,16 +23,13 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
+from tests import sweeps
 from tests.random_specs import random_spec, write_spec
 
 pytestmark = pytest.mark.compiler
 
-USUAL = range(1860, 1920)
-COUNT = int(os.environ.get("PYSPEC_RANDOM_SPECS", len(USUAL)))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", USUAL.start))
-CHUNK = 10
 MOST_STATES = 2000
-chunks = pytest.mark.parametrize("first", range(FIRST, FIRST + COUNT, CHUNK))
+chunks = sweeps.run_in_batches("engines", 10)
 
 
 WORDS = """
@@ -47,16 +42,16 @@ WORDS = """
 """
 
 
-def instances(first: int) -> list[tuple[int, Instance]]:
+def instances(seeds: range) -> list[tuple[int, Instance]]:
     """The random specifications of one chunk that the front end accepts: nearly all."""
     found = []
-    for seed in range(first, min(first + CHUNK, FIRST + COUNT)):
+    for seed in seeds:
         try:
             with tempfile.TemporaryDirectory() as folder:
                 found.append((seed, instantiate(load_spec(write_spec(seed, Path(folder))))))
         except SpecError:
             continue
-    assert len(found) >= min(CHUNK, FIRST + COUNT - first) - 2
+    sweeps.require_variety(len(found) >= len(seeds) - 2, len(found))
     return found
 
 
@@ -80,8 +75,8 @@ def summary(result: CheckResult) -> dict[str, object]:
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
 @chunks
 @pytest.mark.sampled(3)
-def test_native_and_interpreter_agree(first: int) -> None:
-    for seed, instance in instances(first):
+def test_native_and_interpreter_agree(seeds: range) -> None:
+    for seed, instance in instances(seeds):
         slow = check(instance, symmetry=False, max_states=MOST_STATES)
         if slow.stopped_by is None:
             fast = engine.check(instance, symmetry=False, draft=seed % 5 != 0)
@@ -89,8 +84,8 @@ def test_native_and_interpreter_agree(first: int) -> None:
 
 
 @chunks
-def test_symmetry_changes_no_verdict(first: int) -> None:
-    for seed, instance in instances(first):
+def test_symmetry_changes_no_verdict(seeds: range) -> None:
+    for seed, instance in instances(seeds):
         if instance.symmetric:
             full = check(instance, symmetry=False, max_states=MOST_STATES)
             reduced = check(instance, max_states=MOST_STATES)
@@ -100,8 +95,8 @@ def test_symmetry_changes_no_verdict(first: int) -> None:
 
 
 @chunks
-def test_the_evaluator_and_the_generated_python_agree(first: int) -> None:
-    for seed, instance in instances(first):
+def test_the_evaluator_and_the_generated_python_agree(seeds: range) -> None:
+    for seed, instance in instances(seeds):
         machine = Machine(instance)
         functions = {function.name: function for function in instance.spec.functions}
         for state in walk(machine, random.Random(seed)):
@@ -138,7 +133,7 @@ def test_the_same_seed_gives_the_same_specification() -> None:
 
 
 def test_a_few_random_specifications_use_every_construct() -> None:
-    text = "\n".join(random_spec(seed) for seed in USUAL)
+    text = "\n".join(random_spec(seed) for seed in sweeps.SWEEPS["engines"].usual)
     words = [word.replace("_", " ") for word in WORDS.split()]
     assert [word for word in words if word not in text] == []
 

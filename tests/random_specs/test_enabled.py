@@ -17,8 +17,8 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search import engine
 from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.structure import lift
+from tests import sweeps
 from tests.prove.pinned import REFUSED, Pinned
-from tests.random_specs.seeds import seeds
 
 pytestmark = [pytest.mark.compiler, pytest.mark.solver]
 
@@ -123,7 +123,7 @@ def _has_step(machine: Machine, state: State, ks: set[int]) -> bool:
     return any(next(machine.each_run(go, state, args), None) is not None for args in chosen)
 
 
-@pytest.mark.parametrize("seed", seeds(60))
+@sweeps.run_each("enabled")
 def test_in_the_interpreter(seed: int) -> None:
     text = with_claims(seed)
     machine = Machine(instantiate(load_text(text)))
@@ -131,14 +131,14 @@ def test_in_the_interpreter(seed: int) -> None:
 
 
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
-@pytest.mark.parametrize("seed", seeds(4, share=10))
+@sweeps.run_each("enabled_engines")
 def test_in_the_native_engine(seed: int) -> None:
     text = with_claims(seed).replace("    Node = 3\n", "    Node = 3\n    limit not moved\n")
     result = engine.check(instantiate(load_text(text)), symmetry=False, threads=1, draft=True)
     assert result.error is None and [p.verdict for p in result.properties] == ["holds", "holds"], text
 
 
-@pytest.mark.parametrize("seed", seeds(4, share=10))
+@sweeps.run_each("enabled_engines")
 def test_in_the_prover(seed: int) -> None:
     text = with_claims(seed, simple=True)
     instance = instantiate(load_text(text))

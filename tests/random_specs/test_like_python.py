@@ -1,13 +1,11 @@
 """Random actions on maps with missing keys, unions, options, tuples and slices reach the same states as the same
 statements in Python, in the interpreter, the persistent stepper and the native engine.
 
-PYSPEC_RANDOM sets how many specifications (12 by default), PYSPEC_RANDOM_SEED the first seed.
 """
 
 from __future__ import annotations
 
 import itertools
-import os
 import random
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
@@ -20,11 +18,10 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.persistent.machine import FastModel
 from pyspec.native.search import engine
+from tests import sweeps
 
 pytestmark = pytest.mark.compiler
 
-COUNT = int(os.environ.get("PYSPEC_RANDOM", "12"))
-FIRST = int(os.environ.get("PYSPEC_RANDOM_SEED", "0"))
 DEPTH = 3
 
 HEAD = """protocol like_python
@@ -141,7 +138,7 @@ def in_python(statements: list[str]) -> set[str]:
     return reached(START, successors, lambda state: repr(plain(state)))
 
 
-@pytest.mark.parametrize("seed", range(FIRST, FIRST + COUNT))
+@sweeps.run_each("like_python")
 def test_the_same_states_as_python(seed: int) -> None:
     every = random.Random(seed // 12).sample(STATEMENTS, len(STATEMENTS))
     chosen = [*every[seed % 12 :: 12], random.Random(seed).choice(STATEMENTS)]  # twelve seeds use every statement

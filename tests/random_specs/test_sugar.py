@@ -15,8 +15,8 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
+from tests import sweeps
 from tests.random_specs.role_specs import RandomProtocol
-from tests.random_specs.seeds import seeds
 from tests.random_specs.semantics import Message, Protocol, Semantics, State
 
 pytestmark = pytest.mark.compiler
@@ -88,7 +88,7 @@ def compare_steps(made: RandomProtocol, graph: Semantics, instance: Instance) ->
 
 
 @either
-@pytest.mark.parametrize("seed", seeds(20))
+@sweeps.run_each("sugar")
 def test_steps_and_verdicts_are_those_of_the_definition(seed: int, byzantine: bool) -> None:
     made, graph, instance = small(seed, byzantine)
     compare_steps(made, graph, instance)
@@ -97,14 +97,14 @@ def test_steps_and_verdicts_are_those_of_the_definition(seed: int, byzantine: bo
 
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
 @either
-@pytest.mark.parametrize("seed", seeds(2, share=10))
+@sweeps.run_each("sugar_native")
 def test_the_native_engine_gives_these_verdicts(seed: int, byzantine: bool) -> None:
     made, graph, instance = small(seed, byzantine)
     result = engine.check(instance, keep_going=True, threads=1, draft=True, partial_order=seed % 2 == 1)
     assert verdicts(result) == expected(made, graph), made.text()
 
 
-@pytest.mark.parametrize("seed", seeds(6, share=2))
+@sweeps.run_each("forged_messages")
 def test_counting_forged_messages_as_sent_hides_nothing(seed: int) -> None:
     """Compare with Byzantine nodes that forge each message in an explicit step.
 

@@ -1,11 +1,7 @@
-"""Random protocols behave the same standalone, imported, aliased and refined by themselves, despite name clashes.
-
-`PYSPEC_RANDOM_SPECS` sets how many (40 by default) and `PYSPEC_RANDOM_FROM` the first seed.
-"""
+"""Random protocols behave the same standalone, imported, aliased and refined by themselves, despite name clashes."""
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 import pytest
@@ -18,12 +14,11 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import engine
+from tests import sweeps
 from tests.random_specs.protocols import Protocol, surroundings
 
 pytestmark = pytest.mark.compiler
 
-FIRST = int(os.environ.get("PYSPEC_RANDOM_FROM", "0"))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("PYSPEC_RANDOM_SPECS", "40")))
 MOST_STATES = 600
 
 
@@ -55,7 +50,7 @@ def model(protocol: Protocol, alias: str = "") -> str:
     return f"model ci:\n    {alias}{protocol.types['s']} = 2\n    {alias}{protocol.types['role']} = 1\n"
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("two_files")
 @pytest.mark.sampled(2)
 def test_a_protocol_means_the_same_when_imported_or_refined(seed: int, tmp_path: Path) -> None:
     protocol = Protocol(seed)
@@ -79,7 +74,7 @@ def test_a_protocol_means_the_same_when_imported_or_refined(seed: int, tmp_path:
     }
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("two_files")
 @pytest.mark.sampled(2)
 def test_refinement_is_what_its_definition_says(seed: int, tmp_path: Path) -> None:
     """Refinement allows a pair of states exactly if it is a stutter or a step of the abstract protocol."""
@@ -115,7 +110,7 @@ def reachable(machine: Machine, most: int) -> list[State]:
 
 
 @pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
-@pytest.mark.parametrize("seed", SEEDS[::10])
+@pytest.mark.parametrize("seed", sweeps.choose_seeds("two_files")[::10])
 def test_the_native_engine_agrees(seed: int, tmp_path: Path) -> None:
     protocol = Protocol(seed)
     (tmp_path / "part.pspec").write_text(f"module part\n{protocol.text()}")

@@ -1,6 +1,6 @@
 """Runs a mapping's checks for a fixed amount of work, so that tests do not depend on the clock."""
 
-import os
+import math
 from random import Random
 
 from pyspec.refine.checker.refiner import Rejection
@@ -9,11 +9,13 @@ from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.strategies.campaign import walk_of
 from pyspec.refine.strategies.chaos import random_scenario, random_single_fault
+from tests import sweeps
 
 
 def seeds(count: int) -> range:
-    """`count` seeds in `make nightly`, otherwise a third of them."""
-    return range(count if "PYSPEC_RANDOM" in os.environ else -(-count // 3))
+    """A third of `count` seeds for each seed of the sweep."""
+    rounds = sweeps.choose_seeds("cores")
+    return range(rounds.start, rounds.start + math.ceil(count * len(rounds) / 3))
 
 
 def walks(mapping: ProtocolMapping, seeds: range) -> Rejection | None:

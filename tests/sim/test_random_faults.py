@@ -12,6 +12,7 @@ from itertools import count
 import pytest
 
 from pyspec.sim import Conditions, Host, Simulation, Step
+from tests import sweeps
 
 NODES = ("a", "b", "c")
 
@@ -60,7 +61,7 @@ class Traffic:
 
 
 @pytest.mark.sampled(20)
-@pytest.mark.parametrize("seed", range(60))
+@sweeps.run_each("simulated_faults")
 def test_streams_and_steps(seed: int) -> None:
     traffic, steps, chance = Traffic(), list[Step](), random.Random(seed)
     pairs = [("hold", "release", 2), ("cut", "heal", 2), ("reset", "reset", 2), ("pause", "resume", 1)]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 
 import pytest
@@ -10,11 +9,9 @@ import pytest
 from pyspec.histories.operations import make_calls
 from pyspec.histories.transactions import LEVELS, NAMES, Checker, Verdict, transactions
 from pyspec.histories.transactions.story import explain, story
+from tests import sweeps
 from tests.histories.transactions.definitions import DEFINITIONS
 from tests.histories.transactions.generate import random_history, records
-
-BATCH = 400
-COUNT = int(os.environ.get("PYSPEC_RANDOM_TRANSACTIONS", os.environ.get("PYSPEC_RANDOM", "1200")))
 
 #: anomaly -> the weakest level that forbids it: as it is, with -process, with -realtime
 _SNAPSHOTS = ("snapshot-isolation", "strong-session-snapshot-isolation", "strong-snapshot-isolation")
@@ -60,7 +57,7 @@ def assert_names_agree(checker: Checker, verdict: Verdict, expected: dict[str, b
 def test_writes_follow_reads_in_several_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Large histories have more candidates than one pass takes; here each pass takes one."""
     monkeypatch.setattr("pyspec.histories.transactions.causality._BITS", 1)
-    for seed in range(COUNT):
+    for seed in sweeps.choose_seeds("transactions"):
         history = random_history(seed)
         verdict = Checker(transactions(make_calls(enumerate(records(history), 1)))).check("writes-follow-reads")
         assert (verdict.verdict != "violated") == DEFINITIONS["writes-follow-reads"](history), f"seed {seed}"
@@ -70,7 +67,7 @@ def test_the_oracle_defines_every_level() -> None:
     assert set(DEFINITIONS) == set(NAMES)
 
 
-@pytest.mark.parametrize("first", range(0, COUNT, BATCH))
-def test_verdicts_agree_with_the_definitions(first: int) -> None:
-    seen = Counter(item for seed in range(first, first + BATCH) for item in compare(seed).items())
-    assert all(seen[level, holds] >= 3 for level in NAMES for holds in (True, False))
+@sweeps.run_in_batches("transactions", 400)
+def test_verdicts_agree_with_the_definitions(seeds: range) -> None:
+    seen = Counter(item for seed in seeds for item in compare(seed).items())
+    sweeps.require_variety(all(seen[level, holds] >= 3 for level in NAMES for holds in (True, False)), seen)

@@ -1,6 +1,5 @@
 """The replica set against MongoDB: the same random commands, and the same clients."""
 
-import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -10,6 +9,7 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure
 
+from tests import sweeps
 from tests.impl import real_servers
 from tests.impl.live import Live, running
 from tests.impl.mongodb import scripts
@@ -56,7 +56,7 @@ def real(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pymongo.MongoClie
 
 @pytest.mark.slow
 def test_the_replies_are_those_of_mongodb(live: Live, real: pymongo.MongoClient) -> None:
-    seeds = range(1000, 1300 + int(os.environ.get("PYSPEC_RANDOM", "0")) // 10)
+    seeds = sweeps.choose_seeds("real_mongodb")
     with driver(live) as client:
         equal = sum(
             scripts.compared(seed, scripts.replies(client, seed), scripts.replies(real, seed)) for seed in seeds

@@ -1,6 +1,5 @@
 """Options, limits, passwords and malformed messages, on a node in this process."""
 
-import os
 import struct
 from random import Random
 from typing import Any
@@ -11,12 +10,11 @@ from bson import Binary, Decimal128, Int64, Regex
 
 from impl.replica_set.documents import checks, pipelines, store
 from impl.replica_set.front import cursors, mongodb
+from tests import sweeps
 from tests.impl import one_node
 from tests.impl.mongodb import fuzz
 from tests.impl.mongodb.fuzz import nested
 from tests.impl.one_node import Link, OneNode
-
-SEEDS = range(max(3, int(os.environ.get("PYSPEC_RANDOM", "0")) // 100))
 
 
 def message(sections: bytes, flags: int = 0) -> bytes:
@@ -143,7 +141,7 @@ def test_without_the_password_only_the_handshake_is_answered() -> None:
     one_node.run("replica_set", scenario, password="sesame")
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("mongodb_requests")
 def test_odd_commands_are_answered_and_leave_the_data_readable(seed: int) -> None:
     async def scenario(node: OneNode) -> None:
         link, done = node.connect(), 0
@@ -160,7 +158,7 @@ def test_odd_commands_are_answered_and_leave_the_data_readable(seed: int) -> Non
     one_node.run("replica_set", scenario)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@sweeps.run_each("mongodb_requests")
 def test_damaged_messages_are_answered(seed: int) -> None:
     async def scenario(node: OneNode) -> None:
         random, link = Random(seed), node.connect()

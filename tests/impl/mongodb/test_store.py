@@ -1,6 +1,5 @@
 """Every member gets the same outcome of a write, whatever its release or its stack, and at a bounded cost."""
 
-import os
 import pickle
 import subprocess
 import sys
@@ -14,6 +13,7 @@ from bson import Decimal128
 from impl.replica_set.documents import checks, queries, store
 from impl.replica_set.documents.queries import Problem
 from impl.replica_set.documents.store import CHANGE, CHANGE_2, DOCUMENTS, Store
+from tests import sweeps
 from tests.impl.mongodb import fuzz
 from tests.stored.releases import SECOND, checkout
 
@@ -56,7 +56,7 @@ def is_valid_write(command: dict[str, Any]) -> bool:
     return name in store.WRITES and not (name in checks.STATEMENTS and checks.sift(command)[1])
 
 
-@pytest.mark.parametrize("seed", range(1, max(9, int(os.environ.get("PYSPEC_RANDOM", "0")) // 20)))
+@sweeps.run_each("mongodb_versions")
 def test_a_write_is_logged_as_version_1_only_if_that_has_the_same_effect(seed: int) -> None:
     held = Store()
     for command in filter(is_valid_write, fuzz.commands(seed, 80)):

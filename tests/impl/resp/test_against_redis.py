@@ -7,7 +7,6 @@ python -m tests.impl.resp.test_against_redis
 import contextlib
 import json
 import lzma
-import os
 import re
 import shutil
 import socket
@@ -20,6 +19,7 @@ import pytest
 
 from pyspec.observe.cluster import HOST, Cluster, free_ports, until
 from pyspec.runtime.fronts.resp import encode
+from tests import sweeps
 from tests.impl.live import running
 from tests.impl.resp.session import Session
 
@@ -139,7 +139,8 @@ def test_fresh_commands_on_a_real_server(name, real_port):
 
 @pytest.mark.slow
 def test_one_connection_to_a_cluster_agrees_for_minutes(real_port, tmp_path):
-    commands = random_commands("raft", 200, int(os.environ.get("PYSPEC_RANDOM", "1000")) * 10)
+    seeds = sweeps.choose_seeds("real_redis")
+    commands = random_commands("raft", seeds.start, 10_000 * len(seeds))
     with running(tmp_path, "raft") as live:
         follower = min(set(live.nodes) - {live.leader()})
         port = int(live.plan.clients[follower].rpartition(":")[2])

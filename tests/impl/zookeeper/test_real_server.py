@@ -1,7 +1,6 @@
 """The Zab cluster against ZooKeeper: the same random operations, and the same clients."""
 
 import contextlib
-import os
 import subprocess
 import threading
 import time
@@ -12,6 +11,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError
 
+from tests import sweeps
 from tests.impl import real_servers
 from tests.impl.live import running
 from tests.impl.zookeeper import scripts
@@ -50,7 +50,7 @@ def hosts(request: pytest.FixtureRequest) -> str:
 def test_the_replies_are_those_of_zookeeper(real: str, tmp_path: Path) -> None:
     with running(tmp_path, "zab") as live:
         follower = next(address for node, address in live.plan.clients.items() if node != live.leader())
-        for seed in range(1000, 1010 + int(os.environ.get("PYSPEC_RANDOM", "0")) // 100):
+        for seed in sweeps.choose_seeds("real_zookeeper"):
             assert scripts.replies(follower, seed) == scripts.replies(real, seed)
 
 

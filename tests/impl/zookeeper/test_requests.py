@@ -1,7 +1,6 @@
 """Sessions, containers, limits, passwords and malformed requests, on a node in this process."""
 
 import asyncio
-import os
 import struct
 from random import Random
 from typing import Any
@@ -11,6 +10,7 @@ import pytest
 from impl.zab.front import watches, writes, zookeeper
 from impl.zab.tree import REAP_AFTER, TREE, ZNODES, Code
 from pyspec.runtime.core.effects import AdminCommand
+from tests import sweeps
 from tests.impl import one_node
 from tests.impl.one_node import OneNode
 from tests.impl.zookeeper import scripts
@@ -198,7 +198,7 @@ def damaged(random: Random, frame: bytes) -> bytes:
     return frame
 
 
-@pytest.mark.parametrize("seed", range(max(3, int(os.environ.get("PYSPEC_RANDOM", "0")) // 100)))
+@sweeps.run_each("zookeeper_requests")
 def test_damaged_requests_are_answered_or_close_their_connection(seed: int) -> None:
     async def scenario(node: OneNode) -> None:
         random, client = Random(seed), await Session(node).open()

@@ -11,8 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import pytest
-
+from tests import sweeps
 from tests.tla.translate.helpers import check, check_without_types, translate, violated, write
 
 #: A type is "int", "bool", "node", "word", or a tuple of a constructor and types.
@@ -181,14 +180,14 @@ def written(folder: Path, seed: int) -> Path:
     return write(folder, f"CONSTANT Other\n{HEAD}" + "\n".join(lines), config)
 
 
-@pytest.mark.parametrize("seed", [*range(8), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(8, 200))])
+@sweeps.run_each("tla_expressions")
 def test_values(tmp_path: Path, seed: int) -> None:
     translation = translate(written(tmp_path, seed))
     result = check(translation)
     assert (translation.omissions, result.error, violated(result)) == ((), None, [])
 
 
-@pytest.mark.parametrize("seed", [*range(8), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(8, 200))])
+@sweeps.run_each("tla_expressions")
 def test_random_expressions_without_types(tmp_path: Path, seed: int) -> None:
     result = check_without_types(written(tmp_path, seed))
     assert (result.error, result.warnings, violated(result)) == (None, (), [])
