@@ -37,7 +37,8 @@ def classes(abstract: Abstract, most: int, until: float) -> set[Class]:
     found: set[Class] = set()
     start = abstract.initial
     seen, frontier = {start}, deque([start])
-    while frontier and time.monotonic() < until:
+    # The first steps are listed however late it is: with nothing to cover, no walk would run, and that would pass.
+    while frontier and (not found or time.monotonic() < until):
         state = frontier.popleft()
         try:
             for runner, args, after in abstract.machine.successors(state):
