@@ -1,22 +1,28 @@
-# `make check`, `make test` and `make test-long` must pass. Each sets everything up in .venv first; see README.md.
+# `make check`, `make test`, `make test-installed` and `make test-long` must pass. Each sets everything up in .venv first.
 PYTHON_BIN := .venv/bin/python
+# These tests run against the installed wheel, and not in the checkout.
+INSTALLED  := tests/installed tests/sim tests/codecheck tests/plugin tests/ext tests/refinement/test_own.py tests/conform/test_docs.py \
+              $(patsubst %,tests/docs/test_%.py,commands language notebook python stated_results)
 # Lets pytest cache the byte code of tests that changed since `make setup`.
-PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest
+PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest $(INSTALLED:%=--ignore=%)
 # For two cores. A third worker pays for collecting the tests only where cluster tests spend their time waiting.
 test: WORKERS ?= 2
-test-long nightly-tests: WORKERS ?= 3
+test-long test-installed nightly-tests nightly-installed: WORKERS ?= 3
 SPECS      ?= specs
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
-# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail; RANDOM_CASES= keeps the counts of `make test`.
-SHARDED      := $(if $(SHARD),--shard $(SHARD))
-RANDOM_CASES ?= PYSPEC_RANDOM=10000 PYSPEC_RANDOM_SPECS=2000 PYSPEC_RANDOM_BOUNDED=1000 PYSPEC_METAMORPHIC=1600
+# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the seeds of tests/sweeps.py, and
+# SCALE multiplies their number; NIGHT= keeps the usual seeds.
+SHARDED    := $(if $(SHARD),--shard $(SHARD))
+NIGHT      := $(shell date -u +%F)
+SCALE      := 1
+SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
 
-.PHONY: help setup check test test-long prove refine bench docs nightly nightly-flaws nightly-proofs nightly-tests lint fmt clean
+.PHONY: help setup check test test-long test-installed prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
-	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
+	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
 
 setup:           ## make .venv with the pinned dependencies (repeats only when they change)
 	@sh .ci/setup
@@ -30,6 +36,9 @@ test: setup lint ## lint, types and the quick tests
 test-long: setup ## the tests that need a compiler, a solver, processes, mutants or the library
 	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "long and not slow and not bench$(REDIS)"
 
+test-installed: setup ## the manual, the examples and the checks of users' code, against the installed wheel
+	@sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not slow and not bench$(REDIS)" $(INSTALLED)
+
 lint: setup      ## ruff, formatting, strict types
 	@$(PYTHON_BIN) -m ruff check -q .
 	@$(PYTHON_BIN) -m ruff format -q --check .
@@ -42,9 +51,11 @@ fmt: setup       ## format Python and specifications
 bench: setup     ## measure the engines against baselines; writes docs/performance.md
 	@$(PYTEST) -m bench tests/bench
 
-nightly: setup   ## all flaws, proofs and tests, with the slow ones; SHARD=2/8 runs the second of eight parts
+nightly: setup   ## all flaws, proofs and tests, with the slow ones and new seeds, and the site; SHARD=2/8 runs the second of eight parts
 	@sh .ci/redis-tools
-	@$(MAKE) --no-print-directory --keep-going nightly-flaws nightly-proofs nightly-tests
+	@$(MAKE) --no-print-directory --keep-going NIGHT=$(NIGHT) nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests
+
+nightly-docs: $(if $(filter-out 1/%,$(SHARD)),,docs)  # in the first shard
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
@@ -57,8 +68,11 @@ ifeq ($(filter-out 1/%,$(SHARD)),)
 	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 specs/proofs
 endif
 
+nightly-installed: setup
+	@$(SWEEPS) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
+
 nightly-tests: setup
-	@$(RANDOM_CASES) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
+	@$(SWEEPS) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
 
 PROVED := fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core
 # These are proved without refinement: they refine nothing, or `make check` checks it on their models.

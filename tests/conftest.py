@@ -14,9 +14,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from pyspec.native.search import build
-from tests import levels
+from tests import levels, sweeps
 from tests.browser import browser  # noqa: F401  a fixture
-from tests.wheel import installed  # noqa: F401  a fixture
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -28,13 +27,15 @@ pytest.register_assert_rewrite("tests.impl.raft_node", "tests.impl.redlock_rules
 settings.register_profile(
     "repeatable",
     deadline=None,
-    derandomize="PYSPEC_RANDOM" not in os.environ,
+    derandomize=not sweeps.NIGHT,
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("repeatable")
 
 #: Specifications below tests/ are test data, not tests: some are wrong on purpose, some have no model.
 collect_ignore_glob = ["*.pspec"]
+#: These need an installed wheel, so they run only when they are named; see .ci/installed.
+collect_ignore = ["installed"]
 
 
 def pytest_configure(config: pytest.Config) -> None:
