@@ -27,12 +27,14 @@ _PRIMITIVES = tuple(_STANDARD_LIBRARY + name for name in ("threading.py", "queue
 @cache
 def is_program_file(file: str) -> bool | None:
     """Return whether a file belongs to the program; None for one of Python's modules for threads."""
+    if file.startswith(_OWN):  # first, since an installed pyspec lies among the program's packages
+        return False
     for folder in ("site-packages", "dist-packages"):
         if folder in file:
             return file.rpartition(folder + os.sep)[2].partition(os.sep)[0] not in _FRAMEWORKS
     if file.startswith(_PRIMITIVES):
         return None
-    return not file.startswith(("<", _STANDARD_LIBRARY, _OWN))
+    return not file.startswith(("<", _STANDARD_LIBRARY))
 
 
 def calling_line() -> list[tuple[str, int]]:
