@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from pyspec.base.program import PACKAGE
 from pyspec.codecheck.views import ATOMS
+from pyspec.sim.cleanup import trace_nothing
 
 MOST_LINES = 100_000  # in one step; an endless loop must not fill the memory
 
@@ -60,7 +61,8 @@ class Tracer:
     def pause(self) -> list[SourceLine]:
         """Returns the lines since the last call, and traces no call until `resume`."""
         self._paused = sys.gettrace()
-        sys.settrace(None)
+        # From Python 3.12 on, a function that runs without tracing stops reporting its lines in suspended threads too.
+        sys.settrace(trace_nothing if sys.version_info >= (3, 12) else None)
         lines, self._lines = self._lines, []
         return lines
 

@@ -81,9 +81,12 @@ def trace_nothing(frame: FrameType, event: str, argument: object) -> None:
 
 
 def trace_current_stack() -> None:
-    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began."""
+    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began.
+
+    Python 3.15 even crashes if an exception passes through one of them. So the greenlet itself must begin tracing.
+    """
     tracer = sys.gettrace()
-    sys.settrace(None)
+    sys.settrace(trace_nothing if tracer is None else None)  # only a change has an effect
     sys.settrace(tracer)
 
 
@@ -104,7 +107,7 @@ def unwind(thread: greenlet) -> None:
     for frame in frames:
         frame.f_trace = _Tripwire(frame, armed)
     thread.parent = getcurrent()
-    sys.settrace(trace_nothing)
+    sys.settrace(None)  # the thread turns it on: see `trace_current_stack`
     try:
         with suppress(Exception, Halt, SystemExit):
             thread.throw(Halt)

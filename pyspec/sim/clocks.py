@@ -42,18 +42,17 @@ def _of_fields(real: Callable[..., str], arity: int, process: Process, *args: ob
     return real(*args) if len(args) >= arity else real(*args, time.localtime())
 
 
-class _ClassMethod(classmethod):  # type: ignore[type-arg]
-    """A replacement for a class method of `datetime`. `bound` replaces references such as `default_factory=now`."""
+def _class_method(name: str, simulated: Callable[..., datetime]) -> Patch:
+    """Patch a class method of `datetime`."""
+    real = vars(datetime)[name]
 
-    def __init__(self, name: str, simulated: Callable[..., datetime]) -> None:
-        real = vars(datetime)[name]
+    def call(cls: type[datetime], /, *args: Any, **kwargs: Any) -> Any:
+        process = CURRENT.process
+        return real(cls, *args, **kwargs) if process is None else simulated(cls, _wall(process), *args, **kwargs)
 
-        def call(cls: type[datetime], /, *args: Any, **kwargs: Any) -> Any:
-            process = CURRENT.process
-            return real(cls, *args, **kwargs) if process is None else simulated(cls, _wall(process), *args, **kwargs)
-
-        super().__init__(call)
-        self.bound = self.__get__(None, datetime)
+    method: Any = classmethod(call)
+    method.bound = method.__get__(None, datetime)  # replaces references such as `default_factory=datetime.now`
+    return Patch(datetime, name, method)
 
 
 def _now(cls: type[datetime], seconds: float, tz: tzinfo | None = None) -> datetime:
@@ -76,5 +75,5 @@ def patches() -> Iterator[Patch]:
     yield substitute(time, "asctime", partial(_of_fields, time.asctime, 1))
     yield substitute(time, "strftime", partial(_of_fields, time.strftime, 2))
     yield substitute(time, "sleep", Process.sleep)
-    yield Patch(datetime, "now", _ClassMethod("now", _now))
-    yield Patch(datetime, "utcnow", _ClassMethod("utcnow", _utcnow))
+    yield _class_method("now", _now)
+    yield _class_method("utcnow", _utcnow)

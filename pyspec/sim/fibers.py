@@ -12,6 +12,7 @@ Messages arrive at different times, so their handlers would never meet within a 
 from __future__ import annotations
 
 import math
+import sys
 from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_loop, current_task
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -25,7 +26,7 @@ from weakref import WeakKeyDictionary
 from greenlet import getcurrent, greenlet
 
 from pyspec.base.lazy import cached_property
-from pyspec.sim.cleanup import trace_current_stack, unwind
+from pyspec.sim.cleanup import trace_current_stack, trace_nothing, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.program_files import calling_line
@@ -185,7 +186,7 @@ class Threads:
                 return
             self._is_idle = main.is_waiting = True
             main.calls_left = _POLLING_CALLS
-            self._hub.switch()
+            self._leave(main)
 
     def begin_use(self) -> None:
         """Note that the program starts a thread. Until then the scheduler has had no choice."""
@@ -314,10 +315,13 @@ class Threads:
             _enter_task(loop, task)
 
     def _leave(self, fiber: Fiber) -> None:
+        was_watched = sys.gettrace() or sys.getprofile()
         try:
             self._hub.switch()
         finally:
-            if fiber.has_new_tracers:
+            if self._is_ending and not (fiber is self.main and self._is_idle):
+                sys.settrace(trace_nothing)  # for the tripwires of `unwind`
+            elif fiber.has_new_tracers or (not was_watched and (sys.gettrace() or sys.getprofile())):
                 fiber.has_new_tracers = False
                 trace_current_stack()
 
@@ -430,7 +434,6 @@ class Threads:
             if fiber is self.main and self._is_idle and fiber.greenlet:
                 fiber.greenlet.switch()
             else:
-                fiber.has_new_tracers = True
                 unwind(fiber.greenlet)
             fiber.is_done = True
             fiber.locals.clear()
