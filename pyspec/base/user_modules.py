@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import functools
 import importlib
 import os
-import site
 import sys
-import sysconfig
 import traceback
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.base import implementations
+from pyspec.base.code_owners import find_owner
 
 
 class LoadError(Exception):
@@ -100,17 +97,9 @@ def of_class(cls: type, attribute: str) -> Reference:
     return Reference(cls.__module__, f"{cls.__qualname__}.{attribute}", str(Path(file).resolve().parents[depth]))
 
 
-@functools.cache
-def _libraries() -> tuple[str, ...]:
-    folders = [sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages()]
-    folders += [str(implementations.PYSPEC), *(str(implementations.HOME / one) for one in implementations.PACKAGES)]
-    return tuple(os.path.join(os.path.realpath(folder), "") for folder in folders)
-
-
-@functools.cache
 def is_user_code(file: str) -> bool:
     """Whether a file is part of neither Python, nor an installed package, nor pyspec."""
-    return not file.startswith("<") and not os.path.realpath(file).startswith(_libraries())
+    return find_owner(file).kind == "user"
 
 
 def describe(problem: BaseException) -> str | None:

@@ -17,6 +17,7 @@ from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
+from pyspec.codecheck.leftovers import measure_variables
 from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
 from pyspec.lang import core
@@ -81,6 +82,7 @@ class Adapter:
     timescale: float | None
     named_faults: frozenset[str] = frozenset()  # those that `faults=` asks for; the others are defaults
     assumptions: VerdictScope = field(default_factory=VerdictScope)  # the `assume` lines, for these nodes and constants
+    sizes_at_import: Mapping[str, int | None] = field(default_factory=measure_variables, repr=False, compare=False)
 
     @property
     def nodes(self) -> tuple[str, ...]:

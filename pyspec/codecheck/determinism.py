@@ -9,6 +9,7 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.divergence import find_divergence, name_causes, name_leftovers
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.tracing import SourceLine, Tracer
 
 TRIES = 4
@@ -74,6 +75,8 @@ def _located(run: Run, message: str, time: float | None = None) -> SpecError:
         one, other = (_traced(run, until) for _ in range(2))
         if line := _parting_line(one, other):
             return error("E0875", f"{message}; this line acted differently", Span(line.file, line.line, 1), HINT)
+    if changed := find_changed_variables(run.adapter.sizes_at_import):
+        message += f"; runs have changed {', '.join(changed[:5])}"
     return error("E0875", message, run.adapter.place, HINT)
 
 

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import functools
 import linecache
-import os
 import sys
-import sysconfig
 from collections.abc import Callable
 from types import FrameType
 from typing import Any, NamedTuple
 
-from pyspec.base.program import PACKAGE
+from pyspec.base.code_owners import find_owner
 from pyspec.codecheck.views import ATOMS
 from pyspec.sim.cleanup import trace_nothing
 
@@ -35,11 +33,7 @@ class SourceLine(NamedTuple):
 @functools.cache
 def is_program(file: str) -> bool:
     """Returns whether a file is part of neither Python nor pyspec. An installed package may be the program."""
-    path = os.path.realpath(file)
-    if file.startswith("<") or path.startswith(os.path.join(os.path.realpath(PACKAGE), "")):
-        return False
-    in_python = path.startswith(os.path.join(os.path.realpath(sysconfig.get_path("stdlib")), ""))
-    return not in_python or "site-packages" in path or "dist-packages" in path
+    return find_owner(file).kind in ("user", "library")
 
 
 class Tracer:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, date, datetime, tzinfo
 from functools import partial
 from typing import Any
 
@@ -42,17 +42,17 @@ def _of_fields(real: Callable[..., str], arity: int, process: Process, *args: ob
     return real(*args) if len(args) >= arity else real(*args, time.localtime())
 
 
-def _class_method(name: str, simulated: Callable[..., datetime]) -> Patch:
-    """Patch a class method of `datetime`."""
-    real = vars(datetime)[name]
+def _class_method(owner: type, name: str, simulated: Callable[..., date]) -> Patch:
+    """Patch a class method of `date` or `datetime`."""
+    real = vars(owner)[name]
 
     def call(cls: type[datetime], /, *args: Any, **kwargs: Any) -> Any:
         process = CURRENT.process
         return real(cls, *args, **kwargs) if process is None else simulated(cls, _wall(process), *args, **kwargs)
 
     method: Any = classmethod(call)
-    method.bound = method.__get__(None, datetime)  # replaces references such as `default_factory=datetime.now`
-    return Patch(datetime, name, method)
+    method.bound = method.__get__(None, owner)  # replaces references such as `default_factory=datetime.now`
+    return Patch(owner, name, method)
 
 
 def _now(cls: type[datetime], seconds: float, tz: tzinfo | None = None) -> datetime:
@@ -75,5 +75,6 @@ def patches() -> Iterator[Patch]:
     yield substitute(time, "asctime", partial(_of_fields, time.asctime, 1))
     yield substitute(time, "strftime", partial(_of_fields, time.strftime, 2))
     yield substitute(time, "sleep", Process.sleep)
-    yield _class_method("now", _now)
-    yield _class_method("utcnow", _utcnow)
+    yield _class_method(date, "today", lambda cls, seconds: cls.fromtimestamp(seconds))
+    yield _class_method(datetime, "now", _now)
+    yield _class_method(datetime, "utcnow", _utcnow)

@@ -50,6 +50,7 @@ class Fiber:
     def __init__(self, body: Callable[[], object], thread: Thread | None) -> None:
         self.greenlet = greenlet(body)
         self.thread = thread  #: None if it acts as the main thread
+        self.acts_as_main = thread is None  #: also true of a client call, which may use what `start` has made
         self.priority = 0.0
         self.priority_round = -1
         self.is_waiting = True
@@ -110,6 +111,7 @@ class Threads:
         self.failed_jobs: WeakKeyDictionary[Any, None] = WeakKeyDictionary()  #: of thread pools
         self.before_resuming: Callable[[Fiber], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
+        self._callers: dict[int, Fiber] = {}  #: for `call_alone`, by the id of the object
         self._runnable: list[Fiber] = []
         self._round = 0  #: counts the steps, for each of which a thread draws a priority
         self._is_ending = False
@@ -214,11 +216,13 @@ class Threads:
         self.wake(fiber)
         return fiber
 
-    def call_as_guest(self, function: Callable[[], object], thread: Thread | None) -> None:
+    def call_as_guest(self, function: Callable[[], object], thread: Any) -> None:
         """Call a function in place of the running thread, which goes on as soon as the function ends or waits."""
         guest = self.spawn(function, thread, self._loop)
+        if thread is not None:
+            thread._sim_fiber = guest
         guest.host = self.me
-        guest.is_plain = True
+        guest.is_plain = guest.acts_as_main = True
         self._suspend(None)
 
     def _release_host(self, fiber: Fiber) -> None:
@@ -265,6 +269,21 @@ class Threads:
             del queue[:most]
             if not queue:
                 del self._queues[key]
+
+    def call_alone(self, subject: object, call: Callable[[], object]) -> object:
+        """Make a call on an object that has a lock in C, when no other thread is inside such a call."""
+        key = id(subject)
+        if self._callers.get(key) is self.me or self.process.dead or not self.process.machine.is_strict:
+            return call()
+        while key in self._callers:
+            self.end_stalls()
+            self.wait_for(key, None)
+        self._callers[key] = self.me
+        try:
+            return call()
+        finally:
+            del self._callers[key]
+            self.notify(key)
 
     def sleep(self, seconds: float) -> None:
         """Let the other threads, and time, go on."""

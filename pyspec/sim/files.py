@@ -7,6 +7,7 @@ import fcntl
 import io
 import mmap
 import os
+import pathlib
 import posix
 import shutil
 import stat
@@ -20,8 +21,11 @@ from typing import Any
 
 from pyspec.sim import timestamps
 from pyspec.sim.disk import File
+from pyspec.sim.kernel_waits import PipeReader
 from pyspec.sim.patching import Patch, substitute
+from pyspec.sim.polling import is_private_pipe
 from pyspec.sim.process import Halt, Process
+from pyspec.sim.readers import add_buffers
 
 _open = builtins.open
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
@@ -53,12 +57,18 @@ class _RawFile(FileIO):
     process: Process
 
     def write(self, data: Any, /) -> int:
+        self._require_writable()
         return _write(self.process, self.fileno(), data)
 
     def truncate(self, size: int | None = None, /) -> int:
+        self._require_writable()
         size = self.tell() if size is None else size
         _truncate(self.process, self.fileno(), size)
         return size
+
+    def _require_writable(self) -> None:
+        if not self.writable():
+            raise io.UnsupportedOperation("File not open for writing")
 
     def close(self) -> None:
         if not self.closed and self.closefd:
@@ -102,6 +112,10 @@ def _open_object(
     raw_mode, flags = _MODES.get(frozenset(mode), ("r", os.O_RDONLY))
     binary, number = "b" in mode, file
     invalid = (encoding, errors, newline) != (None, None, None) if binary else buffering == 0
+    invalid = invalid or len(set(mode)) < len(mode)
+    if isinstance(file, int) and mode in ("r", "rb", "rt") and not invalid and is_private_pipe(file):
+        pipe = PipeReader(file, "r", closefd)
+        return pipe if buffering == 0 else add_buffers(pipe, mode, buffering, encoding, errors, newline)
     if not isinstance(file, int):
         if (raw_mode == "r" and opener is None) or invalid or not closefd:
             if process.disk.elsewhere.written:
@@ -255,6 +269,8 @@ def _sync(process: Process, fd: Any) -> None:
     process.before_write()
     file = file_of(process, number)
     if file is None:
+        if is_private_pipe(number):
+            posix.fsync(number)  # it fails
         process.disk.sync_names()
     elif file.size == posix.fstat(number).st_size:
         process.disk.sync_file(file)
@@ -262,7 +278,9 @@ def _sync(process: Process, fd: Any) -> None:
         process.disk.stop_modelling(file)
 
 
-def _control(real: Callable[..., object], process: Process, fd: Any, command: int, *args: object) -> object:
+def _control(real: Callable[..., Any], process: Process, fd: Any, command: int, *args: object) -> object:
+    if command == fcntl.F_GETFL and (known := process.descriptors.get(fd if isinstance(fd, int) else fd.fileno())):
+        return real(fd, command) | known.flags & _SYNCING  # the real file was opened without these
     if command != getattr(fcntl, "F_FULLFSYNC", None):
         return real(fd, command, *args)
     _sync(process, fd)
@@ -395,3 +413,7 @@ def patches() -> Iterator[Patch]:
     # These make `shutil` copy inside the kernel, where the writes would not be observed.
     shortcuts = ("_USE_CP_SENDFILE", "_USE_CP_COPY_FILE_RANGE", "_HAS_FCOPYFILE")
     yield from (Patch(shutil, name, False) for name in shortcuts if hasattr(shutil, name))
+    copying = getattr(pathlib, "_os", None)  # likewise for `Path.copy`, from Python 3.14 on
+    for name in ("_ficlone", "_fcopyfile", "_copy_file_range", "_sendfile"):
+        if hasattr(copying, name):
+            yield Patch(copying, name, None)

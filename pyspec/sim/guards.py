@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import atexit
 import importlib._bootstrap
 import logging
@@ -10,6 +11,7 @@ import signal
 import socket
 import ssl
 import sys
+import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -17,16 +19,20 @@ from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
 from pyspec.sim import sqlite
+from pyspec.sim.descriptors import find_simulated, refuse_call
 from pyspec.sim.files import note_database, note_memory_map
 from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket
+from pyspec.sim.sqlite_threads import note_connection
+from pyspec.sim.thread_hooks import note_tracing
 from pyspec.sim.trio_support import adapt_trio
 
 _THREAD = "starts a real thread, which cannot be simulated; use threading.Thread"
 _SIGNAL = "sends a signal, which cannot be simulated"
+_CPU_CLOCK = "uses time.pthread_getcpuclockid, which is not simulated"
 _TLS = "uses TLS on a blocking socket, which OpenSSL reads itself; only asyncio's TLS is simulated"
 _PROCESS = "starts a process, which cannot be simulated"
 _NETWORK = (
@@ -45,8 +51,9 @@ _REFUSED = {
     **dict.fromkeys(("os.kill", "os.killpg", "signal.pthread_kill"), _SIGNAL),
     "builtins.input": "waits for input from the terminal",
 }
-_AUDITED = frozenset({*_REFUSED, "mmap.__new__", "sqlite3.connect"})
-_find_and_load = importlib._bootstrap._find_and_load  # type: ignore[attr-defined]
+_TRACING_EVENTS = ("sys.settrace", "sys.setprofile")
+_STORAGE_EVENTS = ("mmap.__new__", "sqlite3.connect")
+_AUDITED = frozenset({*_REFUSED, *_TRACING_EVENTS, *_STORAGE_EVENTS, "open", "sqlite3.connect/handle"})
 
 
 def _audit(event: str, args: tuple[Any, ...]) -> None:
@@ -66,7 +73,17 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
         # Observers and imports may run tools such as a compiler, but nothing may reach the network.
         if not process.quiet or event.startswith("socket."):
             process.refuse(_REFUSED[event])
-        return
+    elif event in _TRACING_EVENTS:
+        note_tracing(process, event, sys._getframe(1))
+    elif event in _STORAGE_EVENTS:
+        _note_writer(process, event, args)
+    elif event == "sqlite3.connect/handle":
+        note_connection(process, args[0])
+    elif (target := find_simulated(process, args[0])) is not None:
+        refuse_call("open or FileIO", target)
+
+
+def _note_writer(process: Process, event: str, args: tuple[Any, ...]) -> None:
     if process.dead:
         raise Halt
     process.disk.has_unobserved_writers = True
@@ -115,13 +132,20 @@ def _exit(process: Process, status: int) -> NoReturn:
     raise Halt
 
 
-def _import(process: Process, name: str, importer: object) -> object:
+def _register_for_exit(process: Process, function: object, /, *args: object, **kwargs: object) -> object:
+    """A node is only ever killed, so the function would never run."""
+    if not callable(function):
+        raise TypeError("the first argument must be callable")
+    return function
+
+
+def _import(real: Callable[..., object], process: Process, name: str, *args: object, **kwargs: object) -> object:
     """Import quietly: only the first run in a process executes a shared module, and it must equal later runs."""
     quiet, dead = process.quiet, process.dead
     if name.partition(".")[0] in process.private_packages and process.threads is not None:
         process.threads.imports += 1
         try:
-            return _find_and_load(name, importer)
+            return real(name, *args, **kwargs)
         finally:
             process.threads.imports -= 1
             adapt_trio()
@@ -129,7 +153,7 @@ def _import(process: Process, name: str, importer: object) -> object:
         CURRENT.process = None
     process.quiet = True
     try:
-        return _find_and_load(name, importer)
+        return real(name, *args, **kwargs)
     finally:
         process.quiet, CURRENT.process = quiet, process
         guard_loaded_libraries()
@@ -145,8 +169,9 @@ def patches() -> Iterator[Patch]:
         yield substitute(signal, name, partial(_refuse, _SIGNAL, getattr(signal, name)))
     yield substitute(logging.Logger, "addHandler", partial(_add_handler, logging.Logger.addHandler))
     yield substitute(os, "_exit", _exit)
-    # A node is only ever killed, so its handlers would never run; they must not be installed in the real process.
-    yield substitute(signal, "signal", lambda process, signalnum, handler: signal.SIG_DFL)
-    yield substitute(signal, "set_wakeup_fd", lambda process, fd, **options: -1)
-    yield substitute(atexit, "register", lambda process, function, /, *args, **kwargs: function)
-    yield substitute(importlib._bootstrap, "_find_and_load", _import)
+    yield substitute(_thread, "interrupt_main", partial(_refuse, _SIGNAL, _thread.interrupt_main))
+    if hasattr(time, "pthread_getcpuclockid"):  # it would read memory at the made-up identity of a thread
+        yield substitute(time, "pthread_getcpuclockid", partial(_refuse, _CPU_CLOCK, time.pthread_getcpuclockid))
+    yield substitute(atexit, "register", _register_for_exit)
+    importing: Any = importlib._bootstrap
+    yield substitute(importing, "_find_and_load", partial(_import, importing._find_and_load))

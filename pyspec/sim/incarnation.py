@@ -7,6 +7,7 @@ import gc
 import inspect
 import posix
 import shutil
+import threading
 import traceback
 import weakref
 from asyncio import _get_running_loop, _set_running_loop
@@ -19,6 +20,7 @@ from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
 from pyspec.sim.fibers import Stalls, Threads
 from pyspec.sim.files import close_all
 from pyspec.sim.host import Host, Node, Unopened
+from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network
 from pyspec.sim.preemption import SPINNING, Preemptor
@@ -143,6 +145,9 @@ class Incarnation(Node):
         finally:
             if threads.before_resuming is not None:
                 self.preemptor.stop()
+        if self.fault_with_threads is not None and threads.is_used:
+            self.fault = self.fault_with_threads
+            self.dead = True
         if self.loop.failed:
             self._watch_failed_tasks()
         if self.dies_after_step:
@@ -177,6 +182,8 @@ class Incarnation(Node):
     def _enter(self) -> tuple[Any, ...]:
         outer = CURRENT.process, _get_running_loop()
         CURRENT.process = self
+        self.outer_exception_hook = threading.excepthook
+        threading.excepthook = self.exception_hook
         _set_running_loop(self.loop)
         if self.private_packages:
             self.packages.enter()
@@ -191,6 +198,8 @@ class Incarnation(Node):
             self.packages.leave()
         if self.cwd is not None:
             posix.chdir(self.outer_cwd)
+        self.exception_hook = threading.excepthook
+        threading.excepthook = self.outer_exception_hook
         CURRENT.process = outer[0]
         _set_running_loop(outer[1])
 
@@ -277,6 +286,7 @@ class Incarnation(Node):
         with self.finalizing():
             self.close_tasks()
             gc.collect()
+        close_pipes(self)
         if self._saved_folder is not None:
             shutil.rmtree(self.disk.root)
             shutil.move(self._saved_folder, self.disk.root)
@@ -315,6 +325,8 @@ class Incarnation(Node):
         """End all threads and coroutines and drop the program. Call it inside `finalizing`."""
         self.threads.end()
         self.interests.clear()
+        self.signal_handlers.clear()
+        threading.excepthook = self.outer_exception_hook
         tasks = self.loop.tasks
         for _ in range(_GENERATIONS):
             for task in [tasks.pop(key) for key in list(tasks)]:

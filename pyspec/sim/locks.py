@@ -18,7 +18,7 @@ from pyspec.sim.deadlocks import Hold, report_deadlock
 from pyspec.sim.fibers import Threads, running_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.preemption import synchronize
-from pyspec.sim.process import CURRENT, Halt
+from pyspec.sim.process import CURRENT, Halt, check_timeout
 
 _Lock: Any = _thread.LockType
 _RLock: Any = _thread.RLock
@@ -60,6 +60,7 @@ def _acquire(threads: Threads, lock: Any, blocking: bool = True, timeout: float 
         raise ValueError("can't specify a timeout for a non-blocking call")
     if timeout != -1 and timeout < 0:
         raise ValueError("timeout value must be a non-negative number")
+    check_timeout(timeout)
     return _take(threads, lock, 0 if not blocking else None if timeout == -1 else timeout, is_scoped=False)
 
 
@@ -156,6 +157,7 @@ def _require_owned(threads: Threads, condition: Any, verb: str) -> bool:
 
 def _wait(threads: Threads, condition: Any, timeout: float | None = None) -> bool:
     is_builtin = _require_owned(threads, condition, "wait")
+    check_timeout(timeout)
     if timeout is not None and threads.inline_jobs:
         threads.process.sleep(max(timeout, 0))
         return False
@@ -243,6 +245,8 @@ def patches() -> Iterator[Patch]:
     yield in_threads(threading.Condition, "notify", _notify)
     yield in_threads(threading.Condition, "notify_all", _notify_all)
     yield from map(_method_of_lock, ("acquire", "release"))
+    if hasattr(threading.Condition(), "locked"):
+        yield _method_of_lock("locked")
     yield in_threads(threading.Event, "is_set", _is_set)
     yield in_threads(queue.SimpleQueue, "put", _put)
     yield in_threads(queue.SimpleQueue, "put_nowait", _put)

@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 from pyspec.sim.process import Halt, Process, awaiting_frames
 from pyspec.sim.randomness import stable_hash
 from pyspec.sim.records import EndlessStep
+from pyspec.sim.signals import check_loop_handler
 
 _MOST_ROUNDS = 100_000  #: of the loop in one step
 _WORKERS = 16  #: of the default executor; Python's number depends on the computer
@@ -151,6 +152,7 @@ class BaseLoop(BaseSelectorEventLoop):
             super().call_exception_handler(context)
 
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
+        check_loop_handler(sig, callback)
         self._signals.add(sig)
 
     def remove_signal_handler(self, sig: int) -> bool:

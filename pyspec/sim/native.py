@@ -35,6 +35,7 @@ _ENTRANCES = {
     "pycurl": ("PycURL", ["Curl", "CurlMulti"]),
     "confluent_kafka": ("librdkafka", ["Producer", "Consumer"]),
     "ray._private.worker": ("Ray", ["connect"]),
+    "multiprocessing.pool": ("multiprocessing", ["Pool.__init__"]),
     "multiprocessing.queues": ("multiprocessing", ["Queue.get", "Queue.put", "SimpleQueue.get", "SimpleQueue.put"]),
     "multiprocessing.connection": ("multiprocessing", ["_ConnectionBase.recv", "_ConnectionBase.recv_bytes"]),
 }

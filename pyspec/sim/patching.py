@@ -13,13 +13,15 @@ from random import Random
 from types import BuiltinFunctionType, CellType, FunctionType, MethodDescriptorType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
+from pyspec.sim.caches import CachedFunction
 from pyspec.sim.process import CURRENT
+from pyspec.sim.program_files import is_program_file
 
 _MISSING = object()
 #: These keep the real functions: the simulator, what the import system uses, and test tools.
 _UNTOUCHED = ("pyspec.sim.", "posix.", "_io.", "_socket.", "_signal.", "_pytest.", "hypothesis.", "coverage.")
 _DEPTH = 5  #: module, class, method, tuple of defaults, and a decorator or an object on the way
-_SLOTS = ("__getattribute__", "__setattr__", "__delattr__")  #: Python does not look these up in the class
+_SLOTS = ("__getattribute__", "__setattr__", "__delattr__", "__next__")  #: Python does not look these up in the class
 _WORDS_OF_CLASS = 48  #: the flags are among the first so many words of a class, and no class is shorter
 _IMMUTABLE = 1 << 8  #: Py_TPFLAGS_IMMUTABLETYPE
 
@@ -67,14 +69,14 @@ class Patcher:
             )
             and (isinstance(owner, ModuleType) or hasattr(value, "bound"))
         }
-        self._searched: dict[str, tuple[object, list[_Site], list[Random]]] = {}
+        self._searched: dict[str, tuple[object, list[_Site], list[Any]]] = {}
         self._undo: list[Callable[[], object]] = []
         self._modules: list[object] = []
-        self._found: list[tuple[list[_Site], list[Random]]] = []
+        self._found: list[tuple[list[_Site], list[Any]]] = []
         self._users = 0
 
-    def apply(self, start: object) -> list[Random]:
-        """Apply the patches; return the random generators that modules and `start` hold."""
+    def apply(self, start: object) -> list[Any]:
+        """Apply the patches; return the random generators and cached functions that modules and `start` hold."""
         self._search_new_modules()
         # `__main__` is still running, so it may have defined more since the last simulation.
         main = self._search_module("__main__", sys.modules.get("__main__"))
@@ -89,7 +91,7 @@ class Patcher:
             if (new := self._replaced(old)) is not old:
                 site.write(new)
                 self._undo.append(partial(site.write, old))
-        return list({id(one): one for _, generators in found for one in generators}.values())
+        return list({id(value): value for _, stateful in found for value in stateful}.values())
 
     def undo(self) -> None:
         """Restore everything, unless another simulation is still open."""
@@ -122,28 +124,34 @@ class Patcher:
             return partial(function, *value.args, **value.keywords)
         return value
 
-    def _search_module(self, name: str, module: object) -> tuple[list[_Site], list[Random]]:
+    def _search_module(self, name: str, module: object) -> tuple[list[_Site], list[Any]]:
         if not issubclass(type(module), ModuleType) or f"{name}.".startswith(_UNTOUCHED):
             return [], []
         if name.partition(".")[0] in (*sys.stdlib_module_names, "pyspec") and name != "__main__":
             return self._search(module, 1, name)[0], []
         return self._search(module, _DEPTH, name)
 
-    def _search(self, root: object, depth: int, module: str | None) -> tuple[list[_Site], list[Random]]:
+    def _search(self, root: object, depth: int, module: str | None) -> tuple[list[_Site], list[Any]]:
         """Search breadth first, without entering other modules or what they define."""
-        sites, generators, seen, level = [], [], {id(root)}, [root]
+        sites, stateful, seen, level = [], [], {id(root)}, [root]
         for _ in range(depth):
             holders, level = level, []
             for holder in holders:
                 for key, value in _members(holder):
                     if self._replaced(value) is not value:
                         sites.append(_site(holder, key))
-                    elif type(value) is Random:
-                        generators.append(value)
+                    elif type(value) is Random or (type(value) is CachedFunction and _is_of_program(value)):
+                        stateful.append(value)
                     elif id(value) not in seen and _may_enter(value, module):
                         seen.add(id(value))
                         level.append(value)
-        return sites, generators
+        return sites, stateful
+
+
+def _is_of_program(cached: Any) -> bool:
+    """The caches of Python and of frameworks stay: threads do not switch there, and filling them takes time."""
+    function = vars(cached).get("__wrapped__")
+    return type(function) is not FunctionType or bool(is_program_file(function.__code__.co_filename))
 
 
 def _may_enter(value: Any, module: str | None) -> bool:
@@ -213,7 +221,7 @@ def _read_words(kind: type) -> ctypes.Array[ctypes.c_ulong]:
 
 
 @cache
-def _find_flags() -> int:
+def find_flags() -> int:
     """Return the word that holds a class's flags. In one class another word, such as a count, could equal them."""
     kinds = (int, dict, tuple, type)
     (position,) = (at for at in range(_WORDS_OF_CLASS) if all(_read_words(one)[at] == one.__flags__ for one in kinds))
@@ -223,7 +231,7 @@ def _find_flags() -> int:
 def _assign_slot(owner: type, name: str, value: object) -> None:
     """Assign a special method of a class that is written in C. Only `setattr` updates its table of functions."""
     words = _read_words(owner)
-    position = _find_flags()
+    position = find_flags()
     words[position] &= ~_IMMUTABLE
     try:
         setattr(owner, name, value)

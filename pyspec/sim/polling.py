@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-import os
+import posix
 import select
 import selectors
 import stat
@@ -12,10 +12,11 @@ from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, Self
 
+from pyspec.sim.descriptors import refuse_call
 from pyspec.sim.fibers import running_threads
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import Process
-from pyspec.sim.sockets import FIRST_DESCRIPTOR
+from pyspec.sim.sockets import FIRST_DESCRIPTOR, make_error, read_mask
 
 _real_poll = select.poll
 _LAST_STANDARD_STREAM = 2
@@ -25,51 +26,70 @@ _ONE_SHOT = 1 << 30
 
 
 def _number(item: Any) -> int:
+    if not isinstance(item, int) and not hasattr(item, "fileno"):
+        raise TypeError("argument must be an int, or have a fileno() method")
     number = item if isinstance(item, int) else int(item.fileno())
     if number < 0:
         raise ValueError(f"file descriptor cannot be a negative integer ({number})")
     return number
 
 
-def _events(mask: int) -> int:
-    return (EVENT_READ if mask & select.POLLIN else 0) | (EVENT_WRITE if mask & select.POLLOUT else 0)
-
-
-def _mask(events: int) -> int:
-    return (select.POLLIN if events & EVENT_READ else 0) | (select.POLLOUT if events & EVENT_WRITE else 0)
-
-
-def _pipe_events(number: int, wanted: int) -> int:
-    """Threads wake each other through pipes and event counters. These are real, but no other process has them."""
+def _find_kind(number: int) -> int | None:
+    """Return the type of a real descriptor; None if it is closed, or a standard stream, which belongs to no node."""
     try:
-        kind = stat.S_IFMT(os.fstat(number).st_mode)
+        return stat.S_IFMT(posix.fstat(number).st_mode) if number > _LAST_STANDARD_STREAM else None
     except OSError:
-        return 0
-    if number <= _LAST_STANDARD_STREAM or kind not in (stat.S_IFIFO, 0):
+        return None
+
+
+def is_private_pipe(number: int) -> bool:
+    """Return whether a descriptor is a pipe or an event counter. These are real, but no other process has them."""
+    return _find_kind(number) in (stat.S_IFIFO, 0)
+
+
+def _poll_real(process: Process, number: int, wanted: int) -> int:
+    if process.machine.is_strict:
+        is_polled = is_private_pipe(number) or _find_kind(number) == stat.S_IFREG
+    else:
+        is_polled = process.threads is not None and process.threads.is_used and is_private_pipe(number)
+    if not is_polled:
         return 0
     poller = _real_poll()
-    poller.register(number, _mask(wanted))
-    return sum(wanted & (EVENT_READ if mask & select.POLLHUP else _events(mask)) for _, mask in poller.poll(0))
+    poller.register(number, wanted & (select.POLLIN | select.POLLOUT))
+    return sum(mask for _, mask in poller.poll(0))
 
 
-def _scan(process: Process, wanted: Mapping[int, int]) -> dict[int, int]:
-    ready, sockets = {}, process.sockets
-    for number, events in wanted.items():
-        if number in sockets:
-            events &= sockets[number].ready()
-        elif number < FIRST_DESCRIPTOR and process.threads is not None and process.threads.is_used:
-            events = _pipe_events(number, events)
+def _list_closed(process: Process, numbers: Iterable[int]) -> list[int]:
+    """Return the numbers of closed sockets. They fail a wait that begins, but do not end one."""
+    if not process.machine.is_strict:
+        return []
+    unknown = [number for number in numbers if number >= FIRST_DESCRIPTOR and number not in process.sockets]
+    return [number for number in unknown if number not in process.epolls]
+
+
+def _scan(process: Process, wanted: Mapping[int, int | None]) -> dict[int, int]:
+    ready = {}
+    for number, mask in wanted.items():
+        if number in process.sockets:
+            found = process.sockets[number].poll(mask)
+        elif number in process.epolls:
+            refuse_call("select or poll", process.epolls[number])
+        elif number < FIRST_DESCRIPTOR and mask is not None:
+            found = _poll_real(process, number, mask)
         else:
             continue
-        if events:
-            ready[number] = events
+        if found:
+            ready[number] = found
     return ready
 
 
 def wait_for_events(
-    process: Process, wanted: Mapping[int, int], seconds: float | None, is_interrupted: Callable[[], object] = bool
+    process: Process,
+    wanted: Mapping[int, int | None],
+    seconds: float | None,
+    is_interrupted: Callable[[], object] = bool,
 ) -> dict[int, int]:
-    """Wait until some descriptors have some of the wanted events, and return those."""
+    """Wait until some descriptors have some of the wanted events, and return those: all as masks of `poll`."""
     threads, machine = running_threads(), process.machine
     if threads is not None and threads.is_used:
         threads.count_call()
@@ -103,10 +123,12 @@ def _select(
     if timeout is not None and timeout < 0:
         raise ValueError("timeout must be non-negative")
     readers, writers = ([(item, _number(item)) for item in items] for items in (read, write))
-    wanted = {number: EVENT_READ for _, number in readers}
+    wanted = {number: select.POLLIN for _, number in readers}
     for _, number in writers:
-        wanted[number] = wanted.get(number, 0) | EVENT_WRITE
-    ready = wait_for_events(process, wanted, timeout)
+        wanted[number] = wanted.get(number, 0) | select.POLLOUT
+    if _list_closed(process, wanted):
+        raise make_error(errno.EBADF)
+    ready = {number: read_mask(mask) for number, mask in wait_for_events(process, wanted, timeout).items()}
     readable = [item for item, number in readers if ready.get(number, 0) & EVENT_READ]
     return readable, [item for item, number in writers if ready.get(number, 0) & EVENT_WRITE], []
 
@@ -115,23 +137,30 @@ class _Poll:
     """What `select.poll` returns inside a node."""
 
     def __init__(self, process: Process) -> None:
-        self._process = process
-        self._wanted: dict[int, int] = {}
+        self.process = process
+        self._wanted: dict[int, int | None] = {}
 
     def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        self._wanted[_number(fd)] = _events(eventmask)
+        self._watch(_number(fd), eventmask)
 
-    modify = register
+    def modify(self, fd: Any, eventmask: int) -> None:
+        if _number(fd) not in self._wanted:
+            raise make_error(errno.ENOENT)
+        self._watch(_number(fd), eventmask)
+
+    def _watch(self, number: int, mask: int) -> None:
+        self._wanted[number] = mask
 
     def unregister(self, fd: Any) -> None:
         del self._wanted[_number(fd)]
 
     def poll(self, timeout: float | None = None, /) -> list[tuple[int, int]]:
+        if closed := _list_closed(self.process, self._wanted):
+            return self._wait(0) + [(number, select.POLLNVAL) for number in closed]
         return self._wait(None if timeout is None or timeout < 0 else timeout / 1000)
 
     def _wait(self, seconds: float | None) -> list[tuple[int, int]]:
-        ready = wait_for_events(self._process, self._wanted, seconds)
-        return [(number, _mask(events)) for number, events in ready.items()]
+        return list(wait_for_events(self.process, self._wanted, seconds).items())
 
 
 class _Epoll(_Poll):
@@ -142,37 +171,51 @@ class _Epoll(_Poll):
         self._number = FIRST_DESCRIPTOR + next(process.numbers)
         self._once: dict[int, bool] = {}  #: whether a descriptor is reported only once
         self.closed = False
+        self.is_blocking = True
+        self.is_inheritable = False
+        process.epolls[self._number] = self
 
     def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        if eventmask & _EDGE_TRIGGERED:
-            self._process.refuse("uses epoll with EPOLLET, which is not simulated")
-        self._once[_number(fd)] = bool(eventmask & _ONE_SHOT)
-        super().register(fd, eventmask)
-        for fiber, wanted in self._process.interests.items():
-            if wanted is self._wanted and self._process.threads is not None:
-                self._process.threads.wake(fiber)
+        number = _number(fd)
+        # The number of a real descriptor may have been closed and used again.
+        if number in self._wanted and number in self.process.sockets and self.process.machine.is_strict:
+            raise make_error(errno.EEXIST)
+        self._watch(number, eventmask)
 
-    def modify(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        if _number(fd) not in self._wanted:
-            raise OSError(errno.ENOENT, os.strerror(errno.ENOENT))
-        self.register(fd, eventmask)
+    def _watch(self, number: int, mask: int) -> None:
+        self._check_open()
+        if mask & _EDGE_TRIGGERED:
+            self.process.refuse("uses epoll with EPOLLET, which is not simulated")
+        self._once[number] = bool(mask & _ONE_SHOT)
+        self._wanted[number] = mask
+        for fiber, wanted in self.process.interests.items():
+            if wanted is self._wanted and self.process.threads is not None:
+                self.process.threads.wake(fiber)
 
     def unregister(self, fd: Any) -> None:
-        if self._wanted.pop(_number(fd), None) is None:
-            raise OSError(errno.ENOENT, os.strerror(errno.ENOENT))
+        if _number(fd) not in self._wanted:
+            raise make_error(errno.ENOENT)
+        super().unregister(fd)
 
     def poll(self, timeout: float | None = None, maxevents: int = -1) -> list[tuple[int, int]]:
+        self._check_open()
         ready = self._wait(None if timeout is None or timeout < 0 else timeout)
         if maxevents > 0:
             del ready[maxevents:]
-        self._wanted.update((number, 0) for number, _ in ready if self._once[number])
+        self._wanted.update((number, None) for number, _ in ready if self._once[number])
         return ready
 
+    def _check_open(self) -> None:
+        if self.closed and self.process.machine.is_strict:
+            raise ValueError("I/O operation on closed epoll object")
+
     def fileno(self) -> int:
+        self._check_open()
         return self._number
 
     def close(self) -> None:
         self.closed = True
+        self.process.epolls.pop(self._number, None)
 
     def __enter__(self) -> Self:
         return self

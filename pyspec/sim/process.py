@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-import sysconfig
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -14,8 +13,8 @@ from random import Random
 from types import FrameType
 from typing import Any, NoReturn
 
+from pyspec.base.code_owners import find_owner
 from pyspec.base.lazy import cached_property
-from pyspec.base.user_modules import is_user_code
 from pyspec.sim.disk import Disk
 from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, Origin, SimulationError, Unsupported
 from pyspec.sim.scheduler import Gate, Scheduler
@@ -27,7 +26,6 @@ _READ_SECONDS = 1e-6  #: so that two readings of a clock differ, as they do on a
 _BUSY_READS, _BUSY_READ_SECONDS = 200, 1e-4  #: after so many readings in one step, the program is waiting for the clock
 _MOST_SLEEPS = 100_000  #: in one step
 _HERE = os.path.dirname(__file__) + os.sep
-_STANDARD_LIBRARY = sysconfig.get_path("stdlib") + os.sep
 
 
 class Halt(BaseException):
@@ -53,6 +51,8 @@ class Machine(Gate):
         self.process: Process | None = None
         self.starts = 0
         self.version = version  #: of the model
+        #: Whether Python's rules for threads, and those of Linux for descriptors and socket options, apply.
+        self.is_strict = version >= 3
         #: By the name of a fault: how often it changed what a program met. Only such a fault counts as checked.
         self.effects: Counter[str] = Counter()
         self.wall_offset = EPOCH - UPTIME  #: from the monotonic clock to the wall clock
@@ -104,9 +104,17 @@ class Process:
         self.numbers = count(1)
         self.descriptors: dict[int, Any] = {}  #: open files
         self.sockets: dict[int, Any] = {}
+        self.epolls: dict[int, Any] = {}
+        self.pipes: dict[int, os.stat_result] = {}
+        self.database_owners: dict[
+            int, int | None
+        ] = {}  #: the id of a connection -> its thread; None if any may use it
+        self.signal_handlers: dict[int, object] = {}
+        self.exception_hook = self.outer_exception_hook = threading.excepthook
+        self.fault_with_threads: Unsupported | None = None  #: what it has done that works only without threads
         self.ports: dict[tuple[int, int], Any] = {}  #: (socket type, port) -> the socket bound to it
         self.woken: dict[int, Any] = {}  #: sockets that may have become ready
-        self.interests: dict[object, Mapping[int, int]] = {}  #: a waiting thread -> its descriptors and their events
+        self.interests: dict[object, Mapping[int, int | None]] = {}  #: a waiting thread -> its masks, as for `poll`
         self.threads: Any = None  #: its `Threads`, which are built on this module
         self.socket_timeout: float | None = None  #: of new sockets
         self.cwd: str | None = None  #: None until the program changes its working directory
@@ -167,6 +175,7 @@ class Process:
         """Block the running thread for a time on the node's clock."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
+        check_timeout(seconds)
         if self.dead:
             raise Halt
         if not self.quiet and self.threads is not None and self.threads.can_sleep:
@@ -224,6 +233,17 @@ def outside() -> Iterator[None]:
         CURRENT.process = process
 
 
+def check_timeout(seconds: float | None) -> None:
+    """Raise what Python does for a time that is too long to wait, such as infinity."""
+    if (
+        seconds is not None
+        and seconds > threading.TIMEOUT_MAX
+        and CURRENT.process
+        and CURRENT.process.machine.is_strict
+    ):
+        raise OverflowError("timestamp out of range for platform time_t")
+
+
 def halt_at_next_line(frames: Iterable[FrameType]) -> None:
     """Raise Halt at the next line of these frames, which reaches even an `except` clause that would swallow it.
 
@@ -250,12 +270,8 @@ def stack(frame: FrameType | None) -> Iterator[FrameType]:
 def locate(places: list[tuple[str, int]]) -> tuple[str | None, int | None]:
     """Return the first line in the user's code or, without one, in an installed package."""
     with outside():
-        own = [place for place in places if is_user_code(place[0])]
-    installed = [
-        (file, line)
-        for file, line in places
-        if not file.startswith((_HERE, "<")) and ("site-packages" in file or not file.startswith(_STANDARD_LIBRARY))
-    ]
+        own = [place for place in places if find_owner(place[0]).kind == "user"]
+        installed = [place for place in places if find_owner(place[0]).kind == "library"]
     return next(iter(own + installed), (None, None))
 
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import os
 import sys
-import sysconfig
 from functools import cache
 
-from pyspec.base.program import PACKAGE
+from pyspec.base.code_owners import find_owner
 from pyspec.sim.process import stack
 
 #: Their threads switch only where they wait. They fill caches in the first run alone, which must equal later runs.
@@ -18,23 +16,17 @@ _FRAMEWORKS = frozenset(
     sqlalchemy starlette structlog tornado trio typing_extensions.py typing_inspection urllib3 uvicorn waitress werkzeug
     yaml yarl""".split()  # noqa: SIM905 - a list would take a line for each
 )
-_STANDARD_LIBRARY = os.path.join(sysconfig.get_path("stdlib"), "")
-_OWN = os.path.join(PACKAGE, "")
 #: A lock that these take stands for the call that the program made.
-_PRIMITIVES = tuple(_STANDARD_LIBRARY + name for name in ("threading.py", "queue.py", f"concurrent{os.sep}"))
+_PRIMITIVES = ("threading.py", "queue.py", "concurrent")
 
 
 @cache
 def is_program_file(file: str) -> bool | None:
     """Return whether a file belongs to the program; None for one of Python's modules for threads."""
-    if file.startswith(_OWN):  # first, since an installed pyspec lies among the program's packages
-        return False
-    for folder in ("site-packages", "dist-packages"):
-        if folder in file:
-            return file.rpartition(folder + os.sep)[2].partition(os.sep)[0] not in _FRAMEWORKS
-    if file.startswith(_PRIMITIVES):
+    kind, top = find_owner(file)
+    if kind == "python" and top in _PRIMITIVES:
         return None
-    return not file.startswith(("<", _STANDARD_LIBRARY))
+    return kind == "user" or (kind == "library" and top not in _FRAMEWORKS)
 
 
 def calling_line() -> list[tuple[str, int]]:

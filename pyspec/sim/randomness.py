@@ -80,6 +80,9 @@ def patches() -> Iterator[Patch]:
     yield from (substitute(os, name, _random_bytes) for name in ("urandom", "getrandom") if hasattr(os, name))
     yield substitute(os, "getpid", _pid)
     yield substitute(uuid, "uuid1", _time_based_uuid)
+    for name in ("_last_timestamp_v6", "_last_timestamp_v7"):  # they would carry the clock of one run to the next
+        if hasattr(uuid, name):
+            yield Patch(uuid, name, None)
     yield substitute(tempfile, "_get_candidate_names", _temporary_names)
     for cls in (asyncio.StreamWriter, asyncio.StreamReader, asyncio.BaseTransport, asyncio.BaseProtocol, asyncio.Queue):
         yield Patch(cls, "__hash__", stable_hash)

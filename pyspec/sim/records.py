@@ -11,7 +11,8 @@ Origin = Literal["job", "discarded job"]
 #: How the simulator behaves. A change that alters existing runs needs a new version, so that saved schedules replay.
 #: In version 1 all monotonic clocks have one origin, a power loss resets connections, files carry the real time, and
 #: SQLite is out of reach. An executor job ends within its step, and a wait with a timeout blocks the whole node.
-MODEL_VERSION = 2
+#: Version 2 allows much that Python or Linux does not: see `Machine.is_strict`.
+MODEL_VERSION = 3
 
 
 class Step(NamedTuple):

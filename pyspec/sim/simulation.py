@@ -12,26 +12,12 @@ import tempfile
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from functools import cache, partial
+from functools import partial
 from heapq import heappop
 from operator import call
 from types import CodeType, FrameType
 from typing import Any, Self
 
-from pyspec.sim import (
-    clocks,
-    files,
-    generator_hooks,
-    guards,
-    locks,
-    polling,
-    randomness,
-    socket_module,
-    thread_locals,
-    thread_loop,
-    threads,
-    timestamps,
-)
 from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
 from pyspec.sim.deadlocks import LongWait, find_long_waits
@@ -39,26 +25,17 @@ from pyspec.sim.disk import Disk, Elsewhere
 from pyspec.sim.generator_hooks import closing_async_generators
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run
-from pyspec.sim.native import guard_loaded_libraries
+from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.network import Link, Network
-from pyspec.sim.patching import Patcher
 from pyspec.sim.process import CURRENT, Machine, Process, locate
 from pyspec.sim.records import MODEL_VERSION, Conditions, EndlessStep, ProgramError, SimulationError, Step
+from pyspec.sim.replacing import replacing_functions
 from pyspec.sim.scheduler import Scheduler
-from pyspec.sim.trio_support import adapt_trio
 from pyspec.sim.watchdog import watchdog
 
 _CHORE_STEPS = 5000  #: steps between garbage collections
 _STORM_STEPS = 50_000  #: so many steps in one virtual second are an error
 _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
-
-
-@cache
-def _patcher() -> Patcher:
-    guards.install_audit_hook()
-    threading = (polling, locks, threads, thread_locals, thread_loop, generator_hooks)
-    modules = (clocks, randomness, files, timestamps, socket_module, *threading, guards)
-    return Patcher(patch for module in modules for patch in module.patches())
 
 
 def parent_folder() -> str:
@@ -134,13 +111,7 @@ class Simulation:
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
-            guard_loaded_libraries()
-            adapt_trio()
-            generators = _patcher().apply(self._start)
-            resources.callback(_patcher().undo)
-            for generator in generators:  # they were seeded before the simulation, perhaps by the operating system
-                resources.callback(generator.setstate, generator.getstate())
-                generator.seed(f"{self.seed} shared")
+            resources.enter_context(replacing_functions(self._start, self.seed))
             resources.callback(setattr, CURRENT, "node_ips", CURRENT.node_ips)
             CURRENT.node_ips = frozenset(machine.ip for machine in self._machines.values() if not is_local(machine.ip))
             COLLECTOR.take_over()
@@ -483,6 +454,8 @@ class Simulation:
                 if process is processes[-1]:
                     self._forget()
                     gc.collect()
+        for process in processes:
+            close_pipes(process)
         self._forget()
 
     def _forget(self) -> None:

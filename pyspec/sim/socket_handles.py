@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from pyspec.sim.process import CURRENT
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
 
 _METHODS = """accept bind close connect connect_ex fileno get_inheritable getblocking getpeername getsockname getsockopt
     gettimeout listen makefile recv recv_into recvfrom recvfrom_into send sendall sendfile sendmsg sendto
-    set_inheritable setblocking setsockopt settimeout shutdown dup detach recvmsg __repr__ __hash__"""
+    set_inheritable setblocking setsockopt settimeout shutdown dup detach recvmsg recvmsg_into __repr__ __hash__"""
 
 
 class SocketHandle(socket.socket):
@@ -35,7 +36,8 @@ class SocketHandle(socket.socket):
     def __del__(self) -> None:
         process = self._inner.process
         if CURRENT.process is process and not process.quiet:
-            self._inner.close()
+            with suppress(OSError):  # the program has closed the descriptor
+                self._inner.close()
 
 
 def _forwarding(name: str) -> Callable[..., Any]:

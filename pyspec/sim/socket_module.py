@@ -9,11 +9,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.sim.addresses import LOOPBACK, WILDCARDS
+from pyspec.sim.descriptors import refuse_call
 from pyspec.sim.host import Node
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt
 from pyspec.sim.socket_handles import SocketHandle
-from pyspec.sim.sockets import DatagramSocket, Socket, refuse_address
+from pyspec.sim.sockets import DatagramSocket, Socket, read_timeout, refuse_address
 from pyspec.sim.streams import StreamSocket
 
 _PROTOCOLS = {socket.SOCK_STREAM: socket.IPPROTO_TCP, socket.SOCK_DGRAM: socket.IPPROTO_UDP}
@@ -25,19 +26,26 @@ def _new_socket(
     cls: type[socket.socket], /, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None
 ) -> Any:
     process = CURRENT.process
+    if process is not None and fileno in process.sockets:
+        refuse_call("socket.socket(fileno=...)", process.sockets[fileno])
     if isinstance(process, Node) and fileno is None and family in (-1, socket.AF_INET, socket.AF_INET6):
         if process.dead:
             raise Halt
         simulated = _CLASSES.get(socket.SOCK_STREAM if type == -1 else int(type) & ~_NONBLOCK & ~_CLOEXEC)
         if simulated is not None:
             made = simulated.open(process, process.network, socket.AF_INET if family == -1 else family)
+            made.protocol = max(proto, 0)
             made.settimeout(process.socket_timeout if type == -1 or not int(type) & _NONBLOCK else 0.0)
             return SocketHandle.of(made) if process.threads is not None and process.threads.can_sleep else made
     return socket.SocketType.__new__(cls)  # inside a node, the audit hook refuses to open it
 
 
 def _new(cls: type[socket.socket], /, *args: Any, **kwargs: Any) -> Any:
-    return _new_socket(cls, *args, **kwargs) if cls is socket.socket else socket.SocketType.__new__(cls)
+    if cls is socket.socket:
+        return _new_socket(cls, *args, **kwargs)
+    if CURRENT.process is not None:
+        CURRENT.process.refuse(f"makes a {cls.__name__}; a subclass of socket.socket is not simulated")
+    return socket.SocketType.__new__(cls)
 
 
 def _ip_of(node: Node, host: str | bytes) -> str:
@@ -80,5 +88,7 @@ def patches() -> Iterator[Patch]:
     yield Patch(asyncio.constants, "LOG_THRESHOLD_FOR_CONNLOST_WRITES", float("inf"))
     yield substitute(urllib.request, "getproxies", lambda node: {})  # those of the environment are not nodes
     yield substitute(socket, "socketpair", _socket_pair)
-    yield substitute(socket, "setdefaulttimeout", lambda node, timeout: setattr(node, "socket_timeout", timeout))
+    yield substitute(
+        socket, "setdefaulttimeout", lambda node, timeout: setattr(node, "socket_timeout", read_timeout(timeout))
+    )
     yield substitute(socket, "getdefaulttimeout", lambda node: node.socket_timeout)

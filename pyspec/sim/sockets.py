@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import select
 import socket
 import sys
 from collections import deque
@@ -14,18 +15,43 @@ from pyspec.sim.addresses import LOOPBACK, WILDCARDS, is_local
 from pyspec.sim.fibers import Fiber, running_threads
 from pyspec.sim.network import Link, Network, Packet, note_sending
 from pyspec.sim.preemption import synchronize
-from pyspec.sim.process import Halt, Process
+from pyspec.sim.process import Halt, Process, check_timeout
+from pyspec.sim.readers import add_buffers
 from pyspec.sim.records import Kind
+from pyspec.sim.socket_options import SocketOptions, format_value
 
 FIRST_DESCRIPTOR = 1 << 24  #: far above real descriptors, so a system call on a simulated socket fails
 _EPHEMERAL_PORTS = range(32768, 61000)
 _LARGEST_DATAGRAM = 65507
+_FAILURES = select.POLLERR | select.POLLHUP | select.POLLNVAL  #: `poll` reports these unasked
 Address = tuple[str, int]
 
 
 def make_error(code: int) -> OSError:
     """Return the exception for an error number."""
     return OSError(code, os.strerror(code))
+
+
+def make_mask(events: int) -> int:
+    """Return the mask of `poll` for selector events."""
+    return (select.POLLIN if events & EVENT_READ else 0) | (select.POLLOUT if events & EVENT_WRITE else 0)
+
+
+def read_mask(mask: int) -> int:
+    """Return the selector events for a mask that `poll` has reported."""
+    if mask & _FAILURES:
+        return EVENT_READ | EVENT_WRITE
+    return (EVENT_READ if mask & select.POLLIN else 0) | (EVENT_WRITE if mask & select.POLLOUT else 0)
+
+
+def read_timeout(value: float | None) -> float | None:
+    """Return the timeout of a socket as Python stores it, or raise what Python does."""
+    if value is None:
+        return None
+    if value < 0:
+        raise ValueError("Timeout value out of range")
+    check_timeout(value)
+    return float(value)
 
 
 def refuse_address(process: Process, host: object) -> NoReturn:
@@ -57,7 +83,11 @@ class Socket(socket.socket):
         self._closed, self._io_refs = False, 0
         self._family: socket.AddressFamily
         self._timeout: float | None = None
-        self._options: dict[tuple[int, int], Any] = {}
+        self.is_blocking = True  #: the flag of the descriptor, which `fcntl` can change without the timeout
+        self.is_inheritable = False
+        self.protocol = 0
+        self.options = SocketOptions(self.process, self._family, self.kind)
+        self._has_lost_descriptor = False
         self.local: Address | None = None
         self.remote: Address | None = None
         self.error = 0
@@ -68,7 +98,7 @@ class Socket(socket.socket):
 
     family = property(lambda self: self._family)
     type = property(lambda self: self.kind)
-    proto = property(lambda self: socket.IPPROTO_TCP if self.kind == socket.SOCK_STREAM else socket.IPPROTO_UDP)
+    proto = property(lambda self: self.protocol)
     timeout = property(lambda self: self._timeout)
 
     def __hash__(self) -> int:
@@ -84,24 +114,26 @@ class Socket(socket.socket):
         return -1 if self._closed else self.number
 
     def setblocking(self, flag: bool, /) -> None:
-        self._timeout = None if flag else 0.0
+        self.settimeout(None if flag else 0.0)
 
     def getblocking(self) -> bool:
         return self._timeout != 0
 
     def settimeout(self, value: float | None, /) -> None:
-        if value is not None and value < 0:
-            raise ValueError("Timeout value out of range")
-        self._timeout = None if value is None else float(value)
+        self._timeout = read_timeout(value)
+        self.is_blocking = value is None
+        self._check_open()
 
     def gettimeout(self) -> float | None:
         return self._timeout
 
     def set_inheritable(self, inheritable: bool) -> None:
-        """Do nothing: a node has no child processes."""
+        self._check_open()
+        self.is_inheritable = bool(inheritable)
 
     def get_inheritable(self) -> bool:
-        return False
+        self._check_open()
+        return self.is_inheritable
 
     def dup(self) -> NoReturn:
         self.process.refuse("uses dup, detach or recvmsg of a socket, which are not simulated")
@@ -111,25 +143,36 @@ class Socket(socket.socket):
     def recvmsg(self, *args: object) -> NoReturn:
         self.dup()
 
+    recvmsg_into = recvmsg
+
+    def makefile(
+        self, mode: Any = "r", buffering: Any = None, *, encoding: Any = None, errors: Any = None, newline: Any = None
+    ) -> Any:
+        if "r" not in mode or buffering == 0:
+            return super().makefile(mode, buffering, encoding=encoding, errors=errors, newline=newline)
+        return add_buffers(super().makefile(mode + "b", 0), mode, buffering, encoding, errors, newline)
+
     def sendfile(self, file: Any, offset: int = 0, count: int | None = None) -> int:
         file.seek(offset)
         return self.send(file.read(count))
 
     def setsockopt(self, level: int, option: int, value: Any, length: int | None = None, /) -> None:
-        self._options[level, option] = value
+        self._check_open()
+        self.options.store((level, option), value if length is None else bytes(length))
 
     def getsockopt(self, level: int, option: int, length: int | None = None, /) -> Any:
+        self._check_open()
         if (level, option) == (socket.SOL_SOCKET, socket.SO_ERROR):
             code, self.error = self.error, 0
-            return code
-        if (level, option) == (socket.SOL_SOCKET, socket.SO_TYPE):
-            return int(self.kind)
-        return self._options.get((level, option), 0 if length is None else bytes(length))
+            return format_value(code, length)
+        return format_value(self.options.read((level, option)), length)
 
     def getsockname(self) -> Any:
+        self._check_open()
         return self._shown(self.local or (WILDCARDS[self._family == socket.AF_INET6], 0))
 
     def getpeername(self) -> Any:
+        self._check_open()
         if self.remote is None:
             raise make_error(errno.ENOTCONN)
         return self._shown(self.remote)
@@ -146,6 +189,8 @@ class Socket(socket.socket):
         port = port or self._free_port()
         other = ports.setdefault((self.kind, port), self)
         if other is not self and other.family == self.family and {ip, *WILDCARDS} & {other.local[0]}:
+            if self.options.shares_port and other.options.shares_port and machine.is_strict:
+                self.process.refuse("binds two sockets to a port (SO_REUSEPORT, SO_REUSEADDR), which is not simulated")
             raise make_error(errno.EADDRINUSE)
         self.local = ip, port
         self.network.directory.note_binding(machine, ip, port)
@@ -162,20 +207,40 @@ class Socket(socket.socket):
         if threads is not None and threads.is_used:
             caller = sys._getframe(1)
             synchronize(threads, caller.f_back if caller.f_code.co_name == "<lambda>" else caller)
-        self.send(data)
+        self.send(data, flags)
 
-    def sendmsg(self, buffers: Any, *_: Any) -> int:
-        return self.send(b"".join(buffers))
+    def sendmsg(self, buffers: Any, ancillary: Any = (), flags: int = 0, address: Any = None, /) -> int:
+        if ancillary:
+            self.process.refuse("uses sendmsg with ancillary data, which is not simulated")
+        data = b"".join(buffers)
+        return self.send(data, flags) if address is None else self.sendto(data, flags, address)
 
     def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
+        return self.recvfrom_into(buffer, nbytes, flags)[0]
+
+    def recvfrom_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> tuple[int, Any]:
         view = memoryview(buffer).cast("B")
-        data = self.recv(nbytes or len(view), flags)
+        if nbytes > len(view):
+            raise ValueError("buffer too small for requested bytes")
+        data, sender = self.recvfrom(nbytes or len(view), flags)
         view[: len(data)] = data
-        return len(data)
+        return len(data), sender
+
+    def count_input(self) -> int:
+        """Return how many bytes one read could get."""
+        return sum(len(packet.data) for packet in self.inbox)
+
+    def close_descriptor(self) -> None:
+        """Close the socket behind the back of its object, as `os.close` does."""
+        self._close_now()
+        self._has_lost_descriptor = True
 
     def close(self) -> None:
         """Close the socket, once the files from `makefile` are closed too."""
         self._closes_with_files = True
+        if self._has_lost_descriptor:
+            self._has_lost_descriptor = False
+            raise make_error(errno.EBADF)
         if self._io_refs <= 0:
             self._close_now()
 
@@ -198,6 +263,17 @@ class Socket(socket.socket):
         """Return the selector events that would not block."""
         return EVENT_READ | EVENT_WRITE if self.inbox or self.error else EVENT_WRITE
 
+    def poll(self, wanted: int | None) -> int:
+        """Return what `poll` reports for a mask. For None, that is nothing."""
+        if wanted is None:
+            return 0
+        if not self.process.machine.is_strict:
+            return make_mask(self.ready()) & wanted
+        return self._read_state() & (wanted | _FAILURES)
+
+    def _read_state(self) -> int:
+        return make_mask(self.ready()) | (select.POLLERR if self.error else 0)
+
     def _wake(self, kind: Kind, sender: str, data: object) -> None:
         """Run a step of the process if its loop or a thread waits for what has happened."""
         is_awaited = self.awaited & self.ready()
@@ -207,8 +283,8 @@ class Socket(socket.socket):
             self.process.step(kind, sender, data)
 
     def _wake_threads(self) -> bool:
-        process, events = self.process, self.ready()
-        fibers = [fiber for fiber in self.waiters if process.interests[fiber].get(self.number, 0) & events]
+        process = self.process
+        fibers = [fiber for fiber in self.waiters if self.poll(process.interests[fiber].get(self.number))]
         assert process.threads is not None
         for fiber in fibers:
             process.threads.wake(fiber)
@@ -219,26 +295,38 @@ class Socket(socket.socket):
         process, threads = self.process, running_threads()
         if threads is None or self.ready() & event:
             return
-        if self._timeout == 0 or flags & socket.MSG_DONTWAIT:
+        if not (self._timeout or self.is_blocking) or flags & socket.MSG_DONTWAIT:
             threads.count_call()
             return
         fiber, machine = threads.me, process.machine
-        end = None if self._timeout is None else machine.time + self._timeout / machine.rate
+        seconds = self._timeout or None
+        if seconds is None and event == EVENT_READ:
+            seconds = self.options.read_seconds
+        end = None if seconds is None else machine.time + seconds / machine.rate
         while not self.ready() & event:
             self.waiters.append(fiber)
-            process.interests[fiber] = {self.number: event}
+            process.interests[fiber] = {self.number: make_mask(event)}
             in_time = threads.wait(None if end is None else max(end - machine.time, 0) * machine.rate)
             self.waiters.remove(fiber)
             del process.interests[fiber]
             if not in_time and not self.ready() & event:
-                raise TimeoutError("timed out")
+                raise TimeoutError("timed out") if self._timeout else make_error(errno.EAGAIN)
 
     def _shown(self, address: Address) -> Any:
+        if self._family == socket.AF_UNIX:
+            return ""
         return (*address, 0, 0) if self._family == socket.AF_INET6 else address
 
     def _resolve(self, address: Any) -> Address:
         self._check_usable()
+        most_parts = 4 if self._family == socket.AF_INET6 else 2
+        if self.process.machine.is_strict and not (isinstance(address, tuple) and 2 <= len(address) <= most_parts):
+            raise TypeError(f"{self._family.name} address must be a tuple (host, port), not {address!r}")
         host, port = address[:2]
+        if isinstance(host, bytes | bytearray):
+            host = host.decode()
+        if not isinstance(host, str):
+            raise TypeError(f"str, bytes or bytearray expected, not {type(host).__name__}")
         if not isinstance(port, int):
             raise TypeError(f"{type(port).__name__!r} object cannot be interpreted as an integer")
         if not 0 <= port <= 65535:
@@ -273,13 +361,34 @@ class Socket(socket.socket):
         if self._closed:
             raise make_error(errno.EBADF)
 
+    def _check_open(self) -> None:
+        """An observer may still ask about the sockets of a dead process."""
+        if self._closed and not self.process.dead and self.process.machine.is_strict:
+            raise make_error(errno.EBADF)
+
+    def _check_flags(self, flags: int) -> None:
+        if flags & socket.MSG_OOB:
+            self.process.refuse("uses MSG_OOB, which is not simulated")
+
+    def _check_read(self, size: int, flags: int) -> None:
+        if size < 0:
+            raise ValueError("negative buffersize in recv")
+        self._check_usable()
+        if flags:
+            self._check_flags(flags)
+
+    def _check_shutdown(self, how: int) -> None:
+        self._check_usable()
+        if how not in (socket.SHUT_RD, socket.SHUT_WR, socket.SHUT_RDWR):
+            raise make_error(errno.EINVAL)
+
     def _raise_pending_error(self) -> None:
         if self.error:
             code, self.error = self.error, 0
             raise make_error(code)
 
     def _would_block(self, code: int = errno.EAGAIN) -> NoReturn:
-        if self._timeout != 0 and running_threads() is None:
+        if (self._timeout or self.is_blocking) and running_threads() is None:
             self.process.refuse("waits on a blocking socket in an observer or while a module is imported")
         raise make_error(code)
 
@@ -295,6 +404,8 @@ class DatagramSocket(Socket):
             self.bind(self._source(self.remote[0]))
 
     def send(self, data: Any, flags: int = 0, /) -> int:
+        data = memoryview(data)
+        self._check_open()
         if self.remote is None:
             raise make_error(errno.EDESTADDRREQ)
         return self.sendto(data, self.remote)
@@ -302,7 +413,7 @@ class DatagramSocket(Socket):
     def sendto(self, data: Any, *rest: Any) -> int:
         ip, port = self._resolve(rest[-1])
         self._raise_pending_error()
-        data = bytes(data)
+        data = bytes(memoryview(data))
         if len(data) > _LARGEST_DATAGRAM:
             raise make_error(errno.EMSGSIZE)
         if self.local is None:
@@ -313,7 +424,7 @@ class DatagramSocket(Socket):
         return len(data)
 
     def recvfrom(self, size: int, flags: int = 0, /) -> tuple[bytes, Any]:
-        self._check_usable()
+        self._check_read(size, flags)
         self._wait_until(EVENT_READ, flags)
         self._raise_pending_error()
         if not self.inbox:
@@ -326,13 +437,18 @@ class DatagramSocket(Socket):
         return self.recvfrom(size, flags)[0]
 
     def shutdown(self, how: int, /) -> None:
+        self._check_shutdown(how)
         if self.remote is None:
             raise make_error(errno.ENOTCONN)
 
-    def recvfrom_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> tuple[int, Any]:
-        data, sender = self.recvfrom(nbytes or len(buffer), flags)
-        buffer[: len(data)] = data
-        return len(data), sender
+    def listen(self, backlog: int = 0, /) -> NoReturn:
+        raise make_error(errno.EOPNOTSUPP)
+
+    def accept(self) -> NoReturn:
+        raise make_error(errno.EOPNOTSUPP)
+
+    def count_input(self) -> int:
+        return len(self.inbox[0].data[0]) if self.inbox else 0
 
     def _deliver(self, packet: Packet) -> None:
         link = packet.channel.link

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import select
 import socket
 from collections import deque
 from functools import partial
@@ -18,6 +19,7 @@ from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
 
 _COALESCING_SECONDS = 0.001
+_PEER_HAS_CLOSED = getattr(select, "POLLRDHUP", 0)
 _IS_LISTENING = (socket.SOL_SOCKET, socket.SO_ACCEPTCONN)
 
 
@@ -43,12 +45,15 @@ class StreamSocket(Socket):
     @classmethod
     def open_pair(cls, process: Process, network: Network) -> tuple[StreamSocket, StreamSocket]:
         """Return two sockets of a process that are connected to each other."""
-        one, other = (cls.open(process, network, socket.AF_INET) for _ in range(2))
+        family = socket.AF_UNIX if process.machine.is_strict else socket.AF_INET
+        one, other = (cls.open(process, network, family) for _ in range(2))
         for end, peer in ((one, other), (other, one)):
             end.local = peer.remote = LOOPBACK, end._free_port()
             end._peer = peer
             end._channel = Channel(network.link(process.machine, process.machine))
             end._channel.is_inner = True
+            if process.machine.is_strict:
+                end.settimeout(process.socket_timeout)
         return one, other
 
     def ready(self) -> int:
@@ -57,12 +62,32 @@ class StreamSocket(Socket):
         readable = self.inbox or self._got_end or self._is_reset or self._backlog
         return EVENT_READ | EVENT_WRITE if readable else EVENT_WRITE
 
+    def _read_state(self) -> int:
+        mask = super()._read_state()
+        if self._backlog is not None:
+            return mask & ~select.POLLOUT
+        if self._got_end or self._is_reset:
+            mask |= _PEER_HAS_CLOSED
+        is_widowed = self._family is socket.AF_UNIX and self._peer is not None and self._peer._closed
+        if self._channel is None or self._is_reset or (self._got_end and self._sent_end) or is_widowed:
+            mask |= select.POLLHUP
+        return mask
+
+    def getpeername(self) -> Any:
+        address = super().getpeername()
+        if (self._connecting or self._is_reset) and self.process.machine.is_strict:
+            raise make_error(errno.ENOTCONN)
+        return address
+
     def listen(self, backlog: int = 0, /) -> None:
+        self._check_open()
+        if self._peer is not None:
+            raise make_error(errno.EINVAL)
         if self.local is None:
             self.bind(("", 0))
         if self._backlog is None:
             self._backlog = deque()
-            self._options[_IS_LISTENING] = 1
+            self.options.given[_IS_LISTENING] = 1
 
     def accept(self) -> tuple[socket.socket, Any]:
         self._check_usable()
@@ -73,9 +98,10 @@ class StreamSocket(Socket):
         if not self._backlog:
             self._would_block()
         connection = self._backlog.popleft()
+        connection.protocol = self.protocol
         connection.settimeout(self.process.socket_timeout)
         is_threaded = self._timeout != 0 or (self.process.threads is not None and self.process.threads.can_sleep)
-        return SocketHandle.of(connection) if is_threaded else connection, connection.getpeername()
+        return SocketHandle.of(connection) if is_threaded else connection, Socket.getpeername(connection)
 
     def connect(self, address: Any, /) -> None:
         remote = self._resolve(address)
@@ -99,12 +125,19 @@ class StreamSocket(Socket):
         self._raise_pending_error()
 
     def send(self, data: Any, flags: int = 0, /) -> int:
+        if type(data) is not bytes:
+            data = bytes(memoryview(data))
+        if flags:
+            self._check_flags(flags)
         channel, peer, process = self._channel, self._peer, self.process
         if channel is None or peer is None or self._is_reset or self._sent_end or self._closed or process.dead:
             self._fail_to_send()
-        data, link, network = bytes(data), channel.link, self.network
+        if self._family is socket.AF_UNIX:
+            peer._receive_at_once(Packet(channel, peer._receive, data, ()))
+            return len(data)
+        link, network = channel.link, self.network
         if peer._has_vanished:
-            self._time_out_after(silence.write_seconds(self._options), link)
+            self._time_out_after(silence.write_seconds(self.options.given), link)
         causes, conditions, last = note_sending(process, link.target), network.conditions, self._last_write
         if conditions.coalescing and last and link.random() < conditions.coalescing and self._can_join(last):
             last.data += data
@@ -118,8 +151,24 @@ class StreamSocket(Socket):
             network.send(self._last_write)
         return len(data)
 
+    def sendto(self, data: Any, *flags_and_address: Any) -> int:
+        return self.send(data, *flags_and_address[:-1])
+
+    def _receive_at_once(self, packet: Packet) -> None:
+        """What one end of a pair has sent can be read from the other as soon as the call returns."""
+        if self._closed:
+            raise make_error(errno.EPIPE)
+        if packet.data:
+            self.inbox.append(packet)
+            self._wake_within_step()
+
+    def _wake_within_step(self) -> None:
+        if self.awaited:
+            self.process.woken[self.number] = self
+        self._wake_threads()
+
     def recv(self, size: int, flags: int = 0, /) -> bytes:
-        self._check_usable()
+        self._check_read(size, flags)
         inbox, data = self.inbox, b""
         if not inbox and size and self._channel is not None:
             self._wait_until(EVENT_READ, flags)
@@ -143,7 +192,7 @@ class StreamSocket(Socket):
         return self.recv(size, flags), None
 
     def shutdown(self, how: int, /) -> None:
-        self._check_usable()
+        self._check_shutdown(how)
         if (self._peer is None and self._backlog is None) or self._is_reset:
             raise make_error(errno.ENOTCONN)
         if how != socket.SHUT_RD and self._peer is not None:
@@ -174,7 +223,7 @@ class StreamSocket(Socket):
 
     def _keep_alive(self) -> None:
         """Probe a peer that has vanished, if the program asked for that. Probes of a live peer change nothing."""
-        peer, times = self._peer, silence.keep_alive_seconds(self._options)
+        peer, times = self._peer, silence.keep_alive_seconds(self.options.given)
         if peer is not None and peer._has_vanished and times is not None and self._channel is not None:
             scheduler = self.network.scheduler
             scheduler.add(scheduler.now + times.first_probe, None, self._send_control, peer._receive)
@@ -212,7 +261,7 @@ class StreamSocket(Socket):
         for connection in self._backlog or ():
             connection._close(abort=True)
         if self._peer is not None and not self._is_reset:
-            if abort:
+            if abort or (self.options.resets_on_close and self._family is not socket.AF_UNIX):
                 self._send_control(self._peer._receive_reset)
             else:
                 self._send_end()
@@ -257,7 +306,10 @@ class StreamSocket(Socket):
 
     def _send_end(self) -> None:
         assert self._channel is not None and self._peer is not None
-        if not self._sent_end:
+        if self._family is socket.AF_UNIX:
+            self._sent_end = self._peer._got_end = True
+            self._peer._wake_within_step()
+        elif not self._sent_end:
             self._sent_end = True
             # The end of a stream can be what completes a message, so it has a cause like data.
             causes = () if self.process.dead else note_sending(self.process, self._channel.link.target)
@@ -276,7 +328,7 @@ class StreamSocket(Socket):
         other = StreamSocket.open(process, self.network, listener.family)
         other.local, other.remote, other._peer = self.remote, self.local, self
         if link.target.version > 1:
-            other._options = listener._options | {_IS_LISTENING: 0}
+            other.options.given = listener.options.given | {_IS_LISTENING: 0}
         other._attach(back)
         other._send_control(partial(self._established, other))
         listener._backlog.append(other)

@@ -24,7 +24,7 @@ def _simulated_attributes(local: Any) -> dict[str, Any] | None:
     if id(local) not in known:
         known[id(local)] = local, {}
         if type(local).__init__ is not object.__init__:
-            args, kwargs = _arguments(local)
+            args, kwargs = find_arguments(local)
             type(local).__init__(local, *args, **kwargs)
     return known[id(local)][1]
 
@@ -42,7 +42,7 @@ def _main_attributes(local: Any) -> dict[str, Any] | None:
     return known[id(local)][1]
 
 
-def _arguments(local: object) -> tuple[tuple[Any, ...], dict[str, Any]]:
+def find_arguments(local: object) -> tuple[tuple[Any, ...], dict[str, Any]]:
     """Return what a local was made with. It shows that only to the collector: a tuple, and then perhaps a dict."""
     parts = gc.get_referents(local)
     position = max(index for index, part in enumerate(parts) if type(part) is tuple)
@@ -83,6 +83,8 @@ def _attributes(local: Any) -> dict[str, Any]:
 
 def _set(local: Any, name: str, value: object) -> None:
     attributes, shared = _attributes(local), _class_attribute(local, name)
+    if name == "__dict__":
+        raise AttributeError(f"{type(local).__name__!r} object attribute '__dict__' is read-only")
     if hasattr(type(shared), "__set__"):
         shared.__set__(local, value)
     else:

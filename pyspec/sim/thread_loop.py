@@ -12,6 +12,7 @@ from pyspec.sim.locks import in_threads
 from pyspec.sim.loop import BaseLoop
 from pyspec.sim.patching import Patch
 from pyspec.sim.polling import wait_for_events
+from pyspec.sim.sockets import make_mask, read_mask
 from pyspec.sim.threads import function_in_threads
 
 _real_init = asyncio.SelectorEventLoop.__init__
@@ -29,12 +30,12 @@ class _Selector(selectors.SelectSelector):
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         keys = {key.fd: key for key in self.get_map().values()}
-        wanted = {number: key.events for number, key in keys.items()}
+        wanted = {number: make_mask(key.events) for number, key in keys.items()}
         self._waiting = self._threads.me
         ready = wait_for_events(self._threads.process, wanted, timeout, lambda: self._is_interrupted)
         self._waiting = None
         self._is_interrupted = False
-        return [(keys[number], events) for number, events in ready.items()]
+        return [(keys[number], read_mask(mask) & keys[number].events) for number, mask in ready.items()]
 
     def interrupt(self) -> None:
         """End the wait."""
@@ -47,6 +48,7 @@ class ThreadLoop(BaseLoop):
     """asyncio's selector loop. Its tasks and errors are kept with those of the node's main loop."""
 
     _selector: _Selector
+    _thread_id: int | None
 
     def __init__(self, threads: Threads) -> None:
         main = threads.process.loop  # type: ignore[attr-defined]  # a process with threads has a loop
@@ -59,14 +61,30 @@ class ThreadLoop(BaseLoop):
         self._open_loops = main.others
         self._open_loops[self] = None
         super().__init__(_Selector(threads))
-        self._debug = False
+        self._debug = self._checks_thread = False
+
+    def set_debug(self, enabled: bool) -> None:
+        """Of all that debug mode does, only the check of the calling thread changes what a program meets."""
+        self._checks_thread = enabled and self._process.machine.is_strict
+
+    def _require_own_thread(self) -> None:
+        if self._checks_thread and self._thread_id not in (None, id(self._threads.current)):
+            raise RuntimeError("Non-thread-safe operation invoked on an event loop other than the current one")
+
+    def call_soon(self, *args: Any, **kwargs: Any) -> asyncio.Handle:  # type: ignore[override]  # typeshed's is generic
+        self._require_own_thread()
+        return super().call_soon(*args, **kwargs)
+
+    def call_at(self, *args: Any, **kwargs: Any) -> asyncio.TimerHandle:  # type: ignore[override]  # typeshed's is generic
+        self._require_own_thread()
+        return super().call_at(*args, **kwargs)
 
     def run_forever(self) -> None:
         with self._threads.outside_loop():
             self._check_closed()  # type: ignore[attr-defined]  # private to asyncio
             self._check_running()  # type: ignore[attr-defined]  # private to asyncio
             # Unlike asyncio's, this sets no hooks for asynchronous generators: the simulator's close them.
-            self._thread_id: int | None = id(self._threads.me)
+            self._thread_id = id(self._threads.me)
             asyncio._set_running_loop(self)
             try:
                 self._run_until_stopped()

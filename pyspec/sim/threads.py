@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import contextvars
 import copy
+import operator
 import queue
-import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, _base
 from functools import partial
-from types import MethodType
+from types import FrameType, MethodType
 from typing import Any
 
 from pyspec.sim.deadlocks import report_deadlock
@@ -21,19 +22,22 @@ from pyspec.sim.jobs import Job
 from pyspec.sim.locks import in_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.preemption import synchronize
-from pyspec.sim.process import CURRENT, Halt
+from pyspec.sim.process import CURRENT, Halt, outside
 from pyspec.sim.program_files import calling_line
+from pyspec.sim.thread_hooks import call_exception_hook, require_untraced
 
 _FIRST_IDENT = 1 << 40
 _Thread: Any = threading.Thread
 _real_join, _real_is_alive = _Thread.join, _Thread.is_alive
 _real_submit, _real_shutdown = ThreadPoolExecutor.submit, ThreadPoolExecutor.shutdown
 _real_current, _real_ident, _real_native_id = threading.current_thread, _thread.get_ident, _thread.get_native_id
-_real_run = asyncio.run
+_real_repr = _Thread.__repr__
+#: The private attributes that this Python gives a thread. A subclass may use those of other versions for itself.
+_ATTRIBUTES = frozenset(vars(threading.main_thread()))
 
 
 class _Ended:
-    """What Python 3.13 asks about a thread. After the simulation, all its threads have ended."""
+    """What Python asks about a thread from 3.13 on. After the simulation, all its threads have ended."""
 
     def is_done(self) -> bool:
         return True
@@ -56,8 +60,11 @@ def function_in_threads(owner: object, name: str, simulated: Callable[..., objec
 def mark_started(threads: Threads, thread: Any) -> None:
     """Give a thread object its identity, and the state that Python expects of one that was started."""
     thread._ident = thread._native_id = _FIRST_IDENT + (threads.process.machine.index << 24) + next(threads.numbers)
-    thread._started._flag = thread._is_stopped = True
-    thread._handle = thread._os_thread_handle = _Ended()
+    thread._started._flag = True
+    for name in _ATTRIBUTES & {"_handle", "_os_thread_handle"}:
+        setattr(thread, name, _Ended())
+    if "_is_stopped" in _ATTRIBUTES:  # up to 3.12, a free lock here tells Python that the thread has ended
+        thread._tstate_lock = _thread.allocate_lock()
 
 
 def _start(threads: Threads, thread: Any) -> None:
@@ -69,6 +76,9 @@ def _start(threads: Threads, thread: Any) -> None:
         raise RuntimeError("threads can only be started once")
     if threads.process.dead:
         raise Halt
+    require_untraced(threads.process)
+    if "_context" in _ATTRIBUTES and thread._context is None and getattr(sys.flags, "thread_inherit_context", False):
+        thread._context = contextvars.copy_context()
     mark_started(threads, thread)
     threads.begin_use()
     thread._sim_threads = threads
@@ -79,19 +89,26 @@ def _start(threads: Threads, thread: Any) -> None:
 
 def _run(threads: Threads, thread: Any) -> None:
     try:
-        if (context := vars(thread).get("_context")) is not None and sys.version_info >= (3, 14):
-            context.run(thread.run)
+        if "_context" in _ATTRIBUTES and thread._context is not None:
+            thread._context.run(thread.run)
         else:
             thread.run()
-    except (SystemExit, Halt):
+    except Halt:
         pass
     except KeyboardInterrupt:
         raise
     except BaseException as problem:  # noqa: BLE001 - reported in `errors`
-        threads.process.record_error(problem)
+        # A hook that only logs must not hide a bug, so the exception counts even if the program has one.
+        if not isinstance(problem, SystemExit):
+            threads.process.record_error(problem)
+        call_exception_hook(threads.process, thread, problem)
 
 
 def _start_function(threads: Threads, function: Callable[..., object], args: Any, kwargs: Any = None) -> int | None:
+    if not callable(function):
+        raise TypeError("first arg must be callable")
+    if not isinstance(args, tuple):
+        raise TypeError("2nd arg must be a tuple")
     thread = threading.Thread(target=function, args=args, kwargs=kwargs, daemon=True)
     thread.start()
     return thread.ident
@@ -100,7 +117,7 @@ def _start_function(threads: Threads, function: Callable[..., object], args: Any
 def _join(thread: Any, timeout: float | None = None) -> None:
     fiber: Fiber | None = vars(thread).get("_sim_fiber")
     threads = running_threads()
-    if threads is None or not thread._started._flag:
+    if threads is None or not thread._initialized or not thread._started._flag:
         if fiber is None:
             _real_join(thread, timeout)
         return
@@ -115,15 +132,43 @@ def _join(thread: Any, timeout: float | None = None) -> None:
             threads.me.awaited = fiber
             report_deadlock(threads, None)
         threads.wait_for(fiber, timeout)
+    if fiber is not None and fiber.is_done:
+        _note_end(threads, thread)
+
+
+def _note_end(threads: Threads, thread: Any) -> None:
+    """Up to 3.12, Python calls `_stop` here, which fails if a subclass has given that name to an event."""
+    if "_is_stopped" in _ATTRIBUTES and threads.process.machine.is_strict and not callable(thread._stop):
+        thread._stop()
 
 
 def _is_alive(thread: Any) -> bool:
     fiber: Fiber | None = vars(thread).get("_sim_fiber")
+    threads = running_threads()
     if fiber is None:
-        return bool(_real_is_alive(thread))
-    if (threads := running_threads()) is not None:
+        with outside():  # up to 3.12, Python tries a lock that the real thread holds
+            return bool(_real_is_alive(thread))
+    if threads is not None:
         threads.count_call()
+        if fiber.is_done:
+            _note_end(threads, thread)
     return not fiber.is_done
+
+
+def _show(thread: Any) -> str:
+    fiber: Fiber | None = vars(thread).get("_sim_fiber")
+    if fiber is None:
+        return str(_real_repr(thread))
+    status = "stopped" if fiber.is_done else "started"
+    if thread.daemon:
+        status += " daemon"
+    return f"<{type(thread).__name__}({thread.name}, {status} {thread.ident})>"
+
+
+def _list_frames(threads: Threads) -> dict[int | None, FrameType]:
+    frames = {(fiber.thread or threading.main_thread()).ident: fiber.greenlet.gr_frame for fiber in threads.fibers}
+    frames[_ident(_real_ident, threads)] = sys._getframe(2)
+    return {ident: frame for ident, frame in frames.items() if frame is not None}
 
 
 def _current_thread(threads: Threads) -> threading.Thread:
@@ -165,7 +210,7 @@ def _own_pool(threads: Threads, pool: Any) -> Any:
 
 
 def _submit(threads: Threads, pool: Any, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> Any:
-    call = partial(function, *args, **kwargs)
+    call = partial(operator.call, function, *args, **kwargs)
     future: Future[object]
     if not threads.inline_jobs:
         if threads.is_used:
@@ -224,6 +269,13 @@ def _reading(name: str) -> Patch:
     return Patch(Future, name, read)
 
 
+def _take_snapshot(real: Callable[[Any], object], threads: Threads, future: Any) -> object:
+    """From Python 3.15 on, this is how asyncio reads the result of a job."""
+    if (job := vars(future).get("_sim_job")) is not None:
+        job.mark_read()
+    return real(future)
+
+
 def _order_futures(threads: Threads, locking: Any, futures: Any) -> None:
     """`wait` and `as_completed` lock their futures in the order of the addresses, which differs from run to run."""
     locking.futures = sorted(futures, key=hash)
@@ -233,9 +285,9 @@ def _shut_down(threads: Threads, pool: Any, wait: bool = True, *, cancel_futures
     _real_shutdown(_own_pool(threads, pool), wait, cancel_futures=cancel_futures)
 
 
-def _run_coroutine(threads: Threads, /, *args: Any, **kwargs: Any) -> object:
+def _run_coroutine(real: Callable[..., object], threads: Threads, /, *args: Any, **kwargs: Any) -> object:
     with threads.outside_loop():
-        return _real_run(*args, **kwargs)
+        return real(*args, **kwargs)
 
 
 def call_in_own_thread(function: Callable[[], object]) -> None:
@@ -254,6 +306,9 @@ def patches() -> Iterator[Patch]:
     yield in_threads(threading.Thread, "start", _start)
     yield Patch(threading.Thread, "join", _join)
     yield Patch(threading.Thread, "is_alive", _is_alive)
+    yield Patch(threading.Thread, "__repr__", _show)
+    if hasattr(Future, "_get_snapshot"):
+        yield in_threads(Future, "_get_snapshot", partial(_take_snapshot, Future._get_snapshot))
     for kind in (threading.Thread, Future, ThreadPoolExecutor):
         yield from _numbering(kind)
     yield from map(_reading, ("result", "exception"))
@@ -267,5 +322,6 @@ def patches() -> Iterator[Patch]:
     yield function_in_threads(threading, "enumerate", _enumerate)
     yield function_in_threads(threading, "active_count", lambda threads: len(_enumerate(threads)))
     yield function_in_threads(threading, "_newname", lambda threads, template: template % next(threads.names))
-    yield function_in_threads(signal, "pause", lambda threads: threads.wait(None))
-    yield function_in_threads(asyncio, "run", _run_coroutine)
+    yield function_in_threads(sys, "_current_frames", _list_frames)
+    yield function_in_threads(asyncio, "run", partial(_run_coroutine, asyncio.run))
+    yield in_threads(asyncio.Runner, "run", partial(_run_coroutine, asyncio.Runner.run))

@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from pyspec.sim.descriptors import describe_socket
 from pyspec.sim.disk import Disk, Times
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import Halt, Process
@@ -82,6 +83,8 @@ def _stamp_unobserved(disk: Disk, path: str, status: os.stat_result) -> Times:
 
 
 def _stat(real: Callable[..., os.stat_result], process: Process, path: Any, **options: Any) -> os.stat_result:
+    if isinstance(path, int) and path in process.sockets:
+        return describe_socket(process.sockets[path])
     status = real(path, **options)
     return _with_node_times(process, _locate(process, path, options.get("dir_fd")), status)
 
@@ -101,7 +104,8 @@ def _set_times(process: Process, path: Any, times: Any = None, **options: Any) -
 
 def patches() -> Iterator[Patch]:
     """Yield the patches for the times of files."""
-    functions = [substitute(os, name, partial(_stat, getattr(os, name))) for name in ("stat", "lstat", "fstat")]
+    functions = [substitute(os, name, partial(_stat, getattr(os, name))) for name in ("stat", "lstat")]
+    functions.append(substitute(os, "fstat", lambda process, fd: _stat(posix.fstat, process, fd)))
     functions.append(substitute(os, "utime", _set_times))
     yield from functions
     yield substitute(os.DirEntry, "stat", partial(_stat_entry, os.DirEntry.stat))

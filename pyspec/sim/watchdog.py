@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 from itertools import takewhile
 from types import FrameType
 
+from pyspec.base.code_owners import find_owner
 from pyspec.sim.incarnation import Incarnation
 from pyspec.sim.process import CURRENT, halt_at_next_line, stack
 from pyspec.sim.records import EndlessStep
@@ -33,6 +34,10 @@ def watchdog(seconds: float) -> Iterator[None]:
         yield
 
 
+def _calls_program(frame: FrameType) -> bool:
+    return frame.f_code.co_name in _CALLERS and find_owner(frame.f_code.co_filename).kind == "pyspec"
+
+
 @contextmanager
 def _timer(which: int, number: int, seconds: float, message: str) -> Iterator[None]:
     watched: tuple[int, int] | None = None
@@ -47,7 +52,7 @@ def _timer(which: int, number: int, seconds: float, message: str) -> Iterator[No
         step = (id(process), process.step_index)
         watched, ticks = step, ticks + 1 if step == watched else 0
         frames = list(stack(frame))
-        inner = list(takewhile(lambda one: one.f_code.co_name not in _CALLERS, frames))
+        inner = list(takewhile(lambda frame: not _calls_program(frame), frames))
         may_spin = which == signal.ITIMER_VIRTUAL and ticks >= _SPINNING_TICKS
         if may_spin and isinstance(process, Incarnation) and process.threads.can_sleep:
             process.preemptor.interrupt_spinning(inner)

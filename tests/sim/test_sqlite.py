@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from pyspec.sim import Host, Simulation, sqlite
-from tests.sim.helpers import simulated
+from tests.sim.helpers import simulated, together
 
 pytestmark = pytest.mark.skipif(sqlite._make_shim() is None, reason="this Python hides SQLite's functions")
 
@@ -47,7 +47,10 @@ def rows_after_crash(
         sim.run(101)
         held.close()
         assert not sim.out_of_reach
-        return "corrupt" if sim.errors else sim.program("a").execute("select count(*) from t").fetchone()[0]
+        if sim.errors:
+            return "corrupt"
+        with closing(sim.program("a")) as database:
+            return database.execute("select count(*) from t").fetchone()[0]
 
 
 @pytest.mark.parametrize(
@@ -119,6 +122,17 @@ def test_sqlite_has_the_clock_and_the_chance_of_its_node() -> None:
     assert simulated(start) == simulated(start) != simulated(start, seed=1)
     with closing(sqlite3.connect(":memory:")) as outside:
         assert int(outside.execute("select strftime('%s', 'now')").fetchone()[0]) > 1_700_001_000
+
+
+def test_a_shared_connection_runs_one_statement_at_a_time() -> None:
+    def start(me: Host) -> list[int]:
+        order: list[int] = []
+        with closing(sqlite3.connect(":memory:", check_same_thread=False)) as database:
+            database.create_function("slow", 0, lambda: order.append(1) or time.sleep(1) or order.append(2))
+            together(*[lambda: database.executescript("select slow()")] * 2)
+        return order
+
+    assert simulated(start) == [1, 2, 1, 2]
 
 
 def test_a_shelf_in_python_is_on_the_simulated_disk() -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from collections.abc import Callable
+from typing import Any, overload
 
 from pyspec.codecheck.processes.child import Child
 from pyspec.codecheck.transcript import Transcript
@@ -15,10 +16,41 @@ MOST_MESSAGES = 100_000  #: in one step
 REQUESTS_PER_START = 1_000_000
 
 
+class Launcher:
+    """What starts the process of a node."""
+
+    def start_node(self, me: Host, make: Callable[..., Any]) -> ProcessNode:
+        """Start the node that `make(a subclass of ProcessNode, its arguments...)` returns."""
+        raise NotImplementedError
+
+
 class ProcessNode:
     """One incarnation of a process. `view` is the latest view that it showed; `replies` holds what it told clients."""
 
-    def __init__(self, me: Host, child: Child, timeout: float, transcript: Transcript) -> None:
+    @overload
+    def __init__(self, me: Host, child: Child, timeout: float, transcript: Transcript) -> None: ...
+
+    @overload
+    def __init__(self, command: Launcher, me: Host) -> None: ...
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        """Take a process that runs; or, given a `Command` and a host, start one as `command(me)` does."""
+        if "command" in kwargs or (args and isinstance(args[0], Launcher)):
+            self._launch(*args, **kwargs)
+        else:
+            self._attach(*args, **kwargs)
+
+    def _launch(self, command: Launcher, me: Host) -> None:
+        command.start_node(me, self._become)
+
+    def _become(self, kind: Any, *args: Any) -> Any:
+        """Only the running process tells which subclass speaks its protocol. The methods of a user's subclass stay."""
+        own = type(self)
+        self.__class__ = kind if own is ProcessNode else type(own.__name__, (own, kind), {})
+        kind.__init__(self, *args)
+        return self
+
+    def _attach(self, me: Host, child: Child, timeout: float, transcript: Transcript) -> None:
         self.name = me.name
         self.view: dict[str, Any] | None = None
         self.replies: list[Any] = []

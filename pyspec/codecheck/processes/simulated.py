@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import operator
 import os
 import re
 import sys
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from pyspec.codecheck.processes.child import Child, Message, NodeExited, ProtocolError
+from pyspec.codecheck.processes.node import Launcher
 from pyspec.codecheck.processes.node import ProcessNode as ProcessNode
 from pyspec.codecheck.processes.pool import Pool
 from pyspec.codecheck.processes.version1 import Version1Node, make_opening, read_time_and_chance
@@ -17,7 +20,7 @@ from pyspec.codecheck.transcript import Transcript
 from pyspec.sim import Host, outside
 
 
-class Command:
+class Command(Launcher):
     """The `start` of an adapter whose nodes are processes: `start = Command("node", "replica.js")`.
 
     The command runs in `cwd`, by default the folder of the file that creates this object. A node gets `tick` every
@@ -52,6 +55,9 @@ class Command:
 
     def __call__(self, me: Host) -> ProcessNode:
         """Start the node, in an idle process or a new one."""
+        return self.start_node(me, operator.call)
+
+    def start_node(self, me: Host, make: Callable[..., Any]) -> ProcessNode:
         if re.fullmatch(r"c[0-9]+", me.name):
             me.abort("has a name that the protocol reserves for clients")
         transcript = me.context if isinstance(me.context, Transcript) else Transcript()
@@ -69,10 +75,10 @@ class Command:
         child.name = me.name
         transcript.languages[me.name] = child.language
         if child.version == 1:
-            old = Version1Node(me, child, self.timeout, transcript)
+            old: Version1Node = make(Version1Node, me, child, self.timeout, transcript)
             old.start(opening[0], self.tick)
             return old
-        node = Version2Node(me, child, self.timeout, transcript, pool)
+        node: Version2Node = make(Version2Node, me, child, self.timeout, transcript, pool)
         node.start(int(time_and_chance["random"] * 2**53), self.tick)
         return node
 

@@ -41,6 +41,29 @@ def test_ticks_requests_and_restarts() -> None:
     assert first._child._process.returncode == -9 and not sim.errors
 
 
+class LabelledNode(ProcessNode):
+    def __init__(self, me: Any) -> None:
+        super().__init__(command("primary"), me)
+
+    def request(self, body: Any) -> Any:
+        return super().request({**body, "value": "label"})
+
+
+@pytest.mark.parametrize(
+    ("start", "value"),
+    [
+        (lambda me: ProcessNode(command("primary"), me), "plain"),
+        (lambda me: ProcessNode(me=me, command=command("primary")), "plain"),
+        (LabelledNode, "label"),
+    ],
+)
+def test_a_node_can_be_made_from_a_command(start: Any, value: str) -> None:
+    with Simulation(["n1"], start) as sim:
+        sim.call("n1", lambda node: node.request({**WRITE, "value": "plain"}))
+        sim.run(0.5)
+        assert [reply["value"] for reply in sim.program("n1").replies] == [value] and not sim.errors
+
+
 def test_a_process_that_exits_is_a_crash_with_its_log() -> None:
     steps: list[Step] = []
     with Simulation(["n1"], command("exits"), 0, steps.append) as sim:

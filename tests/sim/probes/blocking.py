@@ -1,4 +1,4 @@
-"""Programs with threads give the same result in the simulator as under plain Python, for every seed tried."""
+"""Probes in which threads wait for each other: locks, queues, pools, blocking sockets and servers."""
 
 from __future__ import annotations
 
@@ -25,14 +25,8 @@ from contextlib import contextmanager
 from threading import Lock, Thread, current_thread, get_ident
 from typing import Any
 
-import pytest
-
-from pyspec.sim import Conditions
-from tests.sim.helpers import outcome, simulated, together
-
-HOST = "127.0.0.1"
-SCENARIOS: list[Callable[[], Any]] = []
-scenario = SCENARIOS.append
+from tests.sim.helpers import outcome, together
+from tests.sim.probes.table import HOST, probe
 
 
 class Defaults(threading.local):
@@ -58,7 +52,7 @@ def serving(server: socketserver.BaseServer) -> Iterator[Any]:
         server.shutdown()
 
 
-@scenario
+@probe
 def locks_and_their_misuse() -> Any:
     lock, again = Lock(), threading.RLock()
     seen = [outcome(lock.release), lock.acquire(), lock.locked(), lock.acquire(False), lock.acquire(timeout=0.01)]
@@ -68,7 +62,7 @@ def locks_and_their_misuse() -> Any:
     return seen, outcome(again.release), outcome(CONDITION.wait), outcome(CONDITION.notify), type(lock)
 
 
-@scenario
+@probe
 def a_lock_of_a_module_excludes() -> Any:
     total = [0]
 
@@ -82,7 +76,7 @@ def a_lock_of_a_module_excludes() -> Any:
     return together(add, add, add), total
 
 
-@scenario
+@probe
 def conditions_and_queues_of_a_module() -> Any:
     items: list[int] = []
 
@@ -102,7 +96,7 @@ def conditions_and_queues_of_a_module() -> Any:
     return together(watch, lambda: [(JOBS.get(), JOBS.task_done()) for _ in range(3)], produce)
 
 
-@scenario
+@probe
 def events_semaphores_barriers_and_timers() -> Any:
     event, barrier, slots, fired = threading.Event(), threading.Barrier(3), threading.BoundedSemaphore(1), []
     seen = [event.wait(0.01), slots.acquire(), slots.acquire(timeout=0.01), slots.release(), outcome(slots.release)]
@@ -114,7 +108,7 @@ def events_semaphores_barriers_and_timers() -> Any:
     return seen, event.wait(), fired, sorted(together(*[barrier.wait] * 3)), outcome(barrier.wait, 0.01), barrier.broken
 
 
-@scenario
+@probe
 def queues() -> Any:
     simple, small = queue.SimpleQueue[int](), queue.Queue[int](1)
     seen = [outcome(simple.get, timeout=0.01), outcome(simple.get_nowait), outcome(simple.get, timeout=-1)]
@@ -122,7 +116,7 @@ def queues() -> Any:
     return seen, small.put(1), outcome(small.put, 2, timeout=0.01), together(lambda: small.put(3), small.get)
 
 
-@scenario
+@probe
 def the_life_of_a_thread() -> Any:
     go, done = threading.Event(), queue.Queue[Any]()
     thread = Thread(target=go.wait, name="worker", daemon=True)
@@ -134,7 +128,7 @@ def the_life_of_a_thread() -> Any:
     return seen, thread.is_alive(), thread in threading.enumerate(), inner, done.get()
 
 
-@scenario
+@probe
 def local_data_and_contexts() -> Any:
     variable, barrier, new = contextvars.ContextVar("variable", default=0), threading.Barrier(2), Defaults(7)
 
@@ -151,7 +145,7 @@ def local_data_and_contexts() -> Any:
     return together(lambda: work(1), lambda: work(2)), hasattr(LOCAL, "value"), DEFAULTS.items
 
 
-@scenario
+@probe
 def pools() -> Any:
     go = threading.Event()
     with futures.ThreadPoolExecutor(1) as pool:
@@ -161,7 +155,7 @@ def pools() -> Any:
     return seen, sorted(job.result() for job in futures.as_completed(jobs)), outcome(pool.submit, int)
 
 
-@scenario
+@probe
 def threads_that_poll() -> Any:
     event, items, end = threading.Event(), queue.Queue[int](), time.monotonic() + 0.02
 
@@ -176,7 +170,7 @@ def threads_that_poll() -> Any:
     return together(*map(poll, tests), lambda: (time.sleep(0.02), event.set(), items.put(1)))
 
 
-@scenario
+@probe
 def a_log_handler_that_waits() -> Any:
     lines: list[str] = []
 
@@ -191,7 +185,7 @@ def a_log_handler_that_waits() -> Any:
     return together(*[lambda: logger.error("x")] * 3), lines
 
 
-@scenario
+@probe
 def blocking_streams() -> Any:
     with socket.create_server((HOST, 0)) as listener:
         address = listener.getsockname()
@@ -210,7 +204,7 @@ def blocking_streams() -> Any:
     return seen, client.fileno(), outcome(socket.create_connection, address)
 
 
-@scenario
+@probe
 def shutting_down_wakes_a_thread() -> Any:
     one, other = socket.socketpair()
     with socket.create_server((HOST, 0)) as listener, one, other:
@@ -223,13 +217,13 @@ def shutting_down_wakes_a_thread() -> Any:
         return together(listener.accept, lambda: one.recv(1), lambda: other.recv(1), stop)
 
 
-@scenario
+@probe
 def a_dropped_socket_closes() -> Any:
     with socket.create_server((HOST, 0)) as listener, socket.create_connection(listener.getsockname()) as client:
         return together(lambda: listener.accept()[0].sendall(b"bye"), lambda: client.makefile().read())
 
 
-@scenario
+@probe
 def selecting() -> Any:
     seen, (reading, writing) = [], os.pipe()
     with socket.socket(type=socket.SOCK_DGRAM) as udp:
@@ -246,7 +240,7 @@ def selecting() -> Any:
     return seen
 
 
-@scenario
+@probe
 def socket_servers() -> Any:
     class Upper(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -267,7 +261,7 @@ def socket_servers() -> Any:
         return stream.recv(9, socket.MSG_WAITALL), datagrams.recv(9)
 
 
-@scenario
+@probe
 def http_and_xmlrpc() -> Any:
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -285,7 +279,7 @@ def http_and_xmlrpc() -> Any:
             return connection.getresponse().read(), b.read(), proxy.pow(2, 5), outcome(proxy.missing)
 
 
-@scenario
+@probe
 def an_event_loop_in_a_thread() -> Any:
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(await asyncio.to_thread(bytes.upper, await reader.readline()))
@@ -310,12 +304,3 @@ def an_event_loop_in_a_thread() -> Any:
     thread.join()
     loop.close()
     return seen, loop.is_closed()
-
-
-@pytest.mark.filterwarnings("ignore::ResourceWarning")  # one scenario drops a socket on purpose
-@pytest.mark.parametrize("program", SCENARIOS, ids=lambda program: program.__name__)
-def test_the_same_result_as_with_real_threads(program: Callable[[], Any]) -> None:
-    expected = program()
-    for seed in range(4):
-        conditions = Conditions(preemption=0.3 * (seed % 2), splitting=0.3)
-        assert simulated(lambda me: program(), seed, conditions=conditions) == expected

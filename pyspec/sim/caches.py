@@ -1,0 +1,36 @@
+"""Keeps the caches of `functools` from carrying results into the next run, where they would save lines and waits."""
+
+from __future__ import annotations
+
+import functools
+import gc
+from collections.abc import Callable
+from itertools import pairwise
+from typing import Any
+
+CachedFunction: Any = type(functools.cache(int))
+
+
+def find_entries(function: Any) -> dict[object, object] | None:
+    """Return the table of a cached function. It shows that only to the collector, just before what it wraps."""
+    wrapped = vars(function).get("__wrapped__")
+    tables = [part for part, after in pairwise(gc.get_referents(function)) if after is wrapped and type(part) is dict]
+    return tables[-1] if tables else None
+
+
+def prepare_reset(function: Any) -> Callable[[], object]:
+    """Return a function that drops the results which are cached from now on.
+
+    Those from the import stay: a module may rely on getting the same object again.
+    """
+    entries = find_entries(function)
+    if not entries:
+        return functools.partial(CachedFunction.cache_clear, function)
+    older = list(entries)
+
+    def reset() -> None:
+        kept = set(map(id, older))
+        while entries and id(next(reversed(entries))) not in kept:
+            entries.popitem()
+
+    return reset

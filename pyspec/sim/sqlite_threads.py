@@ -1,0 +1,83 @@
+"""The rules for threads that `sqlite3` enforces in C, where all simulated threads look like one.
+
+A connection belongs to the thread that opened it, unless `check_same_thread` is off; then one call runs at a time.
+"""
+
+from __future__ import annotations
+
+import gc
+import threading
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from pyspec.sim.fibers import Threads, running_threads
+from pyspec.sim.locks import in_threads
+from pyspec.sim.patching import Patch
+from pyspec.sim.process import Process, outside
+
+_CHECKED_SPECIAL_METHODS = ("__exit__", "__next__")
+_UNCHECKED_METHODS = ("interrupt", "iterdump", "setinputsizes", "setoutputsize")
+
+
+def _identify(threads: Threads | None) -> int | None:
+    if threads is None or threads.me.acts_as_main or threads.me.thread is None:
+        return threading.main_thread().ident
+    return threads.me.thread.ident
+
+
+def note_connection(process: Process, connection: object) -> None:
+    """Record which thread has opened a connection. It allows neither attributes nor weak references."""
+    process.database_owners[id(connection)] = _identify(running_threads())
+
+
+def _checks_its_thread(connection: Any) -> bool:
+    """Ask from a real thread: `check_same_thread` cannot be read, and a module may have opened the connection."""
+    import sqlite3
+
+    refusals = []
+
+    def ask() -> None:
+        try:
+            sqlite3.Connection.cursor(connection)
+        except sqlite3.ProgrammingError as refusal:
+            refusals.append(str(refusal))
+
+    with outside():
+        asking = threading.Thread(target=ask, name="pyspec")
+        asking.start()
+        asking.join()
+    return any("thread" in refusal for refusal in refusals)  # a closed connection refuses too
+
+
+def _call(real: Callable[..., object], threads: Threads, subject: Any, /, *args: Any, **kwargs: Any) -> object:
+    import sqlite3
+
+    if not (threads.is_used and threads.process.machine.is_strict):
+        return real(subject, *args, **kwargs)
+    parts = subject, *gc.get_referents(subject)  # a blob does not show its connection
+    connection = next((part for part in parts if isinstance(part, sqlite3.Connection)), None)
+    owners = threads.process.database_owners
+    owner = owners.get(id(connection), _identify(None))
+    caller = _identify(threads)
+    if connection is not None and owner not in (None, caller):
+        if _checks_its_thread(connection):
+            raise sqlite3.ProgrammingError(
+                "SQLite objects created in a thread can only be used in that same thread. "
+                f"The object was created in thread id {owner} and this is thread id {caller}."
+            )
+        owners[id(connection)] = None
+    return threads.call_alone(connection, partial(real, subject, *args, **kwargs))
+
+
+def patches() -> Iterator[Patch]:
+    """Yield the patches for connections, cursors and blobs."""
+    try:
+        import sqlite3
+    except ImportError:  # Python can be built without it
+        return
+    for kind in (sqlite3.Connection, sqlite3.Cursor, sqlite3.Blob):
+        for name, method in vars(kind).items():
+            is_checked = name in _CHECKED_SPECIAL_METHODS or not (name.startswith("_") or name in _UNCHECKED_METHODS)
+            if is_checked and callable(method):
+                yield in_threads(kind, name, partial(_call, method))

@@ -1,0 +1,93 @@
+"""What a program leaves in the interpreter does not reach other nodes or runs, or else it is named."""
+
+import functools
+import os
+import signal
+import sqlite3
+import threading
+import time
+from contextlib import closing
+
+import pytest
+
+from pyspec.sim import Simulation
+from tests.codecheck.conftest import checked, error_of, plain
+from tests.sim.helpers import simulated, together
+
+TABLE = {}
+
+
+def look_up(key):
+    if key != "at import":
+        time.sleep(0.1)
+    return object()
+
+
+unbounded = functools.cache(look_up)
+bounded = functools.lru_cache(4)(look_up)
+filled = functools.lru_cache(look_up)
+SINGLETON = filled("at import")
+
+
+class Settings:
+    read = staticmethod(functools.cache(look_up))
+
+
+def by_hand(key):
+    if key not in TABLE:
+        TABLE[key] = look_up(key)
+
+
+def calling(function):
+    return plain({"client": lambda self, node, random: together(lambda: function(random.random()))})
+
+
+@pytest.mark.parametrize("function", [unbounded, bounded, filled, Settings.read])
+def test_each_run_meets_a_cache_as_the_import_left_it(function):
+    assert checked(calling(function), 2).verdict == "passed"
+    assert filled("at import") is SINGLETON
+
+
+def test_a_table_that_outlives_a_run_is_named():
+    found = error_of(calling(by_hand))
+    assert found.code == "E0875" and f"{__name__}.TABLE" in found.message
+
+
+def test_each_node_has_its_own_hook_and_the_exception_still_counts():
+    def start(me):
+        seen = []
+        threading.excepthook = lambda raised: seen.append(raised.exc_value.args)
+        threading.Timer(1, {}.pop, [me.name]).start()
+        return seen
+
+    hook = threading.excepthook
+    with Simulation(["a", "b"], start) as sim:
+        sim.run(2)
+        assert [sim.program(node) for node in "ab"] == [[("a",)], [("b",)]] and len(sim.errors) == 2
+    assert threading.excepthook is hook
+
+
+def test_the_pipes_of_a_node_are_closed():
+    for end in simulated(lambda me: os.pipe()):
+        with pytest.raises(OSError, match="Bad file"):
+            os.fstat(end)
+
+
+def test_a_client_call_may_do_what_start_may():
+    def start(self, me):
+        together(int)
+        return sqlite3.connect(":memory:")
+
+    def client(self, database, random):
+        signal.signal(signal.SIGTERM, print)
+        assert database.execute("select 1") and threading.current_thread().is_alive()
+
+    found = checked(plain({"start": start, "client": client}))
+    assert found.verdict == "passed"
+
+
+@pytest.mark.parametrize(("version", "is_refused"), [(2, False), (3, True)])
+def test_a_connection_from_before_the_simulation_belongs_to_the_main_thread(version, is_refused):
+    with closing(sqlite3.connect(":memory:")) as database:
+        seen = simulated(lambda me: (together(database.commit), database.commit()), version=version)
+    assert (seen == ([sqlite3.ProgrammingError], None)) == is_refused
