@@ -6,6 +6,7 @@ import functools
 import gc
 from collections.abc import Callable
 from itertools import pairwise
+from operator import is_
 from typing import Any
 
 CachedFunction: Any = type(functools.cache(int))
@@ -29,6 +30,8 @@ def prepare_reset(function: Any) -> Callable[[], object]:
     older = list(entries)
 
     def reset() -> None:
+        if not all(map(is_, entries, older)):
+            CachedFunction.cache_clear(function)  # one was evicted, so the program cannot rely on any
         kept = set(map(id, older))
         while entries and id(next(reversed(entries))) not in kept:
             entries.popitem()

@@ -9,6 +9,7 @@ import warnings
 from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import cache
 from types import FrameType
 from typing import Any
 
@@ -90,6 +91,12 @@ def trace_current_stack() -> None:
     sys.settrace(tracer)
 
 
+@cache
+def allow_tracing_caller() -> None:
+    """Prepare the one function that calls this for an exception from a greenlet that has begun to trace."""
+    trace_current_stack()
+
+
 def stop_tracing_nothing() -> None:
     """Remove `trace_nothing`, if it has been left installed."""
     if sys.gettrace() is trace_nothing:
@@ -107,7 +114,9 @@ def unwind(thread: greenlet) -> None:
     for frame in frames:
         frame.f_trace = _Tripwire(frame, armed)
     thread.parent = getcurrent()
-    sys.settrace(None)  # the thread turns it on: see `trace_current_stack`
+    # Each of the two stacks must be the current one when tracing begins: see `trace_current_stack`.
+    sys.settrace(trace_nothing)
+    sys.settrace(None)
     try:
         with suppress(Exception, Halt, SystemExit):
             thread.throw(Halt)

@@ -26,7 +26,7 @@ from weakref import WeakKeyDictionary
 from greenlet import getcurrent, greenlet
 
 from pyspec.base.lazy import cached_property
-from pyspec.sim.cleanup import trace_current_stack, trace_nothing, unwind
+from pyspec.sim.cleanup import allow_tracing_caller, trace_current_stack, trace_nothing, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.program_files import calling_line
@@ -173,9 +173,13 @@ class Threads:
         if self.before_resuming is not None:
             self.before_resuming(fiber)
         self.current = fiber
+        allow_tracing_caller()
+        was_watched = sys.gettrace() or sys.getprofile()
         try:
             fiber.greenlet.switch()
         finally:
+            if not was_watched and (sys.gettrace() or sys.getprofile()):
+                trace_current_stack()
             self.current = None
             if fiber is not self.main or not self._is_idle:
                 _set_running_loop(self._loop)

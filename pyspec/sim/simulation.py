@@ -343,20 +343,23 @@ class Simulation:
     def _do_chores(self) -> None:
         """Collect garbage, and detect steps that follow each other without end."""
         self._next_chore = self.steps + _CHORE_STEPS
+        self._collect(2 if self.steps // _CHORE_STEPS % 20 == 0 else 1)
+        steps, time = self._storm_start
+        if self.now > time + 1:
+            self._storm_start = self.steps, self.now
+        elif self.steps - steps >= _STORM_STEPS:
+            self._report_storm()
+
+    def _collect(self, generation: int) -> None:
         # It is not known whose garbage this is, so its finalizers run as code of a process that can change nothing.
         nobody = Process(self._machines[self.nodes[0]], "")
         nobody.dead = True
         outer, CURRENT.process = CURRENT.process, nobody
         try:
             with muted():
-                gc.collect(2 if self.steps // _CHORE_STEPS % 20 == 0 else 1)
+                gc.collect(generation)
         finally:
             CURRENT.process = outer
-        steps, time = self._storm_start
-        if self.now > time + 1:
-            self._storm_start = self.steps, self.now
-        elif self.steps - steps >= _STORM_STEPS:
-            self._report_storm()
 
     def _report_storm(self) -> None:
         """Run a few more steps to find a line of the program that takes part, and raise the error."""
@@ -457,6 +460,8 @@ class Simulation:
         for process in processes:
             close_pipes(process)
         self._forget()
+        if not processes:  # the step in which the last one died still held its program
+            self._collect(2)
 
     def _forget(self) -> None:
         self._scheduler.events.clear()

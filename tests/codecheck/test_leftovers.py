@@ -25,7 +25,9 @@ def look_up(key):
 
 unbounded = functools.cache(look_up)
 bounded = functools.lru_cache(4)(look_up)
-filled = functools.lru_cache(look_up)
+filled = functools.lru_cache(100_000)(look_up)
+overfilled = functools.lru_cache(2)(look_up)
+overfilled("at import")
 SINGLETON = filled("at import")
 
 
@@ -42,7 +44,7 @@ def calling(function):
     return plain({"client": lambda self, node, random: together(lambda: function(random.random()))})
 
 
-@pytest.mark.parametrize("function", [unbounded, bounded, filled, Settings.read])
+@pytest.mark.parametrize("function", [unbounded, bounded, filled, overfilled, Settings.read])
 def test_each_run_meets_a_cache_as_the_import_left_it(function):
     assert checked(calling(function), 2).verdict == "passed"
     assert filled("at import") is SINGLETON

@@ -50,7 +50,8 @@ def serve_aiohttp(host: str, port: int) -> None:
 
     app = web.Application()
     app.router.add_get("/{number}", handle)
-    threading.Thread(target=web.run_app, args=[app], kwargs={"host": host, "port": port, "print": None}).start()
+    options = {"host": host, "port": port, "print": None, "handle_signals": False}
+    threading.Thread(target=web.run_app, args=[app], kwargs=options).start()
 
 
 async def get_with_requests(url: str) -> Any:

@@ -1,4 +1,4 @@
-"""The simulator tells the program from the rest wherever each is installed, and refuses a Python that it does not know."""
+"""The simulator tells the program from the rest wherever each is installed, and refuses an unknown Python."""
 
 import json
 import os
@@ -69,7 +69,7 @@ def test_the_runs_do_not_depend_on_where_pyspec_lies(tmp_path):
     packages = tmp_path / "site-packages"
     shutil.copytree(Path(pyspec.__file__).parent, packages / "pyspec")
     moved = refine(
-        tmp_path, "import pyspec; assert pyspec.__file__.startswith(%r)" % str(packages), PYTHONPATH=str(packages)
+        tmp_path, f"import pyspec; assert {str(packages)!r} in pyspec.__file__", PYTHONPATH=str(packages)
     )
     assert (moved.returncode, moved.stdout) == (0, refine(tmp_path).stdout), moved.stderr
 
@@ -86,3 +86,26 @@ def test_the_runs_do_not_depend_on_where_pyspec_lies(tmp_path):
 def test_an_unknown_python_is_refused(tmp_path, change, named):
     result = refine(tmp_path, change)
     assert result.returncode == 2 and "does not recognize the internals" in result.stderr and named in result.stderr
+
+
+@pytest.mark.processes
+@pytest.mark.parametrize(
+    "call",
+    [
+        "time.sleep(9)",
+        "os._exit(1)",
+        "sqlite3.connect(me.folder + '/db').execute('create table t(x)')",
+        "(sys.settrace(lambda *event: None), sys.exit())",
+    ],
+)
+def test_tracing_may_begin_while_threads_are_suspended(call):
+    """It takes a new process: Python 3.15 crashes only in functions that have never been traced."""
+    program = f"""
+import os, sqlite3, sys, time
+from pyspec.sim import Simulation
+with Simulation(["a"], lambda me: me) as sim:
+    sim.run(1)
+    sim.kill("a", after_writes=0)
+    sim.call("a", lambda me: {call})
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
