@@ -92,9 +92,23 @@ def trace_current_stack() -> None:
 
 
 @cache
-def allow_tracing_caller() -> None:
+def _allow_tracing_caller() -> None:
     """Prepare the one function that calls this for an exception from a greenlet that has begun to trace."""
     trace_current_stack()
+
+
+def switch_to(other: greenlet) -> None:
+    """Run another greenlet. If tracing begins meanwhile, it applies to this stack too when that goes on."""
+    if sys.version_info < (3, 12):
+        other.switch()
+        return
+    _allow_tracing_caller()
+    was_watched = sys.gettrace() or sys.getprofile()
+    try:
+        other.switch()
+    finally:
+        if not was_watched and (sys.gettrace() or sys.getprofile()):
+            trace_current_stack()
 
 
 def stop_tracing_nothing() -> None:
@@ -114,9 +128,7 @@ def unwind(thread: greenlet) -> None:
     for frame in frames:
         frame.f_trace = _Tripwire(frame, armed)
     thread.parent = getcurrent()
-    # Each of the two stacks must be the current one when tracing begins: see `trace_current_stack`.
     sys.settrace(trace_nothing)
-    sys.settrace(None)
     try:
         with suppress(Exception, Halt, SystemExit):
             thread.throw(Halt)

@@ -12,7 +12,6 @@ Messages arrive at different times, so their handlers would never meet within a 
 from __future__ import annotations
 
 import math
-import sys
 from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_loop, current_task
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -26,7 +25,7 @@ from weakref import WeakKeyDictionary
 from greenlet import getcurrent, greenlet
 
 from pyspec.base.lazy import cached_property
-from pyspec.sim.cleanup import allow_tracing_caller, trace_current_stack, trace_nothing, unwind
+from pyspec.sim.cleanup import switch_to, trace_current_stack, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.program_files import calling_line
@@ -102,6 +101,7 @@ class Threads:
         self.imports = 0  #: in progress; Python's locks for them are shared by all nodes
         self.numbers = count(1)
         self.names = count(1)
+        self.hashes = count(1)  #: apart from `numbers`, on which saved schedules depend
         self.held: dict[object, Any] = {}  #: lock -> its holder
         self.handed_over: set[object] = set()  #: locks that one thread has taken and another released
         self.observer_met_lock = False
@@ -173,13 +173,9 @@ class Threads:
         if self.before_resuming is not None:
             self.before_resuming(fiber)
         self.current = fiber
-        allow_tracing_caller()
-        was_watched = sys.gettrace() or sys.getprofile()
         try:
-            fiber.greenlet.switch()
+            switch_to(fiber.greenlet)
         finally:
-            if not was_watched and (sys.gettrace() or sys.getprofile()):
-                trace_current_stack()
             self.current = None
             if fiber is not self.main or not self._is_idle:
                 _set_running_loop(self._loop)
@@ -192,7 +188,7 @@ class Threads:
                 return
             self._is_idle = main.is_waiting = True
             main.calls_left = _POLLING_CALLS
-            self._leave(main)
+            switch_to(self._hub)
 
     def begin_use(self) -> None:
         """Note that the program starts a thread. Until then the scheduler has had no choice."""
@@ -276,9 +272,9 @@ class Threads:
 
     def call_alone(self, subject: object, call: Callable[[], object]) -> object:
         """Make a call on an object that has a lock in C, when no other thread is inside such a call."""
-        key = id(subject)
-        if self._callers.get(key) is self.me or self.process.dead or not self.process.machine.is_strict:
+        if self.process.dead or not self.process.machine.is_strict or self._callers.get(id(subject)) is self.me:
             return call()
+        key = id(subject)
         while key in self._callers:
             self.end_stalls()
             self.wait_for(key, None)
@@ -338,13 +334,10 @@ class Threads:
             _enter_task(loop, task)
 
     def _leave(self, fiber: Fiber) -> None:
-        was_watched = sys.gettrace() or sys.getprofile()
         try:
-            self._hub.switch()
+            switch_to(self._hub)
         finally:
-            if self._is_ending and not (fiber is self.main and self._is_idle):
-                sys.settrace(trace_nothing)  # for the tripwires of `unwind`
-            elif fiber.has_new_tracers or (not was_watched and (sys.gettrace() or sys.getprofile())):
+            if fiber.has_new_tracers:
                 fiber.has_new_tracers = False
                 trace_current_stack()
 
@@ -457,6 +450,7 @@ class Threads:
             if fiber is self.main and self._is_idle and fiber.greenlet:
                 fiber.greenlet.switch()
             else:
+                fiber.has_new_tracers = True
                 unwind(fiber.greenlet)
             fiber.is_done = True
             fiber.locals.clear()

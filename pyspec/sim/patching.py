@@ -140,11 +140,12 @@ class Patcher:
                 for key, value in _members(holder):
                     if self._replaced(value) is not value:
                         sites.append(_site(holder, key))
-                    elif type(value) is Random or (type(value) is CachedFunction and _is_of_program(value)):
+                    elif type(value) is Random:
                         stateful.append(value)
                     elif id(value) not in seen and _may_enter(value, module):
                         seen.add(id(value))
                         level.append(value)
+            stateful += [value for value in level if type(value) is CachedFunction]
         return sites, stateful
 
 
@@ -160,6 +161,8 @@ def _may_enter(value: Any, module: str | None) -> bool:
         return not f"{value.__module__}.".startswith(_UNTOUCHED)
     if kind in (CellType, MethodType, staticmethod, classmethod, partial):
         return True
+    if kind is CachedFunction:
+        return _is_of_program(value)
     if kind is dict:
         return len(value) <= 100
     if issubclass(kind, type):

@@ -123,12 +123,21 @@ class Preemptor:
                 # Python traces nothing while a trace function runs, and that would hold for the other threads too.
                 sys.call_tracing(self._preempt, (lines, frame.f_lineno))
             if event == "line" and _spins(frame) and running_threads() is self._threads:
-                sys.call_tracing(self._threads.count_call, ())
+                sys.call_tracing(self._count_line, ())
             if outer is not None:
                 outer(frame, event, argument)
 
         trace.outer = outer  # type: ignore[attr-defined]  # for `_trace_frames`
         return trace
+
+    def _resume_tracing(self) -> None:
+        """In Python 3.11, `call_tracing` leaves a flag off, which the next thread inherits: it would run untraced."""
+        if sys.version_info < (3, 12) and self._threads.process.machine.is_strict:
+            sys.settrace(sys.gettrace())
+
+    def _count_line(self) -> None:
+        self._resume_tracing()
+        self._threads.count_call()
 
     def _preempt(self, lines: dict[int, int], line: int) -> None:
         threads = self._threads
@@ -136,6 +145,7 @@ class Preemptor:
             return
         is_possible = threads.is_used and not threads.process.dead
         if is_possible and threads.random() * (lines[line] + _FREE_SWITCHES) < _FREE_SWITCHES * 0.7:
+            self._resume_tracing()
             has_switched = threads.change_thread()
             lines[line] += has_switched
             threads.process.machine.effects["preemption"] += has_switched

@@ -55,8 +55,11 @@ def _call(real: Callable[..., object], threads: Threads, subject: Any, /, *args:
 
     if not (threads.is_used and threads.process.machine.is_strict):
         return real(subject, *args, **kwargs)
-    parts = subject, *gc.get_referents(subject)  # a blob does not show its connection
-    connection = next((part for part in parts if isinstance(part, sqlite3.Connection)), None)
+    connection = subject
+    if isinstance(subject, sqlite3.Cursor):
+        connection = vars(sqlite3.Cursor)["connection"].__get__(subject)  # a subclass may hide it
+    elif isinstance(subject, sqlite3.Blob):  # it shows its connection only to the collector
+        connection = gc.get_referents(subject)[-1]
     owners = threads.process.database_owners
     owner = owners.get(id(connection), _identify(None))
     caller = _identify(threads)

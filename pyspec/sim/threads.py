@@ -8,6 +8,7 @@ import contextvars
 import copy
 import operator
 import queue
+import socketserver
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -184,12 +185,12 @@ def _enumerate(threads: Threads) -> list[threading.Thread]:
     return [threading.main_thread(), *(fiber.thread for fiber in threads.fibers if fiber.thread is not None)]
 
 
-def _numbering(kind: type) -> Iterator[Patch]:
+def _numbering(kind: type, draw: Callable[[Threads], int]) -> Iterator[Patch]:
     """Hash the objects that a node makes by their order, so that sets of them iterate alike in every run."""
     real = vars(kind)["__init__"]
 
     def initialize(threads: Threads, self: Any, /, *args: Any, **kwargs: Any) -> None:
-        vars(self).setdefault("_sim_number", next(threads.numbers))
+        vars(self).setdefault("_sim_number", draw(threads))
         real(self, *args, **kwargs)
 
     yield in_threads(kind, "__init__", initialize)
@@ -310,7 +311,9 @@ def patches() -> Iterator[Patch]:
     if hasattr(Future, "_get_snapshot"):
         yield in_threads(Future, "_get_snapshot", partial(_take_snapshot, Future._get_snapshot))
     for kind in (threading.Thread, Future, ThreadPoolExecutor):
-        yield from _numbering(kind)
+        yield from _numbering(kind, lambda threads: next(threads.numbers))
+    for member in (queue.Queue, threading.Event, socketserver.BaseRequestHandler):  # of sets of subscribers or clients
+        yield from _numbering(member, lambda threads: next(threads.hashes))
     yield from map(_reading, ("result", "exception"))
     yield in_threads(_base._AcquireFutures, "__init__", _order_futures)
     yield in_threads(ThreadPoolExecutor, "submit", _submit)

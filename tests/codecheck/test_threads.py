@@ -87,6 +87,18 @@ def test_a_planted_bug_is_found_and_replayed(bug, faults, kind):
     assert (again.kind, again.step) == (kind, found.step)
 
 
+@pytest.mark.parametrize(
+    ("bug", "schedule", "failure"),
+    [
+        ("no lock", Schedule(891047768, 1, 2.03, (Event(1e-07, "preemption", (0.1,)),), form=2), ("assertion", 22)),
+        ("order", Schedule(6, 1, 1.02, form=2), ("deadlock", 25)),
+    ],
+)
+def test_a_schedule_of_release_3b0d4e04_fails_at_the_same_step(bug, schedule, failure):
+    found = campaign.replay(prepared(bank(bug)), schedule).counterexample
+    assert (found.kind, found.step) == failure
+
+
 def test_the_events_for_threads_replay_from_a_file(tmp_path):
     adapter = prepared(bank(None))
     schedule = Schedule(1, 1.0, 5.0, (Event(0.1, "preemption", (0.5,)), Event(0.2, "stall", (0.3,))))

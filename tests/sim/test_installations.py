@@ -68,9 +68,7 @@ def refine(folder, prologue="", **environment):
 def test_the_runs_do_not_depend_on_where_pyspec_lies(tmp_path):
     packages = tmp_path / "site-packages"
     shutil.copytree(Path(pyspec.__file__).parent, packages / "pyspec")
-    moved = refine(
-        tmp_path, f"import pyspec; assert {str(packages)!r} in pyspec.__file__", PYTHONPATH=str(packages)
-    )
+    moved = refine(tmp_path, f"import pyspec; assert {str(packages)!r} in pyspec.__file__", PYTHONPATH=str(packages))
     assert (moved.returncode, moved.stdout) == (0, refine(tmp_path).stdout), moved.stderr
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import sys
 import threading
 import time
 import weakref
@@ -234,3 +235,18 @@ def test_a_thread_that_polls_does_not_sleep_within_its_work() -> None:
     ) as sim:
         sim.run(1)
     assert seen == {0} and state[0] > 90
+
+
+def test_the_thread_that_follows_a_preempted_one_is_traced() -> None:
+    def start(me: Host) -> Any:
+        def work() -> bool:
+            time.sleep(1)
+            return inner()
+
+        def inner() -> bool:
+            return sys._getframe().f_trace is not None
+
+        return together(inner, inner, inner, work, work)
+
+    for seed in range(10):
+        assert all(simulated(start, seed, conditions=Conditions(preemption=1.0)))

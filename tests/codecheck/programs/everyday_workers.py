@@ -115,7 +115,7 @@ def pattern(number):
 
 @single
 class Caches(Service):
-    @functools.cached_property
+    @functools.cached_property  # noqa: TID251 - users have it
     def offset(self):
         return fibonacci(5)
 
@@ -164,7 +164,9 @@ class RotatingLog(Service):
         file = {"class": "logging.handlers.RotatingFileHandler", "filename": self.folder / "log"}
         handlers = {"file": {**file, "maxBytes": 60, "backupCount": 2}}
         loggers = {"rotating": {"handlers": ["file"], "level": "INFO"}}
-        logging.config.dictConfig({"version": 1, "disable_existing_loggers": False, "handlers": handlers, "loggers": loggers})
+        logging.config.dictConfig(
+            {"version": 1, "disable_existing_loggers": False, "handlers": handlers, "loggers": loggers}
+        )
 
     def handle(self, number):
         logging.getLogger("rotating").info("%s %d", datetime.datetime.now(datetime.UTC), number)
