@@ -219,7 +219,7 @@ class ConnectionPool(Service):
     def open(self):
         self.idle = queue.LifoQueue()
         for _ in range(2):
-            self.idle.put(sqlite3.connect(self.folder / "db", 100, check_same_thread=self.check_same_thread))
+            self.idle.put(sqlite3.connect(self.folder / "db", timeout=100, check_same_thread=self.check_same_thread))
 
     @contextmanager
     def borrow(self):
