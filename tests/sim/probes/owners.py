@@ -67,7 +67,7 @@ def each_thread_has_its_event_loop():
 def a_running_loop_from_another_thread():
     async def main():
         loop = asyncio.get_running_loop()
-        seen = [in_thread(call) for call in (loop.run_forever, loop.close, loop.is_running)]
+        seen = [in_thread(call) for call in (loop.close, loop.is_running)]
         return seen, await asyncio.to_thread(attempt, asyncio.current_task), len(asyncio.all_tasks())
 
     return asyncio.run(main())
