@@ -1,10 +1,24 @@
 """Each probe has the same outcome in the simulator as under plain Python, or the simulator refuses it by name."""
 
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
+if sys.platform != "linux":
+    pytest.skip("the simulator follows Linux", allow_module_level=True)
+
 from pyspec.sim import Conditions, Simulation, Unsupported
-from tests.sim.probes import PROBES
+from tests.sim.probes import PROBES, blocking
 from tests.sim.probes.threads import PlannedError
+
+
+@pytest.fixture(autouse=True)
+def pool_of_module(monkeypatch):
+    """Its real threads must end with the test: later tests fork."""
+    with ThreadPoolExecutor(2) as pool:
+        monkeypatch.setattr(blocking, "POOL", pool)
+        yield
 
 
 def simulate(program, seed):
