@@ -9,6 +9,7 @@ import warnings
 from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import cache
 from types import FrameType
 from typing import Any
 
@@ -81,10 +82,33 @@ def trace_nothing(frame: FrameType, event: str, argument: object) -> None:
 
 
 def trace_current_stack() -> None:
-    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began."""
+    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began.
+
+    Python 3.15 even crashes if an exception passes through one of them. So the greenlet itself must begin tracing.
+    """
     tracer = sys.gettrace()
-    sys.settrace(None)
+    sys.settrace(trace_nothing if tracer is None else None)  # only a change has an effect
     sys.settrace(tracer)
+
+
+@cache
+def _allow_tracing_caller() -> None:
+    """Prepare the one function that calls this for an exception from a greenlet that has begun to trace."""
+    trace_current_stack()
+
+
+def switch_to(other: greenlet) -> None:
+    """Run another greenlet. If tracing begins meanwhile, it applies to this stack too when that goes on."""
+    if sys.version_info < (3, 12):
+        other.switch()
+        return
+    _allow_tracing_caller()
+    was_watched = sys.gettrace() or sys.getprofile()
+    try:
+        other.switch()
+    finally:
+        if not was_watched and (sys.gettrace() or sys.getprofile()):
+            trace_current_stack()
 
 
 def stop_tracing_nothing() -> None:

@@ -25,7 +25,7 @@ from weakref import WeakKeyDictionary
 from greenlet import getcurrent, greenlet
 
 from pyspec.base.lazy import cached_property
-from pyspec.sim.cleanup import trace_current_stack, unwind
+from pyspec.sim.cleanup import switch_to, trace_current_stack, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.program_files import calling_line
@@ -49,6 +49,7 @@ class Fiber:
     def __init__(self, body: Callable[[], object], thread: Thread | None) -> None:
         self.greenlet = greenlet(body)
         self.thread = thread  #: None if it acts as the main thread
+        self.acts_as_main = thread is None  #: also true of a client call, which may use what `start` has made
         self.priority = 0.0
         self.priority_round = -1
         self.is_waiting = True
@@ -100,6 +101,7 @@ class Threads:
         self.imports = 0  #: in progress; Python's locks for them are shared by all nodes
         self.numbers = count(1)
         self.names = count(1)
+        self.hashes = count(1)  #: apart from `numbers`, on which saved schedules depend
         self.held: dict[object, Any] = {}  #: lock -> its holder
         self.handed_over: set[object] = set()  #: locks that one thread has taken and another released
         self.observer_met_lock = False
@@ -109,6 +111,7 @@ class Threads:
         self.failed_jobs: WeakKeyDictionary[Any, None] = WeakKeyDictionary()  #: of thread pools
         self.before_resuming: Callable[[Fiber], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
+        self._callers: dict[int, Fiber] = {}  #: for `call_alone`, by the id of the object
         self._runnable: list[Fiber] = []
         self._round = 0  #: counts the steps, for each of which a thread draws a priority
         self._is_ending = False
@@ -171,7 +174,7 @@ class Threads:
             self.before_resuming(fiber)
         self.current = fiber
         try:
-            fiber.greenlet.switch()
+            switch_to(fiber.greenlet)
         finally:
             self.current = None
             if fiber is not self.main or not self._is_idle:
@@ -185,7 +188,7 @@ class Threads:
                 return
             self._is_idle = main.is_waiting = True
             main.calls_left = _POLLING_CALLS
-            self._hub.switch()
+            switch_to(self._hub)
 
     def begin_use(self) -> None:
         """Note that the program starts a thread. Until then the scheduler has had no choice."""
@@ -213,11 +216,13 @@ class Threads:
         self.wake(fiber)
         return fiber
 
-    def call_as_guest(self, function: Callable[[], object], thread: Thread | None) -> None:
+    def call_as_guest(self, function: Callable[[], object], thread: Any) -> None:
         """Call a function in place of the running thread, which goes on as soon as the function ends or waits."""
         guest = self.spawn(function, thread, self._loop)
+        if thread is not None:
+            thread._sim_fiber = guest
         guest.host = self.me
-        guest.is_plain = True
+        guest.is_plain = guest.acts_as_main = True
         self._suspend(None)
 
     def _release_host(self, fiber: Fiber) -> None:
@@ -264,6 +269,21 @@ class Threads:
             del queue[:most]
             if not queue:
                 del self._queues[key]
+
+    def call_alone(self, subject: object, call: Callable[[], object]) -> object:
+        """Make a call on an object that has a lock in C, when no other thread is inside such a call."""
+        if self.process.dead or not self.process.machine.is_strict or self._callers.get(id(subject)) is self.me:
+            return call()
+        key = id(subject)
+        while key in self._callers:
+            self.end_stalls()
+            self.wait_for(key, None)
+        self._callers[key] = self.me
+        try:
+            return call()
+        finally:
+            del self._callers[key]
+            self.notify(key)
 
     def sleep(self, seconds: float) -> None:
         """Let the other threads, and time, go on."""
@@ -315,7 +335,7 @@ class Threads:
 
     def _leave(self, fiber: Fiber) -> None:
         try:
-            self._hub.switch()
+            switch_to(self._hub)
         finally:
             if fiber.has_new_tracers:
                 fiber.has_new_tracers = False
