@@ -79,3 +79,8 @@ def property_name(label: str) -> str:
     """The property of a conjunct."""
     head, dot, number = label.rpartition(".")
     return head if dot and number.isdigit() else label
+
+
+def is_part(label: str) -> bool:
+    """The guess of 0.3.0 at whether a hypothesis is an invariant or lemma. `ObligationResult.rests_on` knows."""
+    return " " not in label

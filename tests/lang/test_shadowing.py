@@ -53,6 +53,11 @@ KINDS = {
 MODEL = "invariant anchor: true\nmodel ci: Node = 1"
 
 
+@pytest.fixture
+def as_library(monkeypatch):
+    monkeypatch.setattr("pyspec.lang.modules.link._Imported.is_of_library", True)
+
+
 def load(folder: Path, main: str, **others: str):
     for name, text in {"main": f"protocol main\n{main}", **others}.items():
         (folder / f"{name}.pspec").write_text(f"{text}\n")
@@ -74,6 +79,7 @@ def fill(kind: str, name: str, number: int) -> str:
 
 
 @pytest.mark.parametrize("imported", KINDS)
+@pytest.mark.usefixtures("as_library")
 def test_a_shared_name_changes_no_result(imported: str, tmp_path: Path) -> None:
     """The oracle is the same pair of files with two different names."""
     for header, own in [*product(["module"], KINDS), ("protocol", imported)]:
@@ -87,6 +93,7 @@ def test_a_shared_name_changes_no_result(imported: str, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("alias", ["", " as far"])
+@pytest.mark.usefixtures("as_library")
 def test_three_files_may_share_a_name(kind: str, alias: str, tmp_path: Path) -> None:
     def run(names: str) -> tuple[int, int, list[str]]:
         texts = [fill(kind, f"name_{name}", number).replace("0..2", "0..3") for number, name in enumerate(names, 1)]
@@ -99,12 +106,25 @@ def test_three_files_may_share_a_name(kind: str, alias: str, tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - {"member"}))
+@pytest.mark.usefixtures("as_library")
 def test_a_slip_gets_a_warning_with_both_places(kind: str, tmp_path: Path) -> None:
     part = f"module part\nsort Node\n{fill(kind, 'same', 1)}"
     spec = load(tmp_path, f"import part\n{fill(kind, 'same', 2)}\n{MODEL}", part=part)
     (warning,) = (warning for warning in lint(spec) if warning.code == "W0709")
     assert "`same`" in warning.message
     assert [Path(span.file).stem for span in (warning.span, warning.notes[0][1])] == ["main", "part"]
+
+
+def test_a_name_stands_for_the_actions_in_all_of_a_users_own_files(tmp_path: Path) -> None:
+    part = "module part\nsort Node\nrole A of Node:\n    a: bool = false\n    action go: a = true"
+    main = f"import part\nrole B of Node:\n    action go: when false\ninvariant stuck: not enabled(go)\n{MODEL}"
+    assert search(load(tmp_path, main, part=part))[2] == ["violated", "holds"]
+
+
+def test_a_name_that_the_library_has_too_does_not_fail_a_strict_check(tmp_path: Path) -> None:
+    load(tmp_path, "import lib.logs(int)\nvar last_term: 0..1 = 0\ninvariant low: last_term == 0")
+    result = check_file(tmp_path / "main.pspec", engine="python", strict=True)
+    assert result.ok and "W0709" in result.text
 
 
 def test_a_shadowed_name_is_written_with_its_file(tmp_path: Path) -> None:

@@ -121,7 +121,10 @@ def apply_to_meant(actions: Iterable[c.Action], lower: Callable[[c.Action], T], 
     """
     fitting = apply_by_role(actions, lambda action: (action, lower(action)))
     places = [action.span for action, _ in fitting if action.kind == "action"]
-    meant = names.imports.choose(declared_name(fitting[0][0]), places, use)
+    meant = places
+    # Among a user's own files, a name stands for every action that has it. Only the library gains actions unasked.
+    if any(place.file in names.imports.library for place in places):
+        meant = names.imports.choose(declared_name(fitting[0][0]), places, use)
     return [lowered for action, lowered in fitting if action.kind != "action" or action.span in meant]
 
 

@@ -243,6 +243,8 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     parts: list[tuple[s.Decl, ...]] = []
     for imported in opened:
         files.imports.add(file.path, imported.header.span.file)
+        if imported.is_of_library:
+            files.imports.library.add(imported.header.span.file)
         # The arguments are resolved in this file before they are put into the module, where a declaration of the same
         # name would capture them.
         here = closed((*_parameters_of(file), *own, *chain(*parts)))

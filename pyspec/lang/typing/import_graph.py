@@ -20,6 +20,7 @@ class ImportGraph:
     """The files that each file imports, directly or not, and a warning for each name that was found shadowed."""
 
     below: dict[str, set[str]] = field(default_factory=dict)
+    library: set[str] = field(default_factory=set)  # the imported files of the library, and copies of them
     warnings: list[Diagnostic] = field(default_factory=list)
     #: The uses of a name that is a member of the file's own enum and of an imported one, and whether the own is meant.
     #: That is so only if no context tells them apart, which a first attempt at typing finds out.

@@ -35,6 +35,7 @@ Json = Mapping[str, Any]
 
 EXCERPT = 100_000  # characters
 NOT_TRANSLATED = "E0024"
+SHADOWING = "W0709"
 
 
 @dataclass(frozen=True)
@@ -297,6 +298,11 @@ def _of_whole_search(report: Report, checks: Sequence[Outcome]) -> list[Outcome]
     return []
 
 
+def list_strict_warnings(report: Report) -> list[DiagnosticReport]:
+    """The warnings that fail `--strict`. Shadowing does not, since the library may gain the name in any release."""
+    return [warning for warning in report["warnings"] if warning["code"] != SHADOWING]
+
+
 def _of_strict(report: Report) -> Iterator[Outcome]:
     suite = suite_of(report)
     idle = never_fired(report)
@@ -304,7 +310,7 @@ def _of_strict(report: Report) -> Iterator[Outcome]:
         if action["name"] in idle:
             at = _at(report, suite, f"action {action['name']}", action)
             yield replace(at, problem=f"action {action['name']} never fires (--strict)", code="never_fired")
-    for warning in report["warnings"]:
+    for warning in list_strict_warnings(report):
         message = f"{warning.get('message', 'a warning')} (--strict)"
         yield _of_diagnostic(report, suite, {**warning, "message": message}, exits.FAILED)
 
