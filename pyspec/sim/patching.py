@@ -133,7 +133,8 @@ class Patcher:
 
     def _search(self, root: object, depth: int, module: str | None) -> tuple[list[_Site], list[Any]]:
         """Search breadth first, without entering other modules or what they define."""
-        sites, stateful, seen, level = [], [], {id(root)}, [root]
+        stateful: list[Any] = []
+        sites, seen, level = [], {id(root)}, [root]
         for _ in range(depth):
             holders, level = level, []
             for holder in holders:
