@@ -52,6 +52,7 @@ def _list_homes() -> dict[str, OwnerKind]:
     homes: dict[str, OwnerKind] = {os.path.realpath(folder): "library" for folder in libraries if folder}
     homes[os.path.realpath(os.path.dirname(csv.__file__))] = "python"
     homes.update((os.path.realpath(folder), "pyspec") for folder in own)
+    homes[os.path.realpath(implementations.HOME / "docs")] = "user"  # a wheel has the examples inside the package
     return homes
 
 
