@@ -22,6 +22,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import bodies, descendants
+from pyspec.model.data.domains import bound
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Bag, Map, Rec, Value
@@ -132,16 +133,26 @@ class Widening(Room):
         size = max(size, _find_largest(roomy, instance, place, trace))
         return dict.fromkeys(kinds, 1 << (size - 1).bit_length())
 
+    def _list_defaults(self) -> DefaultCapacities:
+        """The capacities before any widening. Those in the model of a translation are the translator's guesses."""
+        defaults = dict(DEFAULT_CAPACITY)
+        if self.spec.origin is not None:
+            for setting in self._recipe.model.settings:
+                if setting.kind == "capacity" and setting.name in defaults and isinstance(setting.value, core.Lit):
+                    defaults[setting.name] = bound(setting.value.value)
+        return defaults
+
     def _is_default(self, kind: str) -> bool:
         is_set = any((setting.kind, setting.name) == ("capacity", kind) for setting in self._recipe.model.settings)
-        return not is_set and f"capacity {kind}" not in self.overrides
+        is_written = is_set and self.spec.origin is None
+        return not is_written and f"capacity {kind}" not in self.overrides
 
     def _find_full(self, error: Diagnostic, instance: Instance, capacities: DefaultCapacities) -> list[str]:
         """The kinds of collections whose default capacity an error may be about."""
-        if error.code != "E0608" or not _FULL.fullmatch(error.message) or self.spec.origin is not None:
+        if error.code != "E0608" or not _FULL.fullmatch(error.message):
             return []
         place, _, capacity = _read_overflow(error)
-        current = {**DEFAULT_CAPACITY, **capacities}
+        current = {**self._list_defaults(), **capacities}
         kinds = [kind for kind in current if current[kind] == capacity and self._is_default(kind)]
         if not any(var.name == place for var in instance.spec.vars):
             return [kind for kind in kinds if f"`capacity {kind} " in (error.hint or "")]
@@ -168,9 +179,9 @@ class Widening(Room):
 
 def find_room(instance: Instance) -> Room:
     """The bounds that pyspec chose for an instance: the guesses of a translation, or else the default capacities."""
-    if instance.spec.origin is not None:
-        room: Room | None = instance.spec.origin.room
-        return room or FixedRoom()
+    guessed: Room | None = instance.spec.origin.room if instance.spec.origin else None
+    if guessed is not None:
+        return guessed
     return Widening.of(instance) if instance.recipe else FixedRoom()
 
 

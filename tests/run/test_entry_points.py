@@ -208,6 +208,18 @@ def test_a_changed_instance_is_never_searched_again_without_its_change():
     assert driver.search(drop_properties(instance)).result.error.code == "E0608"
 
 
+@pytest.mark.processes
+def test_commands_that_guess_no_bounds_for_a_module_widen_its_capacities():
+    module = Path(write_module("n <= 40"))
+    module.write_text(module.read_text().replace("n < 20", "n < 40"))
+    Path("new").mkdir()
+    Path("new/Counter.tla").write_text(module.read_text().replace("n < 40", "n <= 39"))
+    Path("new/Counter.cfg").write_text(Path("Counter.cfg").read_text())
+    assert "step 40" in invoke("repl", str(module), stdin="random 99\n")
+    assert run.diff(module, "new/Counter.tla").verdict == "same"
+    assert run.mutate(module, jobs=1).mutants
+
+
 def ask_explorer(spec):
     with pytest.raises(WalkError) as raised:
         pyspec.explore(spec).go("Small")
