@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterator
+from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.temporal.graph import LIVENESS
@@ -127,6 +129,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
         skipped.append(SkippedClaim(rest, BUDGETS[result.stopped_by]))
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
+    skipped += [replace(values, excused=True) for values in list_untried_values(instance)]  # runs claim no coverage
     assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
     return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(instance, result)))
 
@@ -260,15 +263,23 @@ def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
     yield from list_overridden_budgets(instance)
 
 
-def list_untried_values(instance: Instance, searched: Container[str] = ()) -> Iterator[SkippedClaim]:
-    """The values beyond a default capacity, wherever a step or a `searched` property tries all values of a type."""
+def list_untried_values(instance: Instance, searched: Container[str] | None = None) -> Iterator[SkippedClaim]:
+    """The values beyond a default capacity, wherever all values of a type are tried.
+
+    Of the claims, only those that are `searched` count; by default, all.
+    """
     if not instance.truncated or instance.spec.origin is not None:
         return
     spec = instance.spec
-    properties = tuple(prop for prop in spec.properties if prop.name in searched)
+    properties = tuple(
+        prop for prop in spec.properties if searched is None or prop.name in searched or prop.kind == "terminal"
+    )
     functions = {function.name: function for function in spec.functions}
-    nodes = descendants_through_calls((spec.vars, spec.init_where, spec.actions, properties), functions)
-    tried = [(node.span, node.of) for node in nodes if isinstance(node, core.Domain)]
+    nodes = descendants_through_calls(
+        (spec.vars, spec.init_where, spec.actions, properties, instance.limits), functions
+    )
+    tried: list[tuple[Span, ty.Type | None]] = [(span, of) for span, of in instance.truncated if of is None]
+    tried += [(node.span, node.of) for node in nodes if isinstance(node, core.Domain)]
     tried += [(prop.span, of) for prop in properties for _, of in prop.params]
     for line, kind in dict.fromkeys(
         (key[0].line, instance.truncated[key]) for key in tried if key in instance.truncated

@@ -51,7 +51,7 @@ def test_the_parts_are_asked_for(check: Callable[..., CheckResult], low: int, hi
 
 
 def test_what_cannot_be_told_by_its_parts_is_refused() -> None:
-    text = "protocol p\ntype Big = set[0..99]?\nvar s: set[Big] = {}\naction go: s = {}\ninvariant i: s in set[Big]\n"
+    text = "protocol p\nunion Big: A(v: set[0..99]) | B\nvar s: set[Big] = {}\ninvariant i: s in set[Big]\n"
     with pytest.raises(SpecError) as caught:
         instantiate(load_text(text))
     assert [d.code for d in caught.value.diagnostics] == ["E0714"]

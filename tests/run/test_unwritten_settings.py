@@ -46,6 +46,9 @@ invariant typed: {test}
     [
         "action load(items: Batch): size = len(items)",
         "record Parcel(items: Batch)\naction load(parcel: Parcel): size = len(parcel.items)",
+        "const SIZES: set[0..20] = {len(items) for items in Batch}\naction load(n in SIZES): size = n",
+        "deadlock free\nterminal done: all items in Batch: len(items) < size + 9",
+        "scenario long is impossible:\n    when exists items in Batch: len(items) == size + 9",
         "law short(items: Batch): len(items) < 9",
     ],
 )
@@ -57,6 +60,23 @@ def test_values_that_were_tried_only_up_to_a_default_length_are_no_pass(write, d
     result = check(write(f"type Batch = {batch}\nvar size: 0..20 = 0\n{declaration}\ninvariant low: size < 9\n{model}"))
     assert result.exit_code == exit_code
     assert ("more than 8" in result.text) == bool(exit_code)
+
+
+@pytest.mark.solver
+def test_a_proof_in_a_model_and_a_comparison_do_not_pass_on_a_default_length(write):
+    path = write(
+        "var size: 0..20 = 0\naction load(items: seq[0..0]): size = len(items)\ninvariant low: size < 9\nmodel ci"
+    )
+    other = path.with_name("other.pspec")
+    other.write_text(path.read_text().replace("len(items)", "min(len(items), 8)"))
+    assert run.prove(path, model="ci").exit_code == 3
+    assert run.diff(path, other, engine="python").exit_code == 3
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
+def test_a_constant_may_be_longer_than_the_default(write, engine):
+    path = write("const NEXT: seq[0..9] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 0]\nvar n: 0..9 = 0\naction go: n = NEXT[n]")
+    assert run.check(path, engine=engine).searches[0].distinct == 10
 
 
 def test_the_ages_of_a_channel_have_its_capacity(write):

@@ -14,7 +14,9 @@ from functools import partial
 from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver
+from pyspec.check.claims import list_overridden_budgets, list_untried_values
 from pyspec.check.options import SearchOptions
 from pyspec.check.scenario.scenario_product import (
     POSITION,
@@ -56,6 +58,8 @@ class ScenarioRun:
     error: Diagnostic | None = None
     stopped_by: str | None = None
     vacuity: str | None = None
+    #: What may have made it impossible, by the rules for the search of a model.
+    skipped: tuple[SkippedClaim, ...] = ()
 
 
 def find_scenario(spec: core.Spec, name: str) -> core.Scenario:
@@ -132,6 +136,7 @@ class _ScenarioSearcher:
         self._plain = Widening.of(instantiate(spec, model, {}, flaws))
         self._capacities: DefaultCapacities = {}
         self._states = 0
+        self._skipped: tuple[SkippedClaim, ...] = ()  # of the last product
 
     def search_in_stages(
         self, stages: Sequence[Sequence[core.ScenarioLine]], unwritten: tuple[core.StepPattern, ...]
@@ -178,11 +183,14 @@ class _ScenarioSearcher:
             gap = ahead[0] if ahead[0].kind == "gap" else None
             reasons = explain_block(self._spec, self._model, blocked, trace, gap)
         vacuity = find_vacuity(self._spec, self._plain.instance, written)
-        return ScenarioRun("impossible", trace, result.distinct, blocked, reasons, vacuity=vacuity)
+        return ScenarioRun(
+            "impossible", trace, result.distinct, blocked, reasons, vacuity=vacuity, skipped=self._skipped
+        )
 
     def _search_product(self, lines: Sequence[core.ScenarioLine], start: State | None) -> CheckResult:
         product, model = build_product(self._spec, self._model, lines)
         instance = Widening.of(instantiate(product, model, {}, self._flaws)).widen(self._capacities)
+        self._skipped = (*list_overridden_budgets(instance), *list_untried_values(instance))
         if start is not None:
             instance = instance.derive(partial(_start_at, state=start))
         result = self._search(instance)

@@ -62,7 +62,8 @@ class Concretizer:
         self._cycles = cycles(spec.functions)
         self._folded: dict[str, core.Function] = {}
         #: For the types whose values are tried, by place and concrete type: the collection that a default cuts short.
-        self.truncated: dict[tuple[Span, ty.Type], str] = {}
+        #: The type is None within a constant, of which only the value is left in the instance.
+        self.truncated: dict[tuple[Span, ty.Type | None], str] = {}
         self._vars: dict[str, ty.Type] = {}
         self._same_types: dict[tuple[int, bool], tuple[ty.Type, ty.Type]] = {}  # by identity: hashing a type is slow
 
@@ -77,12 +78,13 @@ class Concretizer:
 
     def _const(self, decl: core.ConstDecl) -> Value:
         given = self.given.constant(decl)
-        kind = self.type(decl.type)
+        kind = self._type_as_written(decl.type)
         if isinstance(given, core.Setting):
             assert given.value is not None
             return self._require_member(self.constant(given.value), kind, decl.name, given.span)
         if given is not None:
-            return self._require_member(self.given.parse(given, kind, decl.name), kind, decl.name, decl.span)
+            parsed = self.given.parse(given, self.type(decl.type), decl.name)
+            return self._require_member(parsed, kind, decl.name, decl.span)
         if decl.quorum in ("majority", "byzantine") and decl.quorum_of is not None:
             return self._quorums(decl.quorum_of, decl.quorum)
         if decl.default is None:
@@ -300,7 +302,7 @@ class Concretizer:
                 name = _CONTAINERS[type(part)]
                 stored = self.type(part)
                 if isinstance(stored, Container) and stored.capacity and self.given.has_default(name, self):
-                    self.truncated[span, self.type(of)] = name
+                    self.truncated[span, None if self._busy else self.type(of)] = name
 
     def _element(self, sort: ty.Sort, name: str, span: Span) -> Value:
         """Resolve the name of a sort element used in a model."""

@@ -56,7 +56,9 @@ class Instance:
     #: The settings that were given in place of the model's, as `NAME = VALUE`. Only captions use them.
     overridden: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: See `Concretizer.truncated`.
-    truncated: Mapping[tuple[Span, ty.Type], str] = field(default_factory=dict, compare=False, repr=False, kw_only=True)
+    truncated: Mapping[tuple[Span, ty.Type | None], str] = field(
+        default_factory=dict, compare=False, repr=False, kw_only=True
+    )
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
     recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
-from pyspec.check.claims import BUDGETS, list_overridden_budgets, list_untried_values
+from pyspec.check.claims import BUDGETS
 from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, list_goals, run_scenario
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
@@ -124,13 +124,6 @@ def _list_violated(trace: Trace) -> Iterator[str]:
                 yield name
 
 
-def _list_narrowing(scenario: core.Scenario, run: ScenarioRun) -> Iterator[SkippedClaim]:
-    """What may have made a scenario impossible, by the rules for the search of a model."""
-    if run.outcome == "impossible" and run.trace is not None and (instance := run.trace.instance):
-        for omission in (*list_overridden_budgets(instance), *list_untried_values(instance)):
-            yield replace(omission, claim=f"{omission.claim} for scenario {scenario.name}")
-
-
 def add_scenarios(report: Report, request: Request, spec: core.Spec, search: GoalSearch) -> Report:
     """The report with the verdict of each scenario that belongs to the request. Raises SpecError."""
     chosen, skipped = choose_scenarios(request, spec)
@@ -147,7 +140,8 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         decisions = [_Decision(claim, run, is_witnessed) for claim, run in zip(scenario.claims, runs, strict=True)]
         properties.append(_report(scenario, decisions))
         stopped_by = next(filter(None, (stopped_by, *(decision.run.stopped_by for decision in decisions))), None)
-        skipped += dict.fromkeys(omission for run in runs for omission in _list_narrowing(scenario, run))
+        for omission in dict.fromkeys(omission for run in runs for omission in run.skipped):
+            skipped.append(replace(omission, claim=f"{omission.claim} for scenario {scenario.name}"))
         for decision in decisions:
             if decision.run.outcome == "undecided" or decision.is_vacuous:
                 skipped.append(SkippedClaim(scenario.name, decision.summary))

@@ -45,6 +45,8 @@ def of_comparison(
     projection: Projection, behaviour: Behaviour, definitions: DefinitionComparison, old: Verdicts, new: Verdicts
 ) -> VerdictScope:
     """The lists for versions whose runs, definitions and verdicts were compared."""
+    from pyspec.check.claims import list_untried_values
+
     limited = ", up to the limit" if behaviour.limited else ""
     extent = f"model {definitions.new.instance.model.name}"
     if any(behaviour.states):
@@ -65,6 +67,9 @@ def of_comparison(
     for side, path in zip(("the old", "the new"), definitions.paths, strict=True):
         skipped += _list_untranslated(path, side)
     skipped += _list_uncovered(definitions)
+    skipped += dict.fromkeys(
+        [*list_untried_values(definitions.old.instance), *list_untried_values(definitions.new.instance)]
+    )
     # Runs are compared without a view, but the searches for the verdicts use it.
     has_view = any(version.instance.view is not None for version in (definitions.old, definitions.new))
     checked = []

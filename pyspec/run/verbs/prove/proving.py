@@ -169,7 +169,7 @@ def _prove(
 
 def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
     """The proof of the properties, and then that it left out no step because of a capacity."""
-    from pyspec.check.claims import list_stepless_roles
+    from pyspec.check.claims import list_stepless_roles, list_untried_values
     from pyspec.lang.queries.vacuous import list_vacuous
     from pyspec.model.instances.instance import instantiate
     from pyspec.prove.capacities import discharge_capacities
@@ -183,7 +183,8 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
         instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws, capped=spec.origin is None)
     result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
     vacuous = [*list_vacuous(instance.spec), *list_stepless_roles(instance)] if instance else list_vacuous(spec)
-    result = replace(result, skipped=(*result.skipped, *vacuous))
+    untried = list_untried_values(instance) if instance else ()
+    result = replace(result, skipped=(*result.skipped, *vacuous, *untried))
     return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time()))
 
 
