@@ -99,6 +99,7 @@ def test_a_node_that_is_correct_in_one_role_can_forge_in_another() -> None:
     ("claim", "assumption"),
     [
         ("lemma p: heard()", "every forged Ping message counts as sent, in p"),
+        ("invariant p: heard()\ninvariant q from p: true", "every forged Ping message counts as sent, in p"),
         (
             "const COST: map[0..1, int] = {0: 1, 1: 2}\naction look:\n    when heard() or COST[ticks] == 1",
             "values stay within their types in conditions that a forged Ping cuts short",

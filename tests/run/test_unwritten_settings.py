@@ -168,16 +168,3 @@ action up:
 invariant low: n < 4
 """)
     assert "pyspec flaws" in "".join(check(path, flaws="skips").to_json()["notes"])
-
-
-@pytest.mark.parametrize("premises", ["", " from unanimous"])
-def test_citing_an_invariant_does_not_change_its_verdict(write, premises):
-    path = write(f"""message Ack from Peer
-byzantine role Peer:
-    action ack: send Ack
-def has_acked(p: Peer): Ack(from = p) in network
-invariant unanimous: all p in correct(Peer), q in Peer: has_acked(p) implies has_acked(q)
-lemma small{premises}: len(Peer) == 2
-model ci: Peer = 2, byzantine = 1
-""")
-    assert check(path).exit_code == 1

@@ -60,7 +60,7 @@ def choose_forged_by_steps(
             withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
             errors.add_formula(formula, withheld)
     chosen |= _find_held_in_flight(out, choice.reads)
-    # Lemmas are added only after this: what they may hide is listed as assumed, and costs no states.
+    # The steps of a proof are added only after this: what they may hide is listed as assumed, and costs no states.
     chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
     for prop in out.properties:
         if prop.kind in SAFETY and prop not in claims:
@@ -134,8 +134,10 @@ def _find_distracting(out: Lowered, fairness: Iterable[Fairness]) -> set[str | N
 
 
 def _list_claims(properties: list[c.Property]) -> list[c.Property]:
-    """The properties other than lemmas, which may count forged messages as sent and then say so."""
-    return [prop for prop in properties if prop.kind not in ("lemma", "hint")]
+    """The properties other than the steps of a proof, which may count forged messages as sent and then say so."""
+    cited = {name for prop in properties if prop.kind in SAFETY for name in prop.premises}
+    proof_steps = {prop.name for prop in properties if prop.kind in SAFETY and prop.name in cited}
+    return [prop for prop in properties if prop.kind not in ("lemma", "hint") and prop.name not in proof_steps]
 
 
 def _select_names(signs: Signs, grows: bool | None = None) -> set[str]:
