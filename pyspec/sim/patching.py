@@ -54,6 +54,7 @@ class _Site(NamedTuple):
 
     read: Callable[[], object]
     write: Callable[[Any], object]
+    since: int = 1  #: the first version of the model that replaces it
 
 
 class Patcher:
@@ -75,7 +76,7 @@ class Patcher:
         self._found: list[tuple[list[_Site], list[Any]]] = []
         self._users = 0
 
-    def apply(self, start: object) -> list[Any]:
+    def apply(self, start: object, version: int) -> list[Any]:
         """Apply the patches; return the random generators and cached functions that modules and `start` hold."""
         self._search_new_modules()
         # `__main__` is still running, so it may have defined more since the last simulation.
@@ -86,7 +87,7 @@ class Patcher:
             for owner, name, value in self._patches:
                 self._undo.append(partial(_assign, owner, name, vars(owner).get(name, _MISSING)))
                 _assign(owner, name, value)
-        for site in (site for sites, _ in found for site in sites):
+        for site in (site for sites, _ in found for site in sites if site.since <= version):
             old = site.read()
             if (new := self._replaced(old)) is not old:
                 site.write(new)
@@ -127,9 +128,20 @@ class Patcher:
     def _search_module(self, name: str, module: object) -> tuple[list[_Site], list[Any]]:
         if not issubclass(type(module), ModuleType) or f"{name}.".startswith(_UNTOUCHED):
             return [], []
-        if name.partition(".")[0] in (*sys.stdlib_module_names, "pyspec") and name != "__main__":
+        if _is_standard(name):
+            return self._search(module, 1, name)[0] + self._search_standard(_list_definitions(module, name)), []
+        if name.partition(".")[0] == "pyspec":
             return self._search(module, 1, name)[0], []
         return self._search(module, _DEPTH, name)
+
+    def _search_standard(self, holders: Iterable[object]) -> list[_Site]:
+        """Search classes, functions or objects of the standard library, but not what they hold."""
+        return [
+            _site(holder, key)._replace(since=3)
+            for holder in holders
+            for key, value in _members(holder)
+            if self._replaced(value) is not value
+        ]
 
     def _search(self, root: object, depth: int, module: str | None) -> tuple[list[_Site], list[Any]]:
         """Search breadth first, without entering other modules or what they define."""
@@ -146,8 +158,33 @@ class Patcher:
                     elif id(value) not in seen and _may_enter(value, module):
                         seen.add(id(value))
                         level.append(value)
+                    elif depth > 1 and _is_standard_object(value):
+                        sites += self._search_standard([value])
             stateful += [value for value in level if type(value) is CachedFunction]
         return sites, stateful
+
+
+def _is_standard(module: str) -> bool:
+    return module.partition(".")[0] in sys.stdlib_module_names and module != "__main__"
+
+
+def _is_standard_object(value: object) -> bool:
+    kind = type(value)
+    return _is_standard(str(vars(kind).get("__module__"))) and not issubclass(kind, type | ModuleType)
+
+
+def _list_definitions(holder: object, module: str) -> Iterator[object]:
+    """Yield the classes, functions and methods that a module defines, and their tables of keyword defaults."""
+    value: Any
+    for _, value in _members(holder):
+        if type(value) is FunctionType and value.__module__ == module:
+            yield value
+            yield value.__kwdefaults__ or {}
+        elif type(value) in (staticmethod, classmethod):
+            yield from _list_definitions(value, module)
+        elif type(holder) is ModuleType and issubclass(type(value), type) and _may_enter(value, module):
+            yield value
+            yield from _list_definitions(value, module)
 
 
 def _is_of_program(cached: Any) -> bool:
@@ -169,7 +206,7 @@ def _may_enter(value: Any, module: str | None) -> bool:
     if issubclass(kind, type):
         return module is not None and vars(value).get("__module__") == module
     home = str(vars(kind).get("__module__", "builtins"))
-    is_library = home.partition(".")[0] in (*sys.stdlib_module_names, "pyspec") and home != "__main__"
+    is_library = _is_standard(home) or home.partition(".")[0] == "pyspec"
     return not is_library and not issubclass(kind, ModuleType) and not f"{home}.".startswith(_UNTOUCHED)
 
 

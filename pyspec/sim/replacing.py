@@ -46,13 +46,13 @@ def _make_patcher() -> Patcher:
 
 
 @contextmanager
-def replacing_functions(start: object, seed: int) -> Iterator[None]:
+def replacing_functions(start: object, seed: int, version: int) -> Iterator[None]:
     """Apply the patches. The generators and caches of modules and of `start` are left as they were found."""
     guard_loaded_libraries()
     adapt_trio()
     patcher = _make_patcher()
     with ExitStack() as undo:
-        stateful = patcher.apply(start)
+        stateful = patcher.apply(start, version)
         undo.callback(patcher.undo)
         for value in stateful:
             if isinstance(value, Random):  # it was seeded before the simulation, perhaps by the operating system

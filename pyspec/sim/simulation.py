@@ -83,6 +83,7 @@ class Simulation:
             raise ValueError("sector_size and step_seconds must be positive")
         self.nodes, self.seed = tuple(nodes), seed
         self._start, self._step_seconds = start, step_seconds
+        self._version = version
         self._scheduler = Scheduler()
         self._root = os.path.join(parent_folder(), f"pyspec-sim-{random.SystemRandom().getrandbits(64):016x}")
         self._machines = {}
@@ -111,7 +112,7 @@ class Simulation:
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
-            resources.enter_context(replacing_functions(self._start, self.seed))
+            resources.enter_context(replacing_functions(self._start, self.seed, self._version))
             resources.callback(setattr, CURRENT, "node_ips", CURRENT.node_ips)
             CURRENT.node_ips = frozenset(machine.ip for machine in self._machines.values() if not is_local(machine.ip))
             COLLECTOR.take_over()

@@ -2,6 +2,7 @@
 
 import functools
 import os
+import sched
 import signal
 import sqlite3
 import threading
@@ -93,3 +94,9 @@ def test_a_connection_from_before_the_simulation_belongs_to_the_main_thread(vers
     with closing(sqlite3.connect(":memory:")) as database:
         seen = simulated(lambda me: (together(database.commit), database.commit()), version=version)
     assert (seen == ([sqlite3.ProgrammingError], None)) == is_refused
+
+
+@pytest.mark.parametrize("version", [1, 2, 3])
+def test_released_versions_leave_the_defaults_of_the_standard_library_real(version):
+    is_virtual = simulated(lambda me: sched.scheduler().timefunc is time.monotonic, version=version)
+    assert is_virtual == (version == 3)

@@ -10,12 +10,14 @@ import http.server
 import logging
 import os
 import queue
+import sched
 import select
 import selectors
 import socket
 import socketserver
 import threading
 import time
+import timeit
 import urllib.request
 import xmlrpc.client
 import xmlrpc.server
@@ -42,6 +44,7 @@ class Defaults(threading.local):
 
 LOCK, CONDITION, JOBS = Lock(), threading.Condition(), queue.Queue[int]()
 LOCAL, DEFAULTS, POOL = threading.local(), Defaults(1, second=2), futures.ThreadPoolExecutor(2)
+SCHEDULER = sched.scheduler()
 
 
 @contextmanager
@@ -304,3 +307,13 @@ def an_event_loop_in_a_thread() -> Any:
     thread.join()
     loop.close()
     return seen, loop.is_closed()
+
+
+@probe
+def clocks_that_the_standard_library_has_bound() -> Any:
+    fired: list[int] = []
+    for scheduler in (sched.scheduler(), SCHEDULER):
+        scheduler.enter(0.02, 1, fired.append, [1])
+        time.sleep(0.03)
+        scheduler.run(blocking=False)
+    return fired, timeit.timeit(lambda: time.sleep(0.03), number=1) > 0.02
