@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import re
-import warnings
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import contextmanager, nullcontext
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
@@ -31,8 +29,9 @@ from pyspec.codecheck.exceptions import (
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.tracing import SourceLine, Tracer, is_program
+from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
+from pyspec.codecheck.unawaited import noting_unawaited
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.inference import Observation, Outcome
 from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
@@ -44,7 +43,6 @@ SETTLING = 20  # the fault-free period before `finish`, in time scales
 LOGGED = "was caught and logged"  # ends the text of a tolerated exception
 STUCK = "a thread waits without end for a lock whose holder"  # begins the text of a warning
 LONG_WAIT = 5  # in time scales
-UNAWAITED = re.compile(r"coroutine .* was never awaited")
 
 
 class Signature(NamedTuple):
@@ -102,6 +100,7 @@ class Run:
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
+        self._dormant: Event | None = None
         self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
@@ -121,7 +120,7 @@ class Run:
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         try:
             with (
-                self._noting_unawaited(),
+                noting_unawaited(self.tolerated, self.adapter.place),
                 noting_logged_exceptions(self._note_logged),
                 self.sim,
                 self.tracer or nullcontext(),
@@ -179,27 +178,19 @@ class Run:
             time += instant
         self._enqueue(Event(time, action, arguments))
 
-    @contextmanager
-    def _noting_unawaited(self) -> Iterator[None]:
-        """Counts Python's warnings about coroutines that were never awaited, since a search discards all output."""
-        show = warnings.showwarning
-
-        def note(message: Warning | str, category: type[Warning], file: str, line: int, *more: Any) -> None:
-            if found := UNAWAITED.match(str(message)):
-                self.tolerated[found[0], Span(file, line, 1) if is_program(file) else self.adapter.place] += 1
-            else:
-                show(message, category, file, line, *more)
-
-        with warnings.catch_warnings():
-            warnings.filterwarnings("always", UNAWAITED.pattern, RuntimeWarning)
-            warnings.showwarning = note  # type: ignore[assignment]  # Python passes the arguments by position
-            yield
+    def preempt_from_start(self, share: float) -> None:
+        """Turns preemption on before the first step. That becomes an event at time 0 once a thread is started."""
+        self.sim.conditions = replace(self.sim.conditions, preemption=share)
+        self._dormant = Event(0.0, "preemption", (share,))
 
     def _advance(self, until: float) -> None:
         self.sim.run(until, report_held=self._is_released_form)
         self._read_errors()
 
     def _enqueue(self, event: Event) -> None:
+        if (event.time, event.action) == (0, "preemption") and self.schedule.form >= 3:
+            self.preempt_from_start(*event.arguments)
+            return
         self._times.add(event.time)
         self.sim.at(event.time, partial(self._apply, event))
 
@@ -306,6 +297,9 @@ class Run:
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
             self.lines.append(self.tracer.pause())
+        if self._dormant is not None and self.sim.has_threads:
+            self.applied.insert(0, (0, self._dormant))
+            self._dormant = None
         node = step.node
         program = self.sim.program(node)
         view = change = signature = None

@@ -78,6 +78,11 @@ class Nemesis:
         """Observes the run, and schedules the takeover. Call it before the first step."""
         self.run.on_step = self._on_step
         self.run.sim.at(self.start, self._take_over)
+        if self.thread_random is not None and self.thread_random.random() < 0.75:
+            # A large share favours the lines that run seldom, since a line's chance falls with each switch.
+            self.run.preempt_from_start(self.thread_random.choice((0.1, 0.3, 0.8)))
+        else:
+            self.thread_random = None
 
     def _draw_mix(self) -> list[Callable[[str, Sequence[str]], None]]:
         offered = {
@@ -123,15 +128,12 @@ class Nemesis:
         if "delay" in self.faults and random.random() < 0.25:
             self._add(0, "latency", self.scale * self._between(0.03, 0.6))
 
-    def _draw_preemption(self, random: Random) -> None:
-        if random.random() < 0.75:
-            # A large share favours the lines that run seldom, since a line's chance falls with each switch.
-            self._add(0, "preemption", random.choice((0.1, 0.3, 0.8)))
-            # A long stall lets more messages meet, but it is also a pause, which the program may not have to survive.
-            if "pause" in self.faults and random.random() < 0.6:
-                self._add(0, "stall", self.scale * random.choice((0.2, 0.5, 1)))
-            if self.run.adapter.checker is not None and random.random() < LATE_STALLS:
-                self._add(0, "late_stall", self.scale * (random.choice((0.2, 1)) if "pause" in self.faults else STALL))
+    def _draw_stalls(self, random: Random) -> None:
+        # A long stall lets more messages meet, but it is also a pause, which the program may not have to survive.
+        if "pause" in self.faults and random.random() < 0.6:
+            self._add(0, "stall", self.scale * random.choice((0.2, 0.5, 1)))
+        if self.run.adapter.checker is not None and random.random() < LATE_STALLS:
+            self._add(0, "late_stall", self.scale * (random.choice((0.2, 1)) if "pause" in self.faults else STALL))
 
     def _repeat(self, gap: float, action: Callable[[], None]) -> None:
         def again() -> None:
@@ -158,7 +160,7 @@ class Nemesis:
 
     def _on_step(self, step: Step, signature: Signature | None) -> None:
         if self.thread_random is not None and self.run.sim.has_threads:
-            self._draw_preemption(self.thread_random)
+            self._draw_stalls(self.thread_random)
             self.thread_random = None
         if signature is None:
             return

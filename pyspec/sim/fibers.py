@@ -110,6 +110,7 @@ class Threads:
         self.pools: dict[object, Any] = {}  #: an executor from outside the node -> the node's own copy
         self.failed_jobs: WeakKeyDictionary[Any, None] = WeakKeyDictionary()  #: of thread pools
         self.before_resuming: Callable[[Fiber], None] | None = None
+        self.on_first_use: Callable[[], None] | None = None
         self._queues: dict[object, list[Fiber]] = {}
         self._callers: dict[int, Fiber] = {}  #: for `call_alone`, by the id of the object
         self._runnable: list[Fiber] = []
@@ -195,6 +196,8 @@ class Threads:
         if not self.is_used:
             self.is_used = self.stalls.has_threads = True
             self.me.priority = self.random()
+            if self.on_first_use is not None:
+                self.on_first_use()
 
     def spawn(self, function: Callable[[], object], thread: Thread | None, loop: Any = None) -> Fiber:
         """Make a thread that can run from now on. `loop` is the event loop that it sees as running."""

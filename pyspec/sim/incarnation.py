@@ -55,6 +55,8 @@ class Incarnation(Node):
         self.loop = Loop(self, self._report)
         self.threads = Threads(self, run.network, run.stalls, self.loop)
         self.preemptor = Preemptor(self.threads, run.unpreempted)
+        if machine.is_strict:
+            self.threads.on_first_use = self.preemptor.start_midway
         self.program: Any = None
         self.is_last = False  #: the simulation is ending, so nothing restarts from this disk
         self._just_started = False
@@ -130,6 +132,8 @@ class Incarnation(Node):
         threads.may_stall = kind != "network"
         threads.met_break = None
         share = self.network.conditions.preemption
+        if self.machine.is_strict and not threads.is_used:
+            share = 0.0  # until `start_midway`, so that a program without threads is not traced
         try:
             if (share or SPINNING.functions) and (threads.is_used or not self.started):
                 self.preemptor.start(share)

@@ -8,7 +8,7 @@ from types import CodeType, FrameType
 from typing import Any
 from zlib import crc32
 
-from pyspec.sim.cleanup import trace_nothing
+from pyspec.sim.cleanup import trace_current_stack, trace_nothing
 from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.process import stack
 from pyspec.sim.program_files import is_program_file
@@ -71,6 +71,13 @@ class Preemptor:
             self._outer = sys.gettrace()
             threads.before_resuming = self._trace_fiber
             sys.settrace(self._on_call)
+
+    def start_midway(self) -> None:
+        """Trace the rest of the step in which the program starts its first thread."""
+        if share := self._threads.network.conditions.preemption:
+            self.start(share)
+            self._trace_frames(stack(sys._getframe(1)))
+            trace_current_stack()
 
     def stop(self) -> None:
         """Remove the trace function."""

@@ -13,7 +13,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
-from tests.codecheck.conftest import checked
+from tests.codecheck.conftest import checked, plain
 from tests.codecheck.latch import adapter as latch
 from tests.codecheck.planted import EXAMPLE
 from tests.codecheck.programs import threaded_election, threaded_replica
@@ -170,3 +170,41 @@ def test_the_http_example(monkeypatch, is_correct):
 @pytest.mark.slow
 def test_an_election_over_xmlrpc_and_sqlite_passes():
     assert checked(threaded_election.TestElection, runs=20).verdict == "passed"
+
+
+class Lazy:
+    names = None
+
+    def read(self):
+        if self.names is None:
+            self.names = []
+            self.names.append("first")
+        return self.names[0]
+
+    def race_threads(self):
+        for _ in range(2):
+            threading.Thread(target=self.read).start()
+        return self
+
+    def race_own_thread(self):
+        names = []
+        threading.Thread(target=lambda: 1 / (len(names) - 1)).start()
+        names.append("first")
+        names.append("second")
+        return self
+
+
+@pytest.mark.parametrize("race", [Lazy.race_threads, Lazy.race_own_thread])
+@pytest.mark.parametrize("method", ["start", "client"])
+def test_the_step_that_starts_the_first_threads_is_preempted(method, race):
+    def client(self, pending, random):
+        if pending:
+            race(pending.pop())
+
+    members = {"start": lambda self, me: [Lazy()], "client": client}
+    if method == "start":
+        members = {"start": lambda self, me: race(Lazy())}
+    cls = plain(members, faults=["preemption"])
+    found = checked(cls, runs=100).counterexample
+    assert found.kind == "exception"
+    assert campaign.replay(prepared(cls), found.schedule).counterexample.step == found.step
