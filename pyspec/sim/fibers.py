@@ -108,6 +108,8 @@ class Threads:
         self.stalled: list[Fiber] = []
         self.watchers: dict[Fiber, Callable[[], object]] = {}  #: wait for something that cannot wake them
         self.pools: dict[object, Any] = {}  #: an executor from outside the node -> the node's own copy
+        self.locals_of_start: dict[int, dict[str, Any]] = {}  #: the main thread's attributes when `start` returned
+        self.locals_of_others: dict[int, object] = {}  #: those whose `__init__` another thread has run
         self.failed_jobs: WeakKeyDictionary[Any, None] = WeakKeyDictionary()  #: of thread pools
         self.before_resuming: Callable[[Fiber], None] | None = None
         self.on_first_use: Callable[[], None] | None = None
@@ -462,6 +464,8 @@ class Threads:
         _set_running_loop(self._loop)
         for table in (self.fibers, self.held, self.handed_over, self.watchers, self.pools, self._queues):
             table.clear()
+        self.locals_of_start.clear()
+        self.locals_of_others.clear()
         self._runnable.clear()
         self.stalled.clear()
 

@@ -26,6 +26,7 @@ from pyspec.sim.network import Network
 from pyspec.sim.preemption import SPINNING, Preemptor
 from pyspec.sim.process import CURRENT, Halt, Machine, outside
 from pyspec.sim.records import Kind, Origin, ProgramError, Step
+from pyspec.sim.thread_locals import note_locals_of_start
 from pyspec.sim.threads import call_in_own_thread
 
 _BLOCKING_SECONDS = 0.001  #: a step that took longer keeps the node's next events back
@@ -84,6 +85,7 @@ class Incarnation(Node):
         else:
             if not self.dead:
                 self.program, self.started, self._just_started = program, True, True
+                note_locals_of_start(self.threads)
 
     def call(self, function: Callable[[Any], object]) -> None:
         """Run a step that calls `function(program)`. If that blocks, it goes on as a thread of its own."""

@@ -15,6 +15,7 @@ from pyspec.sim.fibers import Threads, running_threads
 from pyspec.sim.locks import in_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.process import Process, outside
+from pyspec.sim.threads import real_main_thread
 
 _CHECKED_SPECIAL_METHODS = ("__exit__", "__next__")
 _UNCHECKED_METHODS = ("interrupt", "iterdump", "setinputsizes", "setoutputsize")
@@ -22,7 +23,7 @@ _UNCHECKED_METHODS = ("interrupt", "iterdump", "setinputsizes", "setoutputsize")
 
 def _identify(threads: Threads | None) -> int | None:
     if threads is None or threads.me.acts_as_main or threads.me.thread is None:
-        return threading.main_thread().ident
+        return real_main_thread().ident
     return threads.me.thread.ident
 
 

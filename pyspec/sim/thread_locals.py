@@ -7,7 +7,7 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-from pyspec.sim.fibers import running_threads
+from pyspec.sim.fibers import Threads, running_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.process import CURRENT
 
@@ -22,11 +22,27 @@ def _simulated_attributes(local: Any) -> dict[str, Any] | None:
         return _main_attributes(local)
     known = threads.me.locals
     if id(local) not in known:
-        known[id(local)] = local, {}
-        if type(local).__init__ is not object.__init__:
-            args, kwargs = find_arguments(local)
-            type(local).__init__(local, *args, **kwargs)
+        is_strict = threads.process.machine.is_strict
+        inherited = {}
+        if is_strict and threads.me.acts_as_main:
+            inherited = threads.locals_of_start.get(id(local), _real_get(local, "__dict__"))
+        known[id(local)] = local, dict(inherited)
+        if not inherited and type(local).__init__ is not object.__init__:
+            if is_strict:
+                threads.locals_of_others[id(local)] = local
+            _initialize(local)
     return known[id(local)][1]
+
+
+def _initialize(local: Any) -> None:
+    args, kwargs = find_arguments(local)
+    type(local).__init__(local, *args, **kwargs)
+
+
+def note_locals_of_start(threads: Threads) -> None:
+    """Keep what `start` has stored, for client calls that begin while an earlier one waits."""
+    if threads.process.machine.is_strict:
+        threads.locals_of_start = {key: dict(attributes) for key, (_, attributes) in threads.main.locals.items()}
 
 
 def _main_attributes(local: Any) -> dict[str, Any] | None:
@@ -39,6 +55,8 @@ def _main_attributes(local: Any) -> dict[str, Any] | None:
         if running_threads() is None:
             return None
         known[id(local)] = local, dict(_real_get(local, "__dict__"))
+        if not known[id(local)][1] and id(local) in process.threads.locals_of_others:
+            _initialize(local)
     return known[id(local)][1]
 
 

@@ -32,6 +32,7 @@ _Thread: Any = threading.Thread
 _real_join, _real_is_alive = _Thread.join, _Thread.is_alive
 _real_submit, _real_shutdown = ThreadPoolExecutor.submit, ThreadPoolExecutor.shutdown
 _real_current, _real_ident, _real_native_id = threading.current_thread, _thread.get_ident, _thread.get_native_id
+real_main_thread = threading.main_thread
 _real_repr = _Thread.__repr__
 #: The private attributes that this Python gives a thread. A subclass may use those of other versions for itself.
 _ATTRIBUTES = frozenset(vars(threading.main_thread()))
@@ -167,7 +168,7 @@ def _show(thread: Any) -> str:
 
 
 def _list_frames(threads: Threads) -> dict[int | None, FrameType]:
-    frames = {(fiber.thread or threading.main_thread()).ident: fiber.greenlet.gr_frame for fiber in threads.fibers}
+    frames = {(fiber.thread or real_main_thread()).ident: fiber.greenlet.gr_frame for fiber in threads.fibers}
     frames[_ident(_real_ident, threads)] = sys._getframe(2)
     return {ident: frame for ident, frame in frames.items() if frame is not None}
 
@@ -176,13 +177,19 @@ def _current_thread(threads: Threads) -> threading.Thread:
     return threads.me.thread or _real_current()
 
 
+def _main_thread(threads: Threads) -> threading.Thread:
+    if threads.me.acts_as_main and threads.process.machine.is_strict:
+        return threads.me.thread or real_main_thread()
+    return real_main_thread()
+
+
 def _ident(real: Callable[[], int], threads: Threads) -> int | None:
     thread = threads.me.thread
     return real() if thread is None else thread.ident
 
 
 def _enumerate(threads: Threads) -> list[threading.Thread]:
-    return [threading.main_thread(), *(fiber.thread for fiber in threads.fibers if fiber.thread is not None)]
+    return [real_main_thread(), *(fiber.thread for fiber in threads.fibers if fiber.thread is not None)]
 
 
 def _numbering(kind: type, draw: Callable[[Threads], int]) -> Iterator[Patch]:
@@ -296,8 +303,14 @@ def call_in_own_thread(function: Callable[[], object]) -> None:
     threads = CURRENT.process.threads if CURRENT.process is not None else None
     assert threads is not None
     thread = None
-    if threads.is_used or len(threads.fibers) > 1:  # an earlier call still waits, as the main thread
-        thread = threading.Thread(name=f"client-{next(threads.numbers)}", daemon=True)
+    is_strict = threads.process.machine.is_strict
+    if is_strict:
+        # Two calls with one identity would both own a program's reentrant lock, or its connection for each thread.
+        is_main_taken = any(fiber.thread is None and fiber is not threads.main for fiber in threads.fibers)
+    else:
+        is_main_taken = threads.is_used or len(threads.fibers) > 1
+    if is_main_taken:
+        thread = threading.Thread(name=f"client-{next(threads.numbers)}", daemon=not is_strict)
         mark_started(threads, thread)
     threads.call_as_guest(function, thread)
 
@@ -322,6 +335,7 @@ def patches() -> Iterator[Patch]:
     yield function_in_threads(_thread, "get_ident", partial(_ident, _real_ident))
     yield function_in_threads(_thread, "get_native_id", partial(_ident, _real_native_id))
     yield function_in_threads(threading, "current_thread", _current_thread)
+    yield function_in_threads(threading, "main_thread", _main_thread)
     yield function_in_threads(threading, "enumerate", _enumerate)
     yield function_in_threads(threading, "active_count", lambda threads: len(_enumerate(threads)))
     yield function_in_threads(threading, "_newname", lambda threads, template: template % next(threads.names))

@@ -100,3 +100,32 @@ def test_a_connection_from_before_the_simulation_belongs_to_the_main_thread(vers
 def test_released_versions_leave_the_defaults_of_the_standard_library_real(version):
     is_virtual = simulated(lambda me: sched.scheduler().timefunc is time.monotonic, version=version)
     assert is_virtual == (version == 3)
+
+
+@pytest.mark.parametrize("has_threads", [False, True])
+def test_client_calls_are_the_main_thread_and_those_that_overlap_stay_apart(has_threads):
+    class Stack(threading.local):
+        def __init__(self):
+            self.items = []
+
+    def start(me):
+        local = threading.local()
+        local.caller = None
+        local.stack = together(Stack)[0] if has_threads else Stack()
+        return local
+
+    def client(local):
+        assert threading.current_thread() is threading.main_thread() and not threading.Thread().daemon
+        assert local.caller is None and local.stack.items == []
+        local.caller = threading.get_ident()
+        time.sleep(1)
+        callers.append(local.caller)
+        local.caller = None
+
+    callers = []
+    with Simulation(["a"], start) as sim:
+        for seconds in (1, 1.5, 4):
+            sim.at(seconds, lambda: sim.call("a", client))
+        sim.run(6)
+        assert not sim.errors, sim.errors[0].traceback
+    assert [caller == threading.get_ident() for caller in callers] == [True, False, True]
