@@ -34,6 +34,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_specification(adapter, totals, is_replay),
         *_judge_methods(adapter, totals),
         *_judge_faults(adapter, totals, is_replay),
+        *_judge_leftovers(totals),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
     return VerdictScope(
@@ -87,6 +88,12 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
             yield CheckedClaim(name, "sampled", _describe_runs(totals))
         else:
             yield SkippedClaim(name, "no run got so far")
+
+
+def _judge_leftovers(totals: Totals) -> Iterator[Claim]:
+    if totals.reach.has_threads and totals.reach.leftovers:
+        claim = f"races on the first use of {name_files(sorted(totals.reach.leftovers))}"
+        yield SkippedClaim(claim, "later runs meet what one run has set; import the module with me.load", excused=True)
 
 
 def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:

@@ -16,7 +16,7 @@ _CONTAINERS = (dict, list, set, deque, defaultdict, OrderedDict, Counter)
 
 
 def measure_variables() -> dict[str, int | None]:
-    """Returns the size of each container that the user's modules and classes hold, and None for each None."""
+    """Returns the size of each container that the user's modules and classes hold, and each None and flag."""
     sizes: dict[str, int | None] = {}
     for name, module in list(sys.modules.items()):
         file = vars(module).get("__file__") if type(module) is ModuleType else None
@@ -30,9 +30,9 @@ def measure_variables() -> dict[str, int | None]:
 
 def _measure_members(prefix: str, holder: object) -> dict[str, int | None]:
     return {
-        f"{prefix}.{name}": None if value is None else len(value)
+        f"{prefix}.{name}": len(value) if type(value) in _CONTAINERS else value
         for name, value in vars(holder).items()
-        if (value is None or type(value) in _CONTAINERS) and not str(name).startswith("__")
+        if (value is None or type(value) in (bool, *_CONTAINERS)) and not str(name).startswith("__")
     }
 
 

@@ -20,6 +20,7 @@ class Reach:
     has_threads: bool = False
     uncompared: int = 0  # steps that followed a late stall
     has_processes: bool = False  # whether any node is a process
+    leftovers: set[str] = field(default_factory=set)  # variables of modules and classes that runs have changed
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -48,3 +49,4 @@ class Reach:
         self.has_threads |= other.has_threads
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
+        self.leftovers |= other.leftovers

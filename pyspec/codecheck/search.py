@@ -14,6 +14,7 @@ from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Schedule
@@ -126,9 +127,13 @@ def attempt(cls: type, plan: Plan) -> Trial:
     is_traced = plan.number % TRACED == 1 and adapter.has_lines
     run = Run(adapter, plan.schedule, Tracer() if is_traced else None)
     run.execute(Nemesis(run, plan.seed, plan.start).attach)
-    if plan.number < 2 or plan.number % REPEATED == 0:
+    is_repeated = plan.number < 2 or plan.number % REPEATED == 0
+    if is_repeated:
         determinism.require_repeatable(run)
-    return Trial.of(run.check(effort=EFFORT))
+    trial = Trial.of(run.check(effort=EFFORT))
+    if is_repeated:
+        trial.reach.leftovers.update(find_changed_variables(adapter.sizes_at_import))
+    return trial
 
 
 def search(

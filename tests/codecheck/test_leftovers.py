@@ -16,6 +16,7 @@ from tests.codecheck.conftest import checked, error_of, plain
 from tests.sim.helpers import simulated, together
 
 TABLE = {}
+LAZY = None
 
 
 def look_up(key):
@@ -129,3 +130,13 @@ def test_client_calls_are_the_main_thread_and_those_that_overlap_stay_apart(has_
         sim.run(6)
         assert not sim.errors, sim.errors[0].traceback
     assert [caller == threading.get_ident() for caller in callers] == [True, False, True]
+
+
+@pytest.mark.parametrize(("unset", "value"), [(None, "set"), (False, True)])
+def test_a_pass_with_threads_names_a_global_that_only_the_first_run_sets(monkeypatch, unset, value):
+    monkeypatch.setitem(globals(), "LAZY", unset)
+    cls = calling(lambda key: globals().update(LAZY=value))
+    found = checked(cls, 2)
+    (skipped,) = found.scope.skipped
+    assert found.verdict == "passed" and f"{__name__}.LAZY" in skipped.claim and "me.load" in skipped.reason
+    assert not checked(calling(int), 2).scope.skipped
