@@ -21,7 +21,7 @@ from typing import Any
 
 from pyspec.sim import timestamps
 from pyspec.sim.disk import File
-from pyspec.sim.kernel_waits import PipeReader
+from pyspec.sim.kernel_waits import PipeReader, write_descriptor
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.polling import is_private_pipe
 from pyspec.sim.process import Halt, Process
@@ -56,9 +56,12 @@ class _RawFile(FileIO):
 
     process: Process
 
-    def write(self, data: Any, /) -> int:
+    def write(self, data: Any, /) -> Any:
         self._require_writable()
-        return _write(self.process, self.fileno(), data)
+        try:
+            return _write(self.process, self.fileno(), data)
+        except BlockingIOError:  # a full pipe that does not block
+            return None
 
     def truncate(self, size: int | None = None, /) -> int:
         self._require_writable()
@@ -124,13 +127,14 @@ def _open_object(
         file = os.fspath(file)
         number = opener(file, flags | os.O_CLOEXEC) if opener else _open_descriptor(process, file, flags, 0o666)
     descriptor = process.descriptors.get(number)
-    if descriptor is None or invalid:
+    is_pipe = descriptor is None and raw_mode in ("w", "a") and process.machine.is_strict and is_private_pipe(number)
+    if (descriptor is None and not is_pipe) or invalid:
         if isinstance(file, int):
             return _open(file, mode, buffering, encoding, errors, newline, closefd)
         return _open(file, mode, buffering, encoding, errors, newline, opener=lambda *_: number)
     raw = _RawFile(number, raw_mode, closefd)
     raw.process, raw.name = process, file
-    if closefd:
+    if closefd and descriptor is not None:
         descriptor.owner = weakref.ref(raw)
     if buffering == 0:
         return raw
@@ -200,7 +204,7 @@ def _file_to_change(process: Process, fd: int) -> File | None:
 
 def _write(process: Process, fd: int, data: Any, offset: int | None = None) -> int:
     file = _file_to_change(process, fd)
-    count = posix.write(fd, data) if offset is None else posix.pwrite(fd, data, offset)
+    count = write_descriptor(fd, data) if offset is None else posix.pwrite(fd, data, offset)
     if file is not None and count:
         flags = process.descriptors[fd].flags
         if offset is None:

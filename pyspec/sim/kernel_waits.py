@@ -24,12 +24,45 @@ _LAST_RETRY_SECONDS = 0.016
 _real_flock = fcntl.flock
 
 
-def _await_input(number: int) -> None:
+def _find_waiting_process(number: int) -> Process | None:
+    """Return the running process, if the descriptor is a pipe on which only one of its threads is to block."""
     threads = running_threads()
     if threads is None or not threads.is_used or not threads.process.machine.is_strict:
-        return
-    if is_private_pipe(number) and posix.get_blocking(number):
-        wait_for_events(threads.process, {number: select.POLLIN}, None)
+        return None
+    return threads.process if is_private_pipe(number) and posix.get_blocking(number) else None
+
+
+def _await_input(number: int) -> None:
+    if (process := _find_waiting_process(number)) is not None:
+        wait_for_events(process, {number: select.POLLIN}, None)
+
+
+def write_descriptor(number: int, data: Any) -> int:
+    """Write like `os.write`, and let the other threads run while a pipe is full."""
+    process = _find_waiting_process(number)
+    if process is None:
+        return posix.write(number, data)
+    content = memoryview(memoryview(data).tobytes())
+    count = _write_what_fits(number, content)
+    while count < len(content):
+        wait_for_events(process, {number: select.POLLOUT}, None)
+        try:
+            count += _write_what_fits(number, content[count:])
+        except BrokenPipeError:
+            if not count:
+                raise
+            break
+    return count
+
+
+def _write_what_fits(number: int, content: memoryview) -> int:
+    posix.set_blocking(number, False)
+    try:
+        return posix.write(number, content)
+    except BlockingIOError:
+        return 0
+    finally:
+        posix.set_blocking(number, True)
 
 
 class PipeReader(io.FileIO):

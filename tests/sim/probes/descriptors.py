@@ -157,3 +157,28 @@ def the_misuse_of_pollers():
 def waiting_for_an_epoll():
     with select.epoll() as epoll:
         return select.select([epoll], [], [], 0)
+
+
+@probe
+def writes_that_overfill_a_pipe():
+    data = bytes(range(250)) * 800
+
+    def transfer(write, limit):
+        reading, writing = os.pipe()
+
+        def produce():
+            with open(writing, "wb") as file:
+                return write(file)
+
+        def consume():
+            with open(reading, "rb") as file:
+                return file.read(limit) == data[:limit]
+
+        return together(produce, consume)
+
+    return [
+        transfer(lambda file: file.write(data), None),
+        transfer(lambda file: file.write(data), 10),
+        transfer(lambda file: os.write(file.fileno(), array.array("i", data)), None),
+        transfer(lambda file: os.writev(file.fileno(), [data[:9], data[9:]]), None),
+    ]
