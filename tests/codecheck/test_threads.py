@@ -134,9 +134,9 @@ def asker(is_correct):
 
 @pytest.mark.parametrize("is_correct", [True, False])
 def test_a_stall_after_a_send_finds_a_race_and_is_not_compared_with_the_specification(is_correct):
-    calls = (Event(float(time), "client", ("n1", time)) for time in range(1, 9))
+    calls = (Event(float(time), "client", ("n1", time)) for time in range(1, 39))
     events = (Event(0.1, "preemption", (1.0,)), Event(0.2, "late_stall", (0.5,)), *calls)
-    result = campaign.replay(prepared(asker(is_correct)), Schedule(0, 1.0, 10.0, events))
+    result = campaign.replay(prepared(asker(is_correct)), Schedule(0, 1.0, 40.0, events))
     assert result.verdict == ("passed" if is_correct else "failed")
     assert is_correct or "KeyError" in result.counterexample.reason[0]
 
