@@ -17,6 +17,7 @@ from pyspec.inference.stepper import Stepper
 from pyspec.inference.targets import Step, Witness
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.walk import locals_in, rewritten
@@ -42,7 +43,7 @@ def with_properties(spec: core.Spec) -> core.Spec:
     cases = filter(None, (split_into_cases(prop.name, prop.body) for prop in kept if prop.kind == "invariant"))
     functions = (*left.functions, *known[len(spec.functions) :], *properties, *cases)
     return dataclasses.replace(
-        spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=functions
+        spec, properties=(), refines=(), vars=left.vars, actions=left.actions, functions=spell_binders(functions)
     )
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from pyspec.check.mutation.equivalence import changed_actions
 from pyspec.lang import core as c
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.clocks import URGENT, build_urgency
@@ -35,14 +36,14 @@ def with_own_steps(original: c.Spec, mutant: c.Spec) -> c.Spec:
     for form in forms:
         action = actions.get(form.name.removeprefix(_TAKEN).partition("(")[0])
         if action is not None:
-            rebuilt[form.name] = replace(form, body=_taken(form, action, completion))
+            rebuilt[form.name] = spell_binders(replace(form, body=_taken(form, action, completion)))
     return replace(mutant, functions=tuple(rebuilt.get(function.name, function) for function in mutant.functions))
 
 
 def _with_own_urgency(mutant: c.Spec) -> c.Spec:
     """Time waits for the mutant's handlers. It would stop if it waited for a step that the mutant has lost."""
     functions = tuple(
-        replace(one, body=build_urgency(mutant.actions, mutant.functions, mutant.vars, one.span))
+        replace(one, body=spell_binders(build_urgency(mutant.actions, mutant.functions, mutant.vars, one.span)))
         if one.name == URGENT
         else one
         for one in mutant.functions

@@ -16,6 +16,7 @@ from pyspec.base.source import Span
 from pyspec.check.mutation.mutant_steps import with_own_steps
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.walk import functions_called
 from pyspec.lang.desugar.certificates import CertificateRestrictor, lift_restrictions
 
@@ -51,8 +52,12 @@ def _restrict(spec: c.Spec, acting: dict[str, str]) -> c.Spec:
     if not any(message.signed for message in spec.messages):
         return spec
     restrictor = CertificateRestrictor(list(spec.functions))
-    actions = tuple(action if _is_generated(action) else restrictor.rewrite(action) for action in spec.actions)
-    functions = tuple(restrictor.rewrite(f) if f.name in acting else f for f in spec.functions)
+
+    def restrict(node: Any) -> Any:
+        return spell_binders(restrictor.rewrite(renew_binders(node)))
+
+    actions = tuple(action if _is_generated(action) else restrict(action) for action in spec.actions)
+    functions = tuple(restrict(f) if f.name in acting else f for f in spec.functions)
     return dataclasses.replace(spec, actions=actions, functions=functions)
 
 
@@ -218,11 +223,13 @@ def _volatile(spec: c.Spec) -> Iterator[Mutant]:
         if var.kind != "field" or not var.stable or var.ghost or not isinstance(var.init, c.MapComp):
             continue
         for position, action in enumerate(spec.actions):
-            if action.kind == "fault" and action.role == var.role and action.name.split(".")[-1] == "crash":
+            if action.fault == "crash" and action.role == var.role:
                 node = action.params[0]
                 key = c.IndexStep(c.Local(node.type, node.name, span=var.span))
-                lost = c.Assign(var.name, (key,), var.init.body, span=var.span)
-                changed = dataclasses.replace(action, body=(*action.body, lost))
+                lost = c.Assign(
+                    var.name, (key,), renew_binders(var.init.body, {var.init.var: node.name}), span=var.span
+                )
+                changed = spell_binders(dataclasses.replace(action, body=(*action.body, lost)))
                 yield Mutant(
                     f"stable {var.name} made volatile", var.name, var.span, _with_action(spec, position, changed)
                 )

@@ -13,7 +13,6 @@ from typing import Any, Final
 
 from pyspec.lang import core
 from pyspec.lang.core.walk import children, descendants, descendants_through_calls
-from pyspec.lang.typing.infer import FORGED
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.recursion import at_depth
 from pyspec.model.data.values import Bag, Rec, Value, ordered
@@ -114,7 +113,7 @@ class Witnesses:
         for one in descendants_through_calls(node, self._functions):
             if isinstance(one, core.StateVar) and one.name in self.network:
                 return True
-            if isinstance(one, core.SetComp) and one.gens[0].var.startswith(FORGED):
+            if isinstance(one, core.SetComp) and one.is_forged:
                 return True
         return False
 
@@ -187,7 +186,7 @@ class Witnesses:
             yield from self._bindings(gens[1:], (*reads, *more), inner)
 
     def _set(self, expr: core.SetComp, env: Env) -> Support:
-        if expr.gens[0].var.startswith(FORGED):
+        if expr.is_forged:
             forged = (m for m in env.elements(expr) if isinstance(m, Rec))
             return _collection({m: (Read(self._pools[m._name], m, forged=True),) for m in forged})
         ways: dict[Value, list[Reads]] = {}

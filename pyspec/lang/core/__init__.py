@@ -66,6 +66,7 @@ from pyspec.lang.core.expressions import (
     Value,
     With,
 )
+from pyspec.lang.core.identity import Binder
 from pyspec.lang.core.scenarios import ScenarioLine, StepPattern
 from pyspec.lang.core.statements import (
     Any,
@@ -106,6 +107,8 @@ class Var:
     timing: str | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: For "ages": the variable of the network, whose capacity this one shares.
     ages_of: str = field(default="", compare=False, repr=False, kw_only=True)
+    #: Whether `choices` ranges over those of other variables, and an `init where` keeps the combinations that fit.
+    is_dependent: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node
@@ -338,6 +341,8 @@ class Refines:
     obligations: tuple[tuple[str, Expr], ...] = ()
     #: Whether an action of OTHER has an `assert`, which is a claim of OTHER and no part of the refinement.
     has_assertions: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: For each entry of `mapping`, the locals of `steps` for its value before and after.
+    ends: tuple[tuple[Local, Local], ...] = field(default=(), compare=False, repr=False, kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -383,5 +388,5 @@ __all__ = [
     "MapLit", "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr",
     "Refines", "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar",
     "Stmt", "TupleExpr", "Union", "Value", "Var", "When", "With",
-    "Scenario", "ScenarioClaim", "ScenarioLine", "StepPattern",
+    "Binder", "Scenario", "ScenarioClaim", "ScenarioLine", "StepPattern",
 ]  # fmt: skip

@@ -6,6 +6,7 @@ from dataclasses import field
 
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import NOWHERE, Span
+from pyspec.lang.core.identity import compare_up_to_binders
 from pyspec.lang.core.types import Type
 
 Value = object  # a value of the language: see pyspec.model.data.values
@@ -46,10 +47,9 @@ class StateVar(Expr):
 
 @tree_node
 class Local(Expr):
-    """A parameter, a `let`, or a bound variable: the innermost one of this name.
+    """A parameter, a `let`, or a bound variable.
 
-    A user cannot shadow a name, but may use it again in a sibling scope. Desugaring can nest such scopes: the
-    condition for the loop `for n in {n in Node where p}` has the set below the loop's variable.
+    In the front end its name is a `Binder`. In a finished core it is a plain one, which only one binder in scope has.
     """
 
     name: str
@@ -77,6 +77,7 @@ class IfExpr(Expr):
     other: Expr
 
 
+@compare_up_to_binders(lambda node: [node.name])
 @tree_node
 class LetExpr(Expr):
     name: str
@@ -84,6 +85,7 @@ class LetExpr(Expr):
     body: Expr
 
 
+@compare_up_to_binders(lambda node: [node.var])
 @tree_node
 class Quant(Expr):
     """`all`/`exists` `var` in `domain` (a set): `body`."""
@@ -102,6 +104,7 @@ class Gen:
     domain: Expr
 
 
+@compare_up_to_binders(lambda node: [gen.var for gen in node.gens])
 @tree_node
 class SetComp(Expr):
     """`{body for gens if cond}`; later domains may use earlier variables; `cond` sees all of them."""
@@ -111,8 +114,11 @@ class SetComp(Expr):
     body: Expr
     #: Whether it only leaves out the votes that a later guard rejects anyway (`desugar/certificates.py`).
     repeats_guard: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Whether it lists the messages of one type that Byzantine nodes can send. The first generator is the sender.
+    is_forged: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
+@compare_up_to_binders(lambda node: [node.gen.var])
 @tree_node
 class SeqComp(Expr):
     """`[body for gen if cond]` over a sequence, in its order."""
@@ -122,6 +128,7 @@ class SeqComp(Expr):
     body: Expr
 
 
+@compare_up_to_binders(lambda node: [node.var])
 @tree_node
 class MapComp(Expr):
     """`{var: body for var in K}`: a total map; `var` ranges over all values of the key type."""
@@ -130,6 +137,7 @@ class MapComp(Expr):
     body: Expr
 
 
+@compare_up_to_binders(lambda node: [node.var])
 @tree_node
 class Choose(Expr):
     """`choose var in domain where cond`: the first element (in canonical order) that satisfies cond; none is an
@@ -138,8 +146,11 @@ class Choose(Expr):
     var: str
     domain: Expr
     cond: Expr | None
+    #: "min" or "max", if it stands for that function with a key. Only messages read it.
+    extreme: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
+@compare_up_to_binders(lambda node: [node.acc, node.var])
 @tree_node
 class Fold(Expr):
     """`fold acc = init, var in domain: body`: over a set in canonical order, or over a sequence in its order."""

@@ -82,8 +82,6 @@ class Any(Stmt):
     var: str
     domain: Expr
     cond: Expr | None
-    #: The name that was written, if it hid an earlier one and `var` replaces it. Only scenarios read it.
-    hides: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
 @tree_node

@@ -3,35 +3,26 @@
 Functions that read those variables are inlined, because a call always reads the current state. A recursive
 function cannot be inlined, so it gets a copy that takes the variables as further parameters.
 
-A value is put in as it is, also below binders. So the names that are free or bound in it must differ from those that
-the expression binds: callers pass literals, names from `Unfolder.fresh`, or the result of `Unfolder.rename_apart`.
+Each inlined body gets binders of its own, so none captures a name in a value or an argument.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import Node, renew_binders
 from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.walk import tabulate_reads
 
 Values = Mapping[str, c.Expr]
-#: The fields that hold the names which a node binds.
-_BINDERS: dict[type, tuple[str, ...]] = {
-    c.Quant: ("var",),
-    c.MapComp: ("var",),
-    c.Choose: ("var",),
-    c.LetExpr: ("name",),
-    c.Gen: ("var",),
-    c.Fold: ("acc", "var"),
-}
 
 
 class Unfolder:
-    """Substitutes state variables in expressions. A local `x` of an inlined function becomes `x..1`, `x..2`, ...
+    """Substitutes state variables in expressions. A local `x` of an inlined function is spelled `x..1`, `x..2`, ...
 
     The copies of recursive functions are appended to `functions`, which must therefore be the specification's list.
     """
@@ -44,54 +35,51 @@ class Unfolder:
         self._count = 0
 
     def fresh(self, name: str) -> str:
-        """A unique name based on `name`."""
+        """A new binder, spelled after `name`."""
         self._count += 1
-        return f"{name}..{self._count}"
+        return c.Binder(f"{name}..{self._count}")
 
     def expr(self, e: c.Expr, values: Values) -> c.Expr:
         """Substitute `values` for their variables in an expression. Other variables are unchanged."""
-        found = self._walk(e, values, 0) if values else e
+        found = self._walk(e, values) if values else e
         assert isinstance(found, c.Expr)
         return found
 
     def rename_apart(self, e: c.Expr, values: Values) -> c.Expr:
-        """Like `expr` for an expression without free names, but each name that it binds becomes a unique one."""
+        """Like `expr`, but the result has binders of its own."""
+        return self.expr(self._renew(e), values)
+
+    def _renew(self, node: Node) -> Node:
         self._count += 1
-        renamed: c.Expr = self._walk(e, values, self._count)
-        return renamed
+        return renew_binders(node, spell=lambda name: f"{name}..{self._count}")
 
     def inline(self, call: c.Call) -> c.Expr:
         """The body of a function that is not recursive, with its parameters bound to the arguments of a call."""
-        return self._unfold(call, {}, 0)
+        return self._unfold(call, {})
 
-    def _walk(self, node: Any, values: Values, call: int) -> Any:
-        """Substitute in a node. `call` is the number of the enclosing inlined call, or 0."""
+    def _walk(self, node: Any, values: Values) -> Any:
         if isinstance(node, tuple):
-            return tuple(self._walk(x, values, call) for x in node)
+            return tuple(self._walk(x, values) for x in node)
         if isinstance(node, c.StateVar):
             return values.get(node.name, node)
         if isinstance(node, c.Local):
-            return dataclasses.replace(node, name=f"{node.name}..{call}") if call else node
+            return node
         if isinstance(node, c.Call) and self.reading[node.name] & values.keys():
-            return self._unfold(node, values, call)
+            return self._unfold(node, values)
         if not isinstance(node, c.Expr | c.Gen):
             return node
-        changes = {f.name: self._walk(getattr(node, f.name), values, call) for f in dataclasses.fields(node)}
-        if call:
-            changes |= {name: f"{getattr(node, name)}..{call}" for name in _BINDERS.get(type(node), ())}
+        changes = {f.name: self._walk(getattr(node, f.name), values) for f in dataclasses.fields(node)}
         substituted = dataclasses.replace(node, **changes)
         return _at_key(substituted) if _is_cell_of(node, values) else substituted
 
-    def _unfold(self, node: c.Call, values: Values, call: int) -> c.Expr:
-        function = self.functions[node.name]
-        args = [self._walk(a, values, call) for a in node.args]
+    def _unfold(self, node: c.Call, values: Values) -> c.Expr:
+        args = [self._walk(a, values) for a in node.args]
         if node.name in self.recursive:
             return self.with_values(dataclasses.replace(node, args=tuple(args)), values)
-        self._count += 1
-        number = self._count
-        body: c.Expr = self._walk(function.body, values, number)
+        function = self._renew(self.functions[node.name])
+        body: c.Expr = self._walk(function.body, values)
         for (name, _), value in reversed(list(zip(function.params, args, strict=True))):
-            body = c.LetExpr(body.type, f"{name}..{number}", value, body, span=node.span)
+            body = c.LetExpr(body.type, name, value, body, span=node.span)
         return body
 
     def with_values(self, call: c.Call, values: Values) -> c.Call:
@@ -107,7 +95,9 @@ class Unfolder:
         return dataclasses.replace(call, name=name, args=(*call.args, *given.values()))
 
     def _copy(self, function: c.Function, name: str, given: Values) -> None:
-        passed = {var: c.Local(value.type, f"{var}..given", span=function.span) for var, value in given.items()}
+        passed = {
+            var: c.Local(value.type, c.Binder(f"{var}..given"), span=function.span) for var, value in given.items()
+        }
         params = (*function.params, *((local.name, local.type) for local in passed.values()))
         copy = dataclasses.replace(function, name=name, params=params, body=self.expr(function.body, passed))
         self.functions[name] = copy
@@ -129,7 +119,7 @@ def _at_key(cell: Any) -> Any:
     """
     whole, key = cell.args
     if isinstance(whole, c.MapComp) and isinstance(key, c.Local | c.Lit) and _has_every_key(whole.type):
-        return _put(whole.body, whole.var, key)
+        return _put(renew_binders(whole.body), whole.var, key)
     return cell
 
 
@@ -149,18 +139,6 @@ def _put(node: Any, name: str, value: c.Expr) -> Any:
     return dataclasses.replace(
         node, **{f.name: _put(getattr(node, f.name), name, value) for f in dataclasses.fields(node)}
     )
-
-
-def rename_bound(node: Any, names: Container[str]) -> Any:
-    """An expression that binds `x..bound` wherever it bound an `x` of these names. None of them may be free in it."""
-    if isinstance(node, tuple):
-        return tuple(rename_bound(item, names) for item in node)
-    if not isinstance(node, c.Expr | c.Gen):
-        return node
-    changes = {f.name: rename_bound(getattr(node, f.name), names) for f in dataclasses.fields(node)}
-    holders = ("name",) if isinstance(node, c.Local) else _BINDERS.get(type(node), ())
-    changes |= {holder: f"{changes[holder]}..bound" for holder in holders if changes[holder] in names}
-    return dataclasses.replace(node, **changes)
 
 
 def expand_statements(block: c.Block, expand: Callable[[c.Stmt], Iterable[c.Stmt]]) -> c.Block:

@@ -16,4 +16,5 @@ Read in this order:
 5. `forging.py`, `forging_choice.py`, `silence.py`: Byzantine nodes.
 6. `refine.py`, `abstract_steps.py`, `obligations.py`: refinement.
 7. `scenarios.py`, `scenario_steps.py`: scenarios.
+8. `spelling.py`: the final names of binders.
 """

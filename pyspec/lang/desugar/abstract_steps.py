@@ -16,6 +16,7 @@ from typing import Any
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import BINDERS, list_bound, renew_binders
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants
@@ -23,30 +24,27 @@ from pyspec.lang.desugar.completes import Completion
 from pyspec.lang.desugar.conformance import conj
 from pyspec.lang.desugar.lower import op
 
-_BINDERS = {c.Quant: "var", c.MapComp: "var", c.Choose: "var", c.LetExpr: "name", c.Gen: "var"}
-
 State = Mapping[str, c.Expr]  # abstract variable -> its value
 Locals = Mapping[str, str]  # local name in the abstract protocol -> its name in the predicate
 
 
 def bound_names(node: object) -> Locals:
     """For each field of an expression that holds a bound name, that name."""
-    fields = ("acc", "var") if isinstance(node, c.Fold) else (_BINDERS[type(node)],) if type(node) in _BINDERS else ()
+    fields, _ = BINDERS.get(type(node), ((), ()))
     return {name: getattr(node, name) for name in fields}
 
 
 class Rewrite:
     """Rewrites abstract expressions: substitutes variables, inlines functions and prefixes local names.
 
-    Assigned values are substituted under other binders. To avoid capture, all binders of an action and of the functions
-    it calls get distinct names.
+    Each copy of an expression gets binders of its own, whose spellings are numbered within one predicate.
     """
 
     def __init__(self, alias: str, functions: list[c.Function], taken: Iterable[str], budgets: Container[str]) -> None:
         self.alias = alias
         self.budgets = budgets
         self.unfolder = Unfolder(functions)
-        self.taken = frozenset(taken)
+        self.taken = frozenset(map(str, taken))
         self._used = set(self.taken)
 
     def begin(self) -> None:
@@ -54,41 +52,39 @@ class Rewrite:
         self._used = set(self.taken)
 
     def fresh(self, name: str) -> str:
-        """A fresh, prefixed name for a local of the abstract protocol."""
+        """A new binder for a local of the abstract protocol."""
         full = f"{self.alias}_{name}"
         number = 1
         while full in self._used:
             number += 1
             full = f"{self.alias}_{name}_{number}"
         self._used.add(full)
-        return full
+        return c.Binder(full)
 
     def expr(self, e: c.Expr, state: State, known: Locals) -> c.Expr:
         """Rewrite an expression in which the `known` local names are bound."""
-        inside = {name for node in descendants(e) for name in bound_names(node).values()}
-        renamed = self._walk(e, state, {**known, **{name: self.fresh(name) for name in sorted(inside)}})
+        inside = {str(name) for node in descendants(e) for name in list_bound(node)}
+        spellings = {name: self.fresh(name) for name in sorted(inside)}
+        renamed = self._walk(renew_binders(e, known, lambda name: spellings[str(name)]), state)
         assert isinstance(renamed, c.Expr)
         return renamed
 
-    def _walk(self, node: object, state: State, known: Locals) -> object:
+    def _walk(self, node: object, state: State) -> object:
         if isinstance(node, tuple):
-            return tuple(self._walk(x, state, known) for x in node)
+            return tuple(self._walk(x, state) for x in node)
         if isinstance(node, c.StateVar):
             return state[node.name]
         if isinstance(node, c.Local):
-            return dataclasses.replace(node, name=known[node.name])
+            return node
         if isinstance(node, c.Const) and node.name.startswith("budget."):
             return self._budget(node)
         if isinstance(node, c.Call):
-            return self._unfold(node, state, known)
+            return self._unfold(node, state)
         if not isinstance(node, (c.Expr, c.Gen)):
             return node
         fields = {
-            f.name: self._walk(getattr(node, f.name), state, known)
-            for f in dataclasses.fields(node)
-            if f.name != "type"
+            f.name: self._walk(getattr(node, f.name), state) for f in dataclasses.fields(node) if f.name != "type"
         }
-        fields |= {field: known[name] for field, name in bound_names(node).items()}
         # The fields are read from the node itself, so each has its type; mypy sees only a dictionary of objects.
         return dataclasses.replace(node, **fields)  # type: ignore[arg-type]
 
@@ -97,9 +93,9 @@ class Rewrite:
         name = node.name.replace(f"budget.{self.alias}.", "budget.", 1)
         return dataclasses.replace(node, name=name) if name in self.budgets else c.Lit(node.type, -1, span=node.span)
 
-    def _unfold(self, call: c.Call, state: State, known: Locals) -> c.Expr:
+    def _unfold(self, call: c.Call, state: State) -> c.Expr:
         function = self.unfolder.functions[call.name]
-        args: list[Any] = [self._walk(a, state, known) for a in call.args]
+        args: list[Any] = [self._walk(a, state) for a in call.args]
         # Inlining would not end, so the call goes to a copy that takes the mapped values.
         if call.name in self.unfolder.recursive:
             return self.unfolder.with_values(dataclasses.replace(call, args=tuple(args)), state)
@@ -131,7 +127,6 @@ class Steps:
             domains.append((known[p.name], domain))
         # `_block` follows each path, which a loop does not allow. `Completion` makes a fold of it.
         if any(isinstance(node, c.For) for node in descendants(action.body)):
-            known |= {local.name: local.name for local in self.new.values()}
             predicate = self.rewrite.expr(self.loops.leads_to(action.body, self.new, action.span), self.old, known)
         else:
             predicate = self._block(action.body, self.old, known)

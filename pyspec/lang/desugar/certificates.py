@@ -17,7 +17,6 @@ from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.walk import descendants, descendants_through_calls, locals_in, rewritten
 from pyspec.lang.desugar.lower import Lowered
-from pyspec.lang.typing.infer import FORGED
 
 #: The values of local names, in terms of the generators of the forged message.
 _Values = Mapping[str, c.Expr]
@@ -62,7 +61,7 @@ def _find_forged(domain: c.Expr) -> c.SetComp | None:
     """The forged part of `network.M`."""
     if isinstance(domain, c.Op) and domain.op == "set.union":
         forged = domain.args[-1]
-        if isinstance(forged, c.SetComp) and forged.gens[0].var.startswith(FORGED):
+        if isinstance(forged, c.SetComp) and forged.is_forged:
             return forged
     return None
 

@@ -59,7 +59,7 @@ def has_value(of: t.Type, span: Span) -> c.Expr:
     if isinstance(of, t.Range):
         return _compare("le", of.lo, of.hi, span)
     if isinstance(of, t.Sort):
-        return c.Quant(BOOL, "exists", "element", c.Domain(t.Set(of), of, span=span), TRUE, span=span)
+        return c.Quant(BOOL, "exists", c.Binder("element"), c.Domain(t.Set(of), of, span=span), TRUE, span=span)
     if isinstance(of, t.Seq) and of.capacity is not None:
         return _compare("le", 0, of.capacity, span)
     if isinstance(of, t.Map):
@@ -109,7 +109,7 @@ def fits(value: c.Expr, known: t.Type, wanted: t.Type, span: Span, depth: int = 
 
     def for_all(domain: c.Expr, test: Callable[[c.Expr], c.Expr]) -> c.Expr:
         assert isinstance(domain.type, t.Set)
-        item = c.Local(domain.type.item, f"item..of{depth}", span=span)
+        item = c.Local(domain.type.item, c.Binder(f"item..of{depth}"), span=span)
         body = test(item)
         return TRUE if body == TRUE else c.Quant(BOOL, "all", item.name, domain, body, span=span)
 

@@ -12,7 +12,6 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.binders import rename_hiding
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
@@ -39,6 +38,7 @@ from pyspec.lang.desugar.refine import mapped_values, refinement
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
 from pyspec.lang.desugar.settings import flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
+from pyspec.lang.desugar.spelling import spell_spec
 from pyspec.lang.desugar.taken import expand_taken
 from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.desugar.timers import add_timer_steps, lower_timeout
@@ -102,7 +102,7 @@ def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     check_ghosts(spec)
     if linked.imported_models:
         spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
-    return spec, names
+    return spell_spec(spec), names
 
 
 def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
@@ -217,7 +217,6 @@ def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lower
     """Lower actions, then functions and properties, which may use `enabled` on the actions."""
     out.attempt(partial(declare_time, decls, out))
     _lower_actions(decls, out)
-    out.actions[:] = map(rename_hiding, out.actions)
     out.attempt(partial(add_tick, out))
     note_actions(out)
     for name in functions:

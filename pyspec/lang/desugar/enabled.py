@@ -16,7 +16,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.action_names import declared_name, find_actions, find_role_actions
-from pyspec.lang.core.substitute import Unfolder, rename_bound
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants
@@ -202,16 +202,16 @@ def over_arguments(
     Parameters that `sig` omits range over their domains; given ones must be in theirs.
     """
     body = action.body
-    given = dict(sig.params)
-    role = names.roles.get(action.role or "")
-    node = role.decl.self_name if role is not None else ""
-    if node in given and all(p.name != node for p in action.params):
-        body = _received_by(body, node)
-        given = {f"{n}..0" if n == node else n: k for n, k in given.items()}
+    binders = {str(p.name): p.name for p in action.params}
+    given: dict[str, t.Type] = {}
+    for spelling, kind in sig.params:
+        if spelling not in binders:  # the node of a handler, which its message determines
+            binders[spelling] = c.Binder(f"{spelling}..0")
+            body = _received_by(body, names.roles[action.role or ""].node, binders[spelling])
+        given[binders[spelling]] = kind
     found = condition(body)
-    for at, p in reversed(list(enumerate(action.params))):
-        # A set may bind the name of its own or a later parameter, and all given ones are in scope in the function.
-        domain = rename_bound(p.domain, {later.name for later in action.params[at:]} & given.keys())
+    for p in reversed(action.params):
+        domain = p.domain
         if p.name not in given:
             found = c.Quant(BOOL, "exists", p.name, domain, found, span=action.span)
         elif not (isinstance(domain, c.Domain) and domain.of == p.type):
@@ -220,10 +220,10 @@ def over_arguments(
     return tuple(given.items()), found
 
 
-def _received_by(body: c.Block, node: str) -> c.Block:
+def _received_by(body: c.Block, node: str, receiver: str) -> c.Block:
     """Restrict a handler's body to one receiver, with a guard after the statement that binds the node."""
     at = next(i for i, stmt in enumerate(body) if isinstance(stmt, c.Let) and stmt.name == node)
     let = body[at]
     assert isinstance(let, c.Let)
-    ends = tuple(c.Local(let.value.type, name, span=let.span) for name in (node, f"{node}..0"))
+    ends = tuple(c.Local(let.value.type, name, span=let.span) for name in (node, receiver))
     return (*body[: at + 1], c.When(c.Op(BOOL, "eq", ends, span=let.span), span=let.span), *body[at + 1 :])

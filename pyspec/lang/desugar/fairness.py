@@ -193,12 +193,15 @@ def _find(step: s.FairStep, role: Role | None, out: Lowered) -> tuple[c.Action, 
 
 
 def parameters(action: c.Action, names: Names) -> dict[str, c.Expr]:
-    """The values that distinguish the steps of an action: its node (for a handler, the receiver) and its parameters."""
-    values: dict[str, c.Expr] = {p.name: c.Local(p.type, p.name) for p in action.params}
+    """The values that distinguish the steps of an action: its node (for a handler, the receiver) and its parameters.
+
+    The keys are the spellings, by which a user names them.
+    """
+    values: dict[str, c.Expr] = {str(p.name): c.Local(p.type, p.name) for p in action.params}
     role = names.roles.get(action.role or "")
-    if role is None or role.decl.self_name in values:
+    if role is None or any(p.name == role.node for p in action.params):
         return values
-    let = next(x for x in action.body if isinstance(x, c.Let) and x.name == role.decl.self_name)
+    let = next(x for x in action.body if isinstance(x, c.Let) and x.name == role.node)
     return {role.decl.self_name: let.value, **values}
 
 

@@ -13,7 +13,6 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.initial import in_order
 from pyspec.lang.desugar.lower import Lowered, op
@@ -73,7 +72,7 @@ def reset_fields(role: Role, out: Lowered) -> list[c.Stmt]:
     An initial value that depends on other fields is computed from their current values.
     """
     span = role.decl.span
-    node = c.Local(role.sort, role.decl.self_name, span=span)  # the name that the initial values use
+    node = c.Local(role.sort, role.node, span=span)
     stmts: list[c.Stmt] = []
     fields = [d for d in role.decl.items if isinstance(d, s.VarDecl)]
     losable = {role.fields[n.name]: d.unless for d in fields for n in d.names}
@@ -110,7 +109,7 @@ def type_switch(flaw: s.Expr, names: Names) -> c.Expr:
 def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[c.Stmt]:
     """Statements that empty the fifo channels of a crashed node, in both directions."""
     stmts: list[c.Stmt] = []
-    ends = name_apart("ends", {role.decl.self_name})
+    ends = c.Binder("ends")
     for var in out.vars:
         if var.kind != "channel":
             continue
@@ -134,14 +133,14 @@ def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[
 def crashes(role: Role, out: Lowered) -> None:
     """Add the action `crash`, which loses volatile state, and for `restart later` the action `restart`."""
     span = role.decl.span
-    node = c.Local(role.sort, role.decl.self_name, span=span)
+    node = c.Local(role.sort, role.node, span=span)
     lost = reset_fields(role, out)
     cut = _empty_channels(role, node, out, span)
     # Such a crash would change nothing but its budget.
     if not lost and not cut and not role.separate_restart:
         return
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
-    params = (c.Param(role.decl.self_name, role.sort, everyone),)
+    params = (c.Param(role.node, role.sort, everyone),)
     guards: tuple[c.Stmt, ...] = ()
     up: tuple[c.Stmt, ...] = ()
     if role.decl.byzantine:
@@ -178,9 +177,9 @@ def _pool_fault(kind: Literal["lose", "duplicate"], message: Message, out: Lower
     span = message.decl.span
     record = message.record
     held = c.StateVar(t.Bag(record), message.var, span=span)
-    msg = c.Local(record, "msg", span=span)
+    msg = c.Local(record, c.Binder("msg"), span=span)
     copy = c.BagLit(t.Bag(record), (msg,), span=span)
-    params = (c.Param("msg", record, op("bag.support", t.Set(record), span, held)),)
+    params = (c.Param(msg.name, record, op("bag.support", t.Set(record), span, held)),)
     word, budget_name = ("bag.diff", "losses") if kind == "lose" else ("bag.add", "duplications")
     body: list[c.Stmt] = list(optional(budget_name, out, span))
     if kind == "duplicate":
@@ -205,7 +204,9 @@ def _channel_faults(var: c.Var, messages: list[Message], out: Lowered, span: Spa
     """`lose` the message at the head of a channel; `disconnect` two nodes, which empties both directions."""
     assert isinstance(var.type, t.Map) and isinstance(var.type.key, t.Tuple)
     a, b = var.type.key.items
-    params = tuple(c.Param(n, k, c.Domain(t.Set(k), k, span=span)) for n, k in (("sender", a), ("receiver", b)))
+    params = tuple(
+        c.Param(c.Binder(n), k, c.Domain(t.Set(k), k, span=span)) for n, k in (("sender", a), ("receiver", b))
+    )
     ends = tuple(c.Local(p.type, p.name, span=span) for p in params)
     key = c.TupleExpr(var.type.key, ends, span=span)
     queue_type = value_type(var.type.value)
@@ -271,7 +272,7 @@ def pools(out: Lowered) -> None:
         union = t.Union(f"{a.name}To{b.name}", cases)
         span = members[0].decl.span
         whole = t.Map(t.Tuple((a, b)), t.Seq(union))
-        start = c.MapComp(whole, "ends", c.SeqLit(t.Seq(union), (), span=span), span=span)
+        start = c.MapComp(whole, c.Binder("ends"), c.SeqLit(t.Seq(union), (), span=span), span=span)
         _pool_var(c.Var(name, whole, start, kind="channel", span=span), out)
         for m in members:
             m.channel = union
@@ -288,7 +289,7 @@ def role_vars(role: Role, out: Lowered) -> None:
     span = role.decl.span
     if role.separate_restart:
         var = out.names.vars[f"{role.name}.up"]
-        start = c.MapComp(var.type, role.decl.self_name, c.Lit(BOOL, True, span=span), span=span)
+        start = c.MapComp(var.type, role.node, c.Lit(BOOL, True, span=span), span=span)
         out.vars.append(c.Var(var.name, var.type, start, kind="up", role=role.name, span=span))
     if role.decl.byzantine:
         out.vars.append(_byzantine_var(role, out, span))
@@ -305,9 +306,9 @@ def _byzantine_var(role: Role, out: Lowered, span: Span) -> c.Var:
     )
     wanted_size = op("max2", INT, span, wanted, _int(0, span))
     kind = t.Set(role.sort)
-    chosen = c.Local(kind, "chosen", span=span)
+    chosen = c.Local(kind, c.Binder("chosen"), span=span)
     everyone = c.Domain(kind, role.sort, span=span)
     subsets = op("set.subsets", t.Set(kind), span, everyone)
     cond = op("eq", BOOL, span, op("set.size", INT, span, chosen), wanted_size)
-    choices = c.SetComp(t.Set(kind), (c.Gen("chosen", subsets),), cond, chosen, span=span)
+    choices = c.SetComp(t.Set(kind), (c.Gen(chosen.name, subsets),), cond, chosen, span=span)
     return c.Var(f"{role.name}.byzantine", kind, None, choices, kind="byzantine", role=role.name, span=span)

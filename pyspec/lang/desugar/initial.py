@@ -13,7 +13,6 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, same, value_type
 from pyspec.lang.core.walk import descendants, locals_in, tabulate_reads, variables_read_by_table
@@ -34,12 +33,12 @@ def lower_field(d: s.VarDecl, role: Role, out: Lowered) -> None:
     """Lower a role's field to a map from nodes to values. Its initial value may use the node."""
     env = _scope(out)
     env.role = role
-    env.self_expr = env.bind(s.Name(role.decl.self_name, span=d.span), role.sort)
+    env.self_expr = env.bind(s.Name(role.node, span=d.span), role.sort)
     for name in d.names:
         var = out.names.vars[role.fields[name.name]]
         assert isinstance(var.type, t.Map)
         value, choices = _type_initial_value(d, var.type.value, env)
-        init = c.MapComp(var.type, role.decl.self_name, value, span=d.span) if value is not None else None
+        init = c.MapComp(var.type, role.node, value, span=d.span) if value is not None else None
         maps = _maps(var.type, role, choices, d.span) if choices is not None else None
         out.vars.append(dataclasses.replace(var, init=init, choices=maps))
 
@@ -75,11 +74,11 @@ def _choices(e: s.Expr, kind: t.Type, env: Env) -> c.Expr:
 
 def _maps(kind: t.Map, role: Role, choices: c.Expr, span: Span) -> c.Expr:
     """All maps whose values are among the choices of each node."""
-    whole = c.Local(kind, name_apart("initial", {role.decl.self_name, *locals_in(choices)}), span=span)
-    node = c.Local(role.sort, role.decl.self_name, span=span)
+    whole = c.Local(kind, c.Binder("initial"), span=span)
+    node = c.Local(role.sort, role.node, span=span)
     chosen = op("set.in", BOOL, span, op("map.at", value_type(kind.value), span, whole, node), choices)
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
-    cond = c.Quant(BOOL, "all", role.decl.self_name, everyone, chosen, span=span)
+    cond = c.Quant(BOOL, "all", role.node, everyone, chosen, span=span)
     return c.SetComp(t.Set(kind), (c.Gen(whole.name, c.Domain(t.Set(kind), kind, span=span)),), cond, whole, span=span)
 
 
@@ -136,7 +135,7 @@ def _settle_variable(
     needed = _list_needed_choices(constant, gens)
     now = c.StateVar(value_type(var.type), var.name, span=var.span)
     if var.choices is not None:
-        name = f"{var.name}..0"
+        name = c.Binder(f"{var.name}..0")
         chosen = c.Local(value_type(var.type), name, span=var.span)
         gens.append(c.Gen(name, constant))
         values[var.name] = chosen
@@ -146,14 +145,17 @@ def _settle_variable(
         # keeps those that fit the choice that was made.
         out.init_where.append(op("set.in", BOOL, var.span, now, written))
         several = c.SetComp(t.Set(chosen.type), (*needed, gens[-1]), None, chosen, span=var.span)
-        return dataclasses.replace(var, choices=several)
+        return dataclasses.replace(var, choices=several, is_dependent=True)
     # A later variable reads this value below its own binders, and every field of a role binds the same `self`.
     values[var.name] = unfolder.rename_apart(written, values)
     if not needed:
         return dataclasses.replace(var, init=constant)
     out.init_where.append(op("eq", BOOL, var.span, now, written))
     return dataclasses.replace(
-        var, init=None, choices=c.SetComp(t.Set(constant.type), needed, None, constant, span=var.span)
+        var,
+        init=None,
+        choices=c.SetComp(t.Set(constant.type), needed, None, constant, span=var.span),
+        is_dependent=True,
     )
 
 

@@ -10,8 +10,8 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import yield_spellings
 from pyspec.lang.core.typeops import BOOL, INT, value_type
-from pyspec.lang.core.walk import descendants
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
@@ -111,9 +111,9 @@ def lower_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[c.Para
 
 
 def _bind_param(name: s.Name, kind: t.Type, over: c.Expr, env: Env) -> c.Param:
-    env.bind(name, kind)
-    env.present |= narrowing.of_element(name.name, over)
-    return c.Param(name.name, kind, over)
+    local = env.bind(name, kind)
+    env.present |= narrowing.of_element(local.name, over)
+    return c.Param(local.name, kind, over)
 
 
 def role_env(role: Role | None, names: Names) -> tuple[Env, tuple[c.Param, ...]]:
@@ -123,9 +123,9 @@ def role_env(role: Role | None, names: Names) -> tuple[Env, tuple[c.Param, ...]]
         return env, ()
     env.role = role
     span = role.decl.span
-    env.self_expr = env.bind(s.Name(role.decl.self_name, span=span), role.sort)
+    env.self_expr = env.bind(s.Name(role.node, span=span), role.sort)
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
-    return env, (c.Param(role.decl.self_name, role.sort, everyone),)
+    return env, (c.Param(role.node, role.sort, everyone),)
 
 
 def node_guards(role: Role | None, env: Env, span: Span) -> list[c.Stmt]:
@@ -177,47 +177,21 @@ def choose_name(name: str, role: Role | None, out: Lowered, span: Span, numbered
 def lower_handler(d: s.HandlerDecl, role: Role | None, out: Lowered) -> None:
     """Lower `on M(...)` to an action with the message as a parameter."""
     doc, body = suite_doc(d.body)
-    params, stmts = _lower_receipt(d, body, role, out.names, set())
-    # The names that a fifo handler makes up show in traces, so they change only if the user's own would capture them.
-    if captured := _list_rebound(params, stmts):
-        params, stmts = _lower_receipt(d, body, role, out.names, captured)
+    env = Env(out.names, role=role)
+    message = find_message(d.message.name, env, d.message.span)
+    receive = _receive_from_queue if message.network == "fifo" else _receive_from_pool
+    params, stmts = receive(d, role, env)
+    stmts += block(body, env)
     name = choose_name(f"on_{d.message.name}", role, out, d.span, numbered=True)
     handler = c.Action(
         name, params, tuple(stmts), "handler", role.name if role else None, d.message.name, d.fair, doc, span=d.span
     )
-    out.actions.append(handler)
-
-
-def _lower_receipt(
-    d: s.HandlerDecl, body: s.Suite, role: Role | None, names: Names, reserved: set[str]
-) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
-    """The parameters and all statements of a handler. No name that is made up for it is one of the `reserved`."""
-    env = Env(names, used=set(reserved))
-    env.role = role
-    message = find_message(d.message.name, env, d.message.span)
-    receive = _receive_from_queue if message.network == "fifo" else _receive_from_pool
-    params, stmts = receive(d, role, env)
-    return params, [*stmts, *block(body, env)]
-
-
-def _list_rebound(params: tuple[c.Param, ...], stmts: list[c.Stmt]) -> set[str]:
-    """The names of a handler's parameters and outermost `let`s to which a later statement gives another value."""
-    bound = {param.name for param in params}
-    rebound = set()
-    for stmt in stmts:
-        for node in descendants(stmt):
-            if isinstance(node, c.Let) and node.value != c.Local(node.value.type, node.name):
-                rebound |= bound & {node.name}
-            elif isinstance(node, c.Any | c.For):
-                rebound |= bound & {node.var}
-        if isinstance(stmt, c.Let):
-            bound.add(stmt.name)
-    return rebound - {"_"}
+    out.actions.append(yield_spellings(handler))
 
 
 def _bind_self(role: Role, env: Env, span: Span) -> None:
     """Bind the role's node (`self`) in the scope of a handler."""
-    env.self_expr = env.bind(s.Name(role.decl.self_name, span=span), role.sort)
+    env.self_expr = env.bind(s.Name(role.node, span=span), role.sort)
 
 
 def _receive_from_pool(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[tuple[c.Param, ...], list[c.Stmt]]:
@@ -235,10 +209,10 @@ def _receive_from_pool(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[t
         _check_receiver(message.decl.to, role, d, env)
         _bind_self(role, env, span)
         if message.decl.to is not None:
-            stmts.append(c.Let(role.decl.self_name, c.Field(role.sort, msg, "to", span=span), span=span))
+            stmts.append(c.Let(role.node, c.Field(role.sort, msg, "to", span=span), span=span))
         else:
-            params.append(c.Param(role.decl.self_name, role.sort, c.Domain(t.Set(role.sort), role.sort, span=span)))
-    params.append(c.Param(alias, record, over))
+            params.append(c.Param(role.node, role.sort, c.Domain(t.Set(role.sort), role.sort, span=span)))
+    params.append(c.Param(msg.name, record, over))
     stmts += node_guards(role, env, span)
     values = tuple((n, c.Field(value_type(k), msg, n, span=span)) for n, k in record.fields)
     stmts += _bind_message(d, message.payload, dict(values), env)
@@ -293,7 +267,7 @@ def _receive_from_queue(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[
         _check_receiver(message.decl.to, role, d, env)
         _bind_self(role, env, span)
         to: c.Expr = env.self_expr or env.bind(s.Name("_"), role.sort)
-        to_name = role.decl.self_name
+        to_name = role.node
     else:
         to_name = env.fresh("receiver")
         to = c.Local(ends["to"], to_name, span=span)
@@ -319,8 +293,8 @@ def _receive_from_queue(d: s.HandlerDecl, role: Role | None, env: Env) -> tuple[
     values |= {"from": sender, "to": to}
     if d.alias:
         whole = c.RecordExpr(message.record, tuple(values[n] for n, _ in message.record.fields), span=span)
-        env.bind(s.Name(d.alias, span=span), message.record)
-        stmts.append(c.Let(d.alias, whole, span=span))
+        alias = env.bind(s.Name(d.alias, span=span), message.record)
+        stmts.append(c.Let(alias.name, whole, span=span))
     return params, stmts + _bind_message(d, message.payload, values, env)
 
 
@@ -334,7 +308,7 @@ def lower_function(name: str, out: Lowered) -> None:
     result = sig.result or body.type
     sig.result = result
     doc, _ = suite_doc(sig.decl.body)
-    out.functions.append(c.Function(name, sig.params, result, body, doc, span=sig.decl.span))
+    out.functions.append(c.Function(name, sig.bound, result, body, doc, span=sig.decl.span))
 
 
 def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
@@ -369,9 +343,7 @@ def check_premises(d: s.PropertyDecl, decls: tuple[s.Decl, ...]) -> None:
 def bound_params(decls: tuple[s.ParamDecl, ...], env: Env) -> tuple[tuple[str, t.Type], ...]:
     """Bind the universally quantified parameters of a property."""
     params = param_types(decls, env.names)
-    for name, kind in params:
-        env.bind(s.Name(name, span=decls[0].span), value_type(kind))
-    return params
+    return tuple((env.bind(s.Name(name, span=decls[0].span), value_type(kind)).name, kind) for name, kind in params)
 
 
 def lower_deadlock(d: s.DeadlockDecl, out: Lowered) -> None:

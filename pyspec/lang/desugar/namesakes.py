@@ -37,7 +37,7 @@ def convert(value: c.Expr, wanted: t.Type, span: Span, depth: int = 0) -> c.Expr
     """The value of `wanted` that is written like this one. A member that `wanted` lacks is an evaluation error."""
     if same(value.type, wanted):
         return value
-    whole = c.Local(value.type, f"whole..at{depth}", span=span)
+    whole = c.Local(value.type, c.Binder(f"whole..at{depth}"), span=span)
     converted = _convert_parts(whole, value_type(wanted), span, depth + 1)
     return c.LetExpr(converted.type, whole.name, value, converted, span=span)
 
@@ -55,7 +55,7 @@ def _convert_parts(whole: c.Local, wanted: t.Type, span: Span, depth: int) -> c.
         items = (c.Proj(value_type(kind), whole, at, span=span) for at, kind in enumerate(known.items))
         return c.TupleExpr(wanted, tuple(convert(x, wanted.items[x.index], span, depth) for x in items), span=span)
     if isinstance(known, t.Map) and isinstance(wanted, t.Map):
-        key = c.Local(value_type(wanted.key), f"part..at{depth}", span=span)
+        key = c.Local(value_type(wanted.key), c.Binder(f"part..at{depth}"), span=span)
         held = op("map.at", value_type(known.value), span, whole, convert(key, known.key, span, depth))
         return c.MapComp(wanted, key.name, convert(held, wanted.value, span, depth), span=span)
     (item_type,) = inner_types(known)
@@ -64,7 +64,7 @@ def _convert_parts(whole: c.Local, wanted: t.Type, span: Span, depth: int) -> c.
         absent = op("eq", BOOL, span, whole, c.Lit(known, None, span=span))
         present = convert(op("unwrap", value_type(item_type), span, whole), wanted_item, span, depth)
         return c.IfExpr(wanted, absent, c.Lit(wanted, None, span=span), op("some", wanted, span, present), span=span)
-    item = c.Local(value_type(item_type), f"part..at{depth}", span=span)
+    item = c.Local(value_type(item_type), c.Binder(f"part..at{depth}"), span=span)
     each = c.Gen(item.name, whole)
     body = convert(item, wanted_item, span, depth)
     if isinstance(known, t.Seq):

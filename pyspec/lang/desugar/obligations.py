@@ -120,7 +120,7 @@ def _list_unshared_choices(abstract: Abstract, below: Lowered) -> Iterator[Oblig
     functions = {function.name: function for function in below.functions}
     for var in below.vars:
         if var.ghost and var.choices is not None and not variables_read(var.choices, functions):
-            some = c.Quant(BOOL, "exists", "initial..", var.choices, TRUE, span=span)
+            some = c.Quant(BOOL, "exists", c.Binder("initial.."), var.choices, TRUE, span=span)
             yield f"{abstract.own_name(var.name)} has an initial value", some
 
 
@@ -168,7 +168,7 @@ def _list_quorum_promises(abstract: Abstract, below: Lowered) -> Iterator[Obliga
             yield f"any two quorums of {name} intersect", _intersect(system, span)
         if quorum.kind == "majority" and not quorum.assumed and not quorum.listed:
             majorities.append((name, system))
-            yield f"{name} has a quorum", c.Quant(BOOL, "exists", "quorum", system, TRUE, span=span)
+            yield f"{name} has a quorum", c.Quant(BOOL, "exists", c.Binder("quorum"), system, TRUE, span=span)
         for var in below.vars:
             if quorum.kind == "byzantine" and var.kind == "byzantine" and t.Set(var.type) == system.type:
                 faulty = c.StateVar(var.type, var.name, span=span)
@@ -185,11 +185,13 @@ def _list_majority_promises(systems: list[tuple[str, c.Expr]], counted: bool, sp
         if counted and isinstance(sort := _node_type(system), t.Sort):
             nodes = _quorum(system, "nodes")
             quorum = _quorum(system, "quorum")
-            covered = c.Quant(BOOL, "exists", "quorum", system, op("set.subset", BOOL, span, quorum, nodes), span=span)
+            covered = c.Quant(
+                BOOL, "exists", quorum.name, system, op("set.subset", BOOL, span, quorum, nodes), span=span
+            )
             agree = op("eq", BOOL, span, op("set.majority", BOOL, span, nodes), covered)
             every = op("set.subsets", system.type, span, c.Domain(t.Set(sort), sort, span=span))
             text = f"a set contains a quorum of {name} exactly if it is a majority"
-            yield text, c.Quant(BOOL, "all", "nodes", every, agree, span=span)
+            yield text, c.Quant(BOOL, "all", nodes.name, every, agree, span=span)
 
 
 def _node_type(system: c.Expr) -> t.Type:
@@ -198,7 +200,7 @@ def _node_type(system: c.Expr) -> t.Type:
 
 
 def _quorum(system: c.Expr, name: str) -> c.Local:
-    return c.Local(t.Set(_node_type(system)), name, span=system.span)
+    return c.Local(t.Set(_node_type(system)), c.Binder(name), span=system.span)
 
 
 def _intersect(system: c.Expr, span: Span) -> c.Expr:
@@ -206,15 +208,20 @@ def _intersect(system: c.Expr, span: Span) -> c.Expr:
     if not isinstance(_node_type(system), t.Sort):
         return pairs
     # Majorities intersect. Testing for them first spares a search the pairs, of which 13 nodes have 16 million.
-    is_majority = op("set.majority", BOOL, span, _quorum(system, "quorum"))
-    return op("or", BOOL, span, c.Quant(BOOL, "all", "quorum", system, is_majority, span=span), pairs)
+    quorum = _quorum(system, "quorum")
+    is_majority = op("set.majority", BOOL, span, quorum)
+    return op("or", BOOL, span, c.Quant(BOOL, "all", quorum.name, system, is_majority, span=span), pairs)
 
 
 def _share_a_node(system: c.Expr, faulty: c.Expr | None, span: Span) -> c.Expr:
     """Whether any two quorums have a node in common that is not in `faulty`."""
-    node = c.Local(_node_type(system), "node", span=span)
-    tests = [op("set.in", BOOL, span, node, _quorum(system, "other"))]
+    node = c.Local(_node_type(system), c.Binder("node"), span=span)
+    quorum = _quorum(system, "quorum")
+    other = _quorum(system, "other")
+    tests = [op("set.in", BOOL, span, node, other)]
     if faulty is not None:
         tests.append(op("not", BOOL, span, op("set.in", BOOL, span, node, faulty)))
-    common = c.Quant(BOOL, "exists", "node", _quorum(system, "quorum"), conj(tests, span), span=span)
-    return c.Quant(BOOL, "all", "quorum", system, c.Quant(BOOL, "all", "other", system, common, span=span), span=span)
+    common = c.Quant(BOOL, "exists", node.name, quorum, conj(tests, span), span=span)
+    return c.Quant(
+        BOOL, "all", quorum.name, system, c.Quant(BOOL, "all", other.name, system, common, span=span), span=span
+    )

@@ -18,12 +18,13 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import list_bound, name_apart
 from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
 from pyspec.lang.core.walk import descendants, expressions, variables_written
-from pyspec.lang.desugar.abstract_steps import Rewrite, Steps, bound_names
+from pyspec.lang.desugar.abstract_steps import Rewrite, Steps
 from pyspec.lang.desugar.completes import TRUE, Completion
 from pyspec.lang.desugar.conformance import conj, fits
 from pyspec.lang.desugar.delays import forget_ages
@@ -183,9 +184,9 @@ def _same_message(one: t.Type, other: t.Type) -> bool:
 def _resent(pool: c.Expr, message: t.Type, kind: t.Set, span: Span) -> c.Expr:
     """Convert a set of this protocol's messages to the abstract protocol's message type."""
     assert isinstance(kind.item, t.Record)
-    each = c.Local(message, "msg", span=span)
+    each = c.Local(message, c.Binder("msg"), span=span)
     fields = tuple(c.Field(value_type(of), each, name, span=span) for name, of in kind.item.fields)
-    return c.SetComp(kind, (c.Gen("msg", pool),), None, c.RecordExpr(kind.item, fields, span=span), span=span)
+    return c.SetComp(kind, (c.Gen(each.name, pool),), None, c.RecordExpr(kind.item, fields, span=span), span=span)
 
 
 def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Property], c.Refines]:
@@ -201,9 +202,10 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     below.names.types |= {n: m.record for n, m in below.names.messages.items() if n not in out.names.messages}
     _faults(a, below, out)
     prepare_assumptions(a, below, out)
-    before = {n: c.Local(m.type, f"{_plain(n)}_before", span=span) for n, m in mapping.items()}
-    after = {n: c.Local(m.type, f"{_plain(n)}_after", span=span) for n, m in mapping.items()}
-    taken = {name for m in mapping.values() for node in descendants(m) for name in bound_names(node).values()}
+    stems = _spell_variables(mapping)
+    before = {n: c.Local(m.type, c.Binder(f"{stems[n]}_before"), span=span) for n, m in mapping.items()}
+    after = {n: c.Local(m.type, c.Binder(f"{stems[n]}_after"), span=span) for n, m in mapping.items()}
+    taken = {name for m in mapping.values() for node in descendants(m) for name in list_bound(node)}
     taken |= {x.name for x in (*before.values(), *after.values())}
     rewrite = Rewrite(a.alias, below.functions, taken, out.names.consts)
     # The abstract protocol's budgets are not mapped. It always has one fault left, so its budgets restrict no step.
@@ -230,7 +232,10 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     prop = c.Property("refines", f"refines_{a.alias}", body, start, span=span, counted_as_sent=relied_on)
     temporal = claim_assumptions(a, below, out, mapping, mapped)
     asserts = any(isinstance(node, c.Assert) for node in descendants(tuple(below.actions)))
-    refines = c.Refines(a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts)
+    ends = tuple(zip(before.values(), after.values(), strict=True))
+    refines = c.Refines(
+        a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts, ends=ends
+    )
     return [prop, *private, *temporal], refines
 
 
@@ -306,8 +311,12 @@ def _may_crash(role: Role, a: Abstract, below: Lowered) -> bool:
     return mentions_crashes(role.name, below.names.vars.values(), budgets)
 
 
-def _plain(name: str) -> str:
-    return name.replace(".", "_")
+def _spell_variables(mapping: Mapping[str, c.Expr]) -> dict[str, str]:
+    """A distinct spelling without dots for each abstract variable. `Refines.steps` has no binder to tell them apart."""
+    stems: dict[str, str] = {}
+    for name in mapping:
+        stems[name] = name_apart(name.replace(".", "_"), stems.values())
+    return stems
 
 
 def _initial(below: Lowered, seen: Callable[[c.Expr], c.Expr], mapping: dict[str, c.Expr], span: Span) -> c.Expr:

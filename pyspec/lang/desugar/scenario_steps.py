@@ -104,9 +104,7 @@ def _match(call: s.CallExpr, node: c.Expr | None, env: Env, action: c.Action) ->
 def _list_choices(node: object) -> dict[str, None]:
     """The names that an `any` at or below a node chooses."""
     choices = (part for part in descendants(node) if isinstance(part, c.Any))
-    return dict.fromkeys(
-        choice.hides or choice.var for choice in choices if isinstance(choice.domain.type, t.Set | t.Seq)
-    )
+    return dict.fromkeys(str(choice.var) for choice in choices if isinstance(choice.domain.type, t.Set | t.Seq))
 
 
 def _find_choice(name: str, block: c.Block, span: Span, path: BodyPlace = ()) -> list[_Site | BodyPlace]:
@@ -135,7 +133,7 @@ def _refuse_ambiguous(name: str, span: Span) -> SpecError:
 
 def _list_values(action: c.Action, names: Names) -> tuple[list[str], dict[str, _Site]]:
     """The names of the arguments by position, and the parameters and fields that an argument can name."""
-    domains = {param.name: param.domain for param in action.params}
+    domains = {str(param.name): param.domain for param in action.params}
     declared = {
         name: _Site((0,), value, domains.get(name) or _list_all(value.type))
         for name, value in parameters(action, names).items()

@@ -84,8 +84,8 @@ def _type_condition(written: s.Expr, out: Lowered) -> c.Expr:
     env = Env(out.names)
     taken = {*out.names.places, *out.names.elements}
     named = {p.name: p.body for p in out.properties if p.kind in _OF_ONE_STATE and p.name not in taken}
-    used = {name: body for name, body in named.items() if name in _list_names(written)}
-    env.locals |= {name: (BOOL, c.Local(BOOL, name, span=written.span)) for name in used}
+    used = {c.Binder(name): body for name, body in named.items() if name in _list_names(written)}
+    env.locals |= {str(name): (BOOL, c.Local(BOOL, name, span=written.span)) for name in used}
     cond = boolean(written, env, "a condition")
     for name in sorted(used.keys() & locals_in(cond)):
         cond = c.LetExpr(BOOL, name, used[name], cond, span=cond.span)

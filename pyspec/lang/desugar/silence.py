@@ -237,7 +237,7 @@ class _Silence:
 
     def _is_own_node(self, sender: c.Expr, action: c.Action) -> bool:
         role = self.out.names.roles.get(action.role or "")
-        return role is not None and sender == c.Local(role.sort, role.decl.self_name)
+        return role is not None and sender == c.Local(role.sort, role.node)
 
     # ------------------------------------------------------------------------------------------------ fairness
 

@@ -29,7 +29,9 @@ def expand_taken(out: Lowered) -> None:
     actions = {action.name: action for action in out.actions}
     for name, sig in forms.items():
         action = actions[sig.name]
-        following = {v.name: c.Local(value_type(v.type), f"{v.name}..next", span=action.span) for v in out.vars}
+        following = {
+            v.name: c.Local(value_type(v.type), c.Binder(f"{v.name}..next"), span=action.span) for v in out.vars
+        }
         params, body = over_arguments(sig, action, out.names, partial(_arrives, completion, following, action.span))
         params += tuple((local.name, local.type) for local in following.values())
         out.functions.append(c.Function(name, params, BOOL, body, f"Whether {sig.name} is taken.", span=action.span))

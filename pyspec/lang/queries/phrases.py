@@ -11,6 +11,7 @@ from pyspec.base.source import Source, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.desugar.elaborate import elaborated
 from pyspec.lang.modules.link import link, read
 from pyspec.lang.text.lexer import lex
@@ -74,7 +75,8 @@ def phrase(
         node = c.Local(known.names.roles[role].sort, own)
         env.role, env.self_expr = known.names.roles[role], node
         env.locals[own] = env.locals["self"] = (node.type, node)
-    return infer(tree, env) if want is None else check(tree, env, want)
+    typed = infer(tree, env) if want is None else check(tree, env, want)
+    return spell_binders(typed, {name: name for name in env.locals})
 
 
 def type_phrase(text: str, at: Span, known: Vocabulary) -> t.Type:

@@ -99,7 +99,7 @@ class _Forger:
                 fields.append(self._choose_field(f"{FORGED}{name}", of, plain, signed))
         body = c.RecordExpr(message.record, tuple(fields), span=self._span)
         # Signed parts come last, so that `desugar/certificates.py` can restrict them by the other fields.
-        return c.SetComp(t.Set(message.record), (*plain, *signed), None, body, span=self._span)
+        return c.SetComp(t.Set(message.record), (*plain, *signed), None, body, span=self._span, is_forged=True)
 
     def list_tests(self, value: c.Expr, kinds: list[Message]) -> list[c.Expr]:
         tests: list[c.Expr] = []

@@ -124,7 +124,7 @@ def function_env(sig: FunctionSig, names: Names) -> Env:
     env = Env(names)
     if sig.role is not None:
         env.role = names.roles[sig.role]
-    for name, type_ in sig.params:
+    for name, type_ in sig.bound:
         local = env.bind(s.Name(name, span=sig.decl.span), value_type(type_))
         if sig.role is not None and env.self_expr is None:
             env.self_expr = local

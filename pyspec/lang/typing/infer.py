@@ -35,7 +35,7 @@ class Start(c.Expr):
     init: s.Expr
 
 
-#: The name prefix of the variables that range over the fields of forged messages.
+#: Begins the spellings of the variables that range over the fields of forged messages.
 FORGED = "forged_"
 
 
@@ -145,10 +145,6 @@ def _lifts(item: t.Type, want: t.Type) -> bool:
     return isinstance(want, t.Option) and same(item, want.item)
 
 
-#: The bound variable of a lifted collection. It is a reserved word, so it cannot shadow a user's name.
-_ELEMENT = "of"
-
-
 def lift_items(x: c.Expr, item: t.Type) -> c.Expr:
     """Lift a collection of T to a collection of T?."""
     if same(x.type.item, item):  # type: ignore[attr-defined]
@@ -159,8 +155,8 @@ def lift_items(x: c.Expr, item: t.Type) -> c.Expr:
         return type(x)(kind(item), tuple(coerce(i, item, i.span) for i in x.items), span=x.span)
     if not isinstance(x.type, (t.Set, t.Seq)):
         return coerce(x, type(x.type)(item), x.span)  # type: ignore[call-arg]
-    gen = c.Gen(_ELEMENT, x)
-    some = coerce(c.Local(x.type.item, _ELEMENT, span=x.span), item, x.span)
+    gen = c.Gen(c.Binder("of"), x)
+    some = coerce(c.Local(x.type.item, gen.var, span=x.span), item, x.span)
     if isinstance(x.type, t.Seq):
         return c.SeqComp(t.Seq(item), gen, None, some, span=x.span)
     return c.SetComp(t.Set(item), (gen,), None, some, span=x.span)
@@ -193,7 +189,7 @@ def in_transit(e: s.Expr, x: c.Expr) -> bool:
     """
     if not isinstance(x, c.Op) or isinstance(e, s.CallExpr):
         return False
-    forged = isinstance(x.args[-1], c.SetComp) and x.args[-1].gens[0].var.startswith(f"{FORGED}from")
+    forged = isinstance(x.args[-1], c.SetComp) and x.args[-1].is_forged
     if x.op == "set.union" and forged and in_transit(e, x.args[0]):
         why = "a Byzantine node can send any number of copies of a message, so this bag has no definite size"
         raise error("E0427", why, e.span, "`{m for m in network.M}` has each message once")

@@ -35,9 +35,8 @@ def convert_keys(value: c.Expr, want: t.Type, span: Span, depth: int = 0) -> c.E
     have = value.type
     if not differ_in_keys(have, want):
         return value
-    # No user can write these names. They are not in scope in `value`, so nested conversions may use them again.
-    whole = c.Local(have, f"whole..{depth}", span=span)
-    name = f"part..{depth}"
+    whole = c.Local(have, c.Binder(f"whole..{depth}"), span=span)
+    name = c.Binder(f"part..{depth}")
     kind = value_type(want)
 
     def convert(part: c.Expr, of: t.Type) -> c.Expr:
@@ -77,9 +76,9 @@ def _refuse_other_keys(have: t.Map, want: t.Map, span: Span) -> None:
 
 def _with_no_key_lost(converted: c.Expr, have: t.Map, depth: int, span: Span) -> c.Expr:
     """The converted map, after looking up in it every key of the original."""
-    result = c.Local(converted.type, f"converted..{depth}", span=span)
-    key = c.Local(value_type(have.key), f"original..{depth}", span=span)
+    result = c.Local(converted.type, c.Binder(f"converted..{depth}"), span=span)
+    key = c.Local(value_type(have.key), c.Binder(f"original..{depth}"), span=span)
     entry = at(result, key, span)
     lookups = c.MapComp(t.Map(have.key, entry.type), key.name, entry, span=span)
-    checked = c.LetExpr(result.type, f"checked..{depth}", lookups, result, span=span)
+    checked = c.LetExpr(result.type, c.Binder(f"checked..{depth}"), lookups, result, span=span)
     return c.LetExpr(result.type, result.name, converted, checked, span=span)

@@ -119,8 +119,9 @@ def _first_best(name: str, items: c.Expr, key: Key, env: Env, span: Span) -> c.E
 
     def chosen(best: c.Expr) -> c.Expr:
         if scalar:
-            return c.Choose(one.type, one.name, items, op("eq", BOOL, span, mine, best), span=span)
+            return c.Choose(one.type, one.name, items, op("eq", BOOL, span, mine, best), span=span, extreme=name)
         good = env.evaluated_once((mine, theirs), lambda a, b: _at_least_as_good(name, a, b, span), span)
-        return c.Choose(one.type, one.name, items, c.Quant(BOOL, "all", other.name, items, good, span=span), span=span)
+        is_best = c.Quant(BOOL, "all", other.name, items, good, span=span)
+        return c.Choose(one.type, one.name, items, is_best, span=span, extreme=name)
 
     return env.evaluated_once((op(f"set.{name}", measure.type, span, measures),), chosen, span)

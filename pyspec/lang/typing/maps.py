@@ -7,6 +7,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.map_keys import key_text, key_texts
 from pyspec.lang.core.typeops import BOOL, article, same, value_type
 from pyspec.lang.core.walk import descendants
@@ -109,7 +110,7 @@ def _whole_type(domains: list[c.Expr]) -> t.Type | None:
             and over.op == "range"
             and not any(isinstance(x, _VARYING) for x in descendants(over))
         ):
-            parts.append(t.Range(*over.args))
+            parts.append(t.Range(*spell_binders(over.args)))
         else:
             return None
     return parts[0] if len(parts) == 1 else t.Tuple(tuple(parts))

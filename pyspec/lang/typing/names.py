@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -39,6 +40,11 @@ class FunctionSig:
     decl: s.DefDecl
     role: str | None = None
 
+    @cached_property
+    def bound(self) -> tuple[tuple[str, t.Type], ...]:
+        """The parameters as the body knows them. `params` has their spellings, by which a call names them."""
+        return tuple((c.Binder(name), kind) for name, kind in self.params)
+
 
 @dataclass
 class Role:
@@ -51,6 +57,11 @@ class Role:
     functions: dict[str, str] = field(default_factory=dict)
     procedures: dict[str, s.ProcedureDecl] = field(default_factory=dict)
     separate_restart: bool = False
+
+    @cached_property
+    def node(self) -> str:
+        """The binder of `self`. Actions and initial values share it, since a crash evaluates those again."""
+        return c.Binder(self.decl.self_name)
 
 
 @dataclass
@@ -199,12 +210,12 @@ class Env:
     step: bool = False  # primes are allowed
     constant: bool = False  # state variables are not allowed
     why_constant: str = ""
-    used: set[str] = field(default_factory=set)  # the names that `fresh` gave out anywhere in this body
+    used: set[str] = field(default_factory=set)  # the spellings that `fresh` gave out anywhere in this body
     inlining: frozenset[str] = frozenset()
-    renaming: bool = False  # inside an inlined procedure: local names get fresh names
+    renaming: bool = False  # inside an inlined procedure: local names get unused spellings
     present: frozenset[c.Expr] = frozenset()  # options that are known not to be none: see narrowing.py
     narrowing: bool = False  # those are typed as their values
-    written: set[str] = field(default_factory=set)  # the names that the user bound anywhere in this body
+    written: set[str] = field(default_factory=set)  # the spellings that the user bound anywhere in this body
 
     def child(self) -> Env:
         """A copy of this scope that can be extended."""
@@ -218,15 +229,19 @@ class Env:
         return replace(self, present=self.present | present) if present else self
 
     def bind(self, name: s.Name, type_: t.Type) -> c.Local:
-        """Introduce a local name.
+        """Introduce a local name. It gets a new binder, unless it is one.
 
         Raises SpecError if it shadows another name.
         """
+        binder = name.name
+        name = replace(name, name=str(binder))
         if name.name != "_":
             self.refuse_hiding(name)
-        shown = self.fresh(name.name) if self.renaming else name.name
-        self.written.add(shown)  # a binder that is generated later may come to stand inside this one's scope
-        local = c.Local(type_, shown, span=name.span)
+        if not isinstance(binder, c.Binder):
+            is_numbered = self.renaming or binder in self.locals  # only `_` can be there already
+            binder = self.fresh(binder) if is_numbered else c.Binder(binder)
+        self.written.add(str(binder))
+        local = c.Local(type_, binder, span=name.span)
         self.locals[name.name] = (type_, local)
         return local
 
@@ -244,16 +259,16 @@ class Env:
             raise SpecError([Diagnostic("E0204", message, name.span, "choose another name", notes=note)])
 
     def fresh(self, name: str) -> str:
-        """An unused local name based on `name`."""
-        candidate, number = name, 1
+        """A new binder, whose spelling is based on `name` and tells it from the others for a reader."""
+        candidate, number = str(name), 1
         while any(candidate in names for names in (self.locals, self.used, self.written, self.names.places)):
             number += 1
             candidate = f"{name}_{number}"
         self.used.add(candidate)
-        return candidate
+        return c.Binder(candidate)
 
     def temporary(self, purpose: str) -> str:
-        """An unused local name that no user can write, for a binder that has the user's expressions in its scope."""
+        """A new binder that explanations leave out."""
         return self.fresh(f"{purpose}..")
 
     def evaluated_once(self, operands: tuple[c.Expr, ...], build: Callable[..., c.Expr], span: Span) -> c.Expr:

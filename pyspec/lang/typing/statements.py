@@ -109,7 +109,7 @@ def _match(stmt: s.MatchStmt, env: Env) -> list[c.Stmt]:
     item = infer(stmt.item, env)
     out: list[c.Stmt] = []
     if not isinstance(item, (c.Local, c.StateVar)):
-        list(match_pattern(item, stmt, env))  # binds the names of the patterns, so that the next one avoids them
+        list(match_pattern(item, stmt, env))  # so that the patterns keep their spellings
         name = env.fresh("matched")
         out.append(c.Let(name, item, span=stmt.span))
         item = c.Local(item.type, name, span=stmt.item.span)

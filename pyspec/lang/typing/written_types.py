@@ -7,6 +7,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.typeops import BOOL, INT, article
 from pyspec.lang.text.habits import TYPES
 from pyspec.lang.text.messages import closest
@@ -22,7 +23,7 @@ def constant_env(names: Names, why: str) -> Env:
 
 
 def resolve_type(e: s.Expr, names: Names) -> t.Type:
-    """Interpret an expression as a type.
+    """Interpret an expression as a type. No pass enters types, so the binders in it get their final names.
 
     Raises SpecError if it is not one.
     """
@@ -37,7 +38,7 @@ def resolve_type(e: s.Expr, names: Names) -> t.Type:
         return t.Tuple(tuple(resolve_type(i, names) for i in e.items))
     if isinstance(e, s.Binary) and e.op == "..":
         env = constant_env(names, "the bounds of a range")
-        return t.Range(check(e.left, env, INT, "a bound"), check(e.right, env, INT, "a bound"))
+        return t.Range(*(spell_binders(check(end, env, INT, "a bound")) for end in (e.left, e.right)))
     if isinstance(e, s.Index) and isinstance(e.item, s.Name):
         return _container(e, e.item.name, names)
     dotted = dotted_name(e)
@@ -79,7 +80,7 @@ def _container(e: s.Index, name: str, names: Names) -> t.Type:
     item = resolve_type(e.keys[0], names)
     capacity: c.Expr | None = None
     if len(e.keys) == 2:
-        capacity = check(e.keys[1], constant_env(names, "a capacity"), INT, "the capacity")
+        capacity = spell_binders(check(e.keys[1], constant_env(names, "a capacity"), INT, "the capacity"))
     if len(e.keys) > 2:
         raise error(
             "E0329",

@@ -13,7 +13,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Source, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.binders import rename_hiding
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.walk import bodies, descendants, variables_written
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
 from pyspec.model.data.domains import LISTABLE, cardinality, describe
@@ -182,7 +182,7 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     constants = _evaluate_constants(make)
     actions, switched_off = _fold_actions(make)
     if make.has_wider_scopes:
-        actions = tuple(map(rename_hiding, actions))
+        actions = tuple(map(spell_binders, actions))
     folded = _fold(make, actions)
     for prop in make.spec.properties:
         for _, of in prop.params:

@@ -22,7 +22,7 @@ def plan_initial(spec: core.Spec) -> tuple[tuple[core.Var, ...], tuple[core.Expr
     planned: list[core.Var] = []
     conditions = list(spec.init_where)
     for var in spec.vars:
-        if not _is_dependent(var):
+        if not var.is_dependent:
             planned.append(var)
             continue
         own = next((cond for cond in reversed(conditions) if _constrains(cond, var)), None)
@@ -36,11 +36,6 @@ def plan_initial(spec: core.Spec) -> tuple[tuple[core.Var, ...], tuple[core.Expr
     if any(cond.span == var.span for cond in conditions for var in spec.vars):  # a dependency in another form
         return spec.vars, spec.init_where
     return tuple(planned), tuple(conditions)
-
-
-def _is_dependent(var: core.Var) -> bool:
-    """Whether the choices range over those of other variables, whose names no specification can write."""
-    return isinstance(var.choices, core.SetComp) and var.choices.gens[0].var.endswith("..0")
 
 
 def _constrains(cond: core.Expr, var: core.Var) -> bool:

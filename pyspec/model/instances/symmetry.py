@@ -88,8 +88,8 @@ def _depends_on_positions(domain: core.Expr, name: str) -> bool:
 
 def _explain_order(node: object, name: str) -> str | None:
     if isinstance(node, core.Choose) and _depends_on_positions(node.domain, name):
-        if node.var.startswith(("min..", "max..")):  # see pyspec.lang.typing.lexicographic
-            return f"`{node.var[:3]}` at {node.span} breaks ties by the order of its elements"
+        if node.extreme:
+            return f"`{node.extreme}` at {node.span} breaks ties by the order of its elements"
         return f"`choose` at {node.span} depends on the order of its elements"
     if isinstance(node, core.Fold) and _depends_on_positions(node.domain, name) and not commutes(node):
         return f"`fold` at {node.span} may depend on the order of its elements"

@@ -8,7 +8,6 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import messages_in
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.certificates import find_subsets
-from pyspec.lang.typing.infer import FORGED
 from pyspec.model.data.operators import MAX_SUBSETS_OF
 
 
@@ -16,7 +15,7 @@ def advise_on_certificate(spec: core.Spec, span: Span) -> str | None:
     """The hint for too many subsets at a place; None unless they are the values of a field of a forged message."""
     for owner in (*spec.actions, *spec.functions, *spec.properties):
         for node in descendants(owner):
-            if isinstance(node, core.SetComp) and node.span == span and node.gens[0].var.startswith(FORGED):
+            if isinstance(node, core.SetComp) and node.span == span and node.is_forged:
                 is_fault = isinstance(owner, core.Action) and owner.kind == "fault"
                 if hint := _advise(node, is_fault):
                     return hint

@@ -36,9 +36,8 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
         else:
             lines.append(f"    {short}: {show(old[name], expr.type)} -> {show(new[name], expr.type)}")
     scope = Scope(before.state, after.state, before.functions)
-    for name in old:
-        plain = name.replace(".", "_")
-        scope = scope.bind(**{f"{plain}_before": old[name], f"{plain}_after": new[name]})
+    for name, (first, second) in zip(old, refines.ends, strict=True):
+        scope = scope.bind(**{first.name: old[name], second.name: new[name]})
     nearest = [(*_nearest(expr, scope, ()), action) for action, expr in refines.steps]
     if not nearest:
         return [*lines, f"{refines.other} has no actions"]
@@ -47,8 +46,7 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
         f"{name.removeprefix(refines.other + '_')} = {value}" for name, value in bound if ".." not in name
     )
     head = f"nearest action of {refines.other}: {action}({given})"
-    for name, expr in refines.mapping:
-        result = core.Local(expr.type, f"{name.replace('.', '_')}_after")
+    for (name, expr), (_, result) in zip(refines.mapping, refines.ends, strict=True):
         if isinstance(wrong, core.Op) and wrong.op == "eq" and wrong.args[0] == result:
             value = show(evaluate(wrong.args[1], inner), expr.type)
             return [*lines, f"{head}, which gives", f"    {_short(refines, name)} = {value}"]
