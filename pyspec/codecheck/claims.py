@@ -33,6 +33,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
     claims = [
         *_judge_specification(adapter, totals, is_replay),
         *_judge_methods(adapter, totals),
+        *_judge_work(totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
         *_judge_leftovers(totals),
     ]
@@ -42,6 +43,18 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         tuple(f"the flaw {flaw} is tolerated" for flaw in flaws),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
+
+
+def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str]:
+    """Returns the properties of which the runs say nothing, each with the reason."""
+    checker = adapter.checker
+    if checker is None:
+        return {}
+    reasons = {}
+    for name in checker.evaluated:
+        if inferred := checker.messages_read[name]:
+            reasons[name] = f"it reads {', '.join(inferred)}, and messages are only inferred; assert it in `check`"
+    return reasons | checker.unevaluated
 
 
 def name_files(files: list[str]) -> str:
@@ -58,7 +71,8 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> I
     checker = adapter.checker
     if checker is None:
         return
-    names = ["refinement", *checker.evaluated]
+    unchecked = list_unchecked_properties(adapter, totals)
+    names = ["refinement", *(name for name in checker.evaluated if name not in unchecked)]
     if totals.undecided:
         yield from (SkippedClaim(name, f"undecided in {plural(totals.undecided, 'run')}") for name in names)
     elif not totals.changes:
@@ -71,7 +85,12 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> I
             yield SkippedClaim(claim, "such runs are judged by exceptions, deadlocks and assertions", excused=True)
         unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
         yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
-    yield from (SkippedClaim(name, reason, excused=True) for name, reason in checker.unevaluated.items())
+    yield from (SkippedClaim(name, reason, excused=True) for name, reason in unchecked.items())
+
+
+def _judge_work(totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    if reason := totals.reach.work.explain_idleness(has_changed=totals.changes > 0):
+        yield SkippedClaim("requests", reason, is_replay)
 
 
 def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:

@@ -8,6 +8,8 @@ import re
 import sys
 import traceback
 
+from pyspec.base.source import Span
+from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.tracing import SourceLine, is_program
 from pyspec.sim import ProgramError, Step
 
@@ -29,6 +31,7 @@ MISUSE = re.compile(
     r" (changed( size)?|mutated) during iteration$|^release unlocked lock$|^cannot \w+ (on )?un-acquired "
 )
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
+MOST_FRAMES = 6
 BREAKS = ("connection reset", "connection timed out", "link down")
 REFUSALS = ("connection refused", "port unreachable")
 
@@ -91,8 +94,19 @@ def find_frames(text: str) -> list[SourceLine]:
     return [SourceLine(file, int(line), name) for file, line, name in FRAME.findall(text) if is_program(file)]
 
 
+def locate_exception(text: str) -> Span | None:
+    """Returns the last line of the user's code in a printed traceback, or else that of a library."""
+    frames = find_frames(text)
+    own = [frame for frame in frames if is_user_code(frame.file)] or frames
+    return Span(own[-1].file, own[-1].line, 1) if own else None
+
+
 def describe(problem: BaseException, text: str) -> tuple[str, ...]:
     """Returns an exception, and the last frames of its traceback."""
     lines = "".join(traceback.format_exception_only(problem)).strip()[:2000].splitlines()
-    frames = find_frames(text)[-6:]
+    frames = find_frames(text)
+    own = [frame for frame in frames[:-MOST_FRAMES] if is_user_code(frame.file)]
+    frames = frames[-MOST_FRAMES:]
+    if not any(is_user_code(frame.file) for frame in frames):
+        frames = own[-2:] + frames
     return (*lines, *(f"  {frame.file}:{frame.line} in {frame.function}: {frame.text.strip()}" for frame in frames))

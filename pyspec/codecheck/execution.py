@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.exceptions import (
     breaks_connection,
@@ -25,14 +24,16 @@ from pyspec.codecheck.exceptions import (
     is_bug_of_job,
     is_expected,
     is_standard,
+    locate_exception,
     refuses_connection,
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
-from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
 from pyspec.codecheck.unawaited import noting_unawaited
 from pyspec.codecheck.views import View, copied, direction
+from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation, Outcome
 from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
 
@@ -78,6 +79,7 @@ class Run:
         self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
         self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
         self.transcript = Transcript()
+        self.work = WorkDone()
         self.failure: Failure | None = None
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.outcome: Outcome | None = None
@@ -273,22 +275,32 @@ class Run:
         return self._instance.start(host)
 
     def _client(self, seed: int, program: Any) -> None:
+        self.work.calls += 1
         try:
             result = self._instance.client(program, Random(seed))
+        except SystemExit:
+            self.work.served += 1
+            raise
         except Exception as problem:  # noqa: BLE001 - the user's code
             self._client_raised(problem)
             return
         if inspect.iscoroutine(result):
             task = asyncio.ensure_future(self._await_client(result))
             task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
+        else:
+            self.work.served += 1
 
     async def _await_client(self, call: Awaitable[Any]) -> None:
         try:
             await call
         except Exception as problem:  # noqa: BLE001 - the user's code
             self._client_raised(problem)
+        else:
+            self.work.served += 1
 
     def _client_raised(self, problem: Exception) -> None:
+        self.work.errors[type(problem).__name__] += 1
+        self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
         if is_bug(problem, self.adapter.ignore):
             raise problem
         if not is_expected(problem, self.adapter.ignore):
@@ -416,9 +428,7 @@ class Run:
         if is_expected(problem, self.adapter.ignore):
             return
         text = format_frames(problem)
-        frames = find_frames(text)
-        own = [frame for frame in frames if is_user_code(frame.file)] or frames
-        place = Span(own[-1].file, own[-1].line, 1) if own else self.adapter.place
+        place = locate_exception(text) or self.adapter.place
         self.tolerated[f"{type(problem).__name__} {LOGGED}", place] += 1
         # A program that catches an exception itself has handled it, and a handler may refuse a request by raising one.
         if is_bug(problem, self.adapter.ignore) and left_the_users_code(problem) and not self._is_released_form:
@@ -453,6 +463,8 @@ class Run:
         if is_expected(problem, self.adapter.ignore):
             if raised.in_start:
                 self._tolerate("a node did not start: it raised", problem, raised.traceback)
+            elif raised.ends_lasting_thread and not isinstance(problem, self.adapter.ignore):
+                self._tolerate("a thread that `start` began has ended: it raised", problem, raised.traceback)
             return False
         if isinstance(problem, AssertionError | Deadlock) or raised.in_start:
             return True
@@ -477,8 +489,7 @@ class Run:
         return raised.is_held and (raised.time > self._unread_until or not is_standard(raised.exception))
 
     def _tolerate(self, what: str, problem: BaseException, text: str) -> None:
-        frames = find_frames(text)
-        place = Span(frames[-1].file, frames[-1].line, 1) if frames else self.adapter.place
+        place = locate_exception(text) or self.adapter.place
         self.tolerated[f"{what} {type(problem).__name__}", place] += 1
 
 

@@ -12,13 +12,14 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
-from pyspec.codecheck.claims import DISK_FAULTS, find_scope, name_files
+from pyspec.codecheck.claims import DISK_FAULTS, find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import SourceLine
 from pyspec.inference import Observation
+from pyspec.sim.program_files import is_program_file
 
 MOST_LINES = 40
 CORRUPTIONS = 12
@@ -91,7 +92,7 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         reason=(*failure.reason, *lost_writes(run, step.index), *(torn_step(run, failure.index) if rejected else ())),
         schedule=run.failing_schedule(failure),
         original_events=original_events,
-        code=() if failure.in_finish else _code(run.lines[step.index]),
+        code=() if failure.in_finish else _code(run.lines[step.index], failure),
         chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
         flaws=tuple(checker.explaining_flaws(run.compared, failure.index)) if checker and rejected else (),
         settings=tuple(checker.explaining_settings(run.compared, failure.index)) if checker and rejected else (),
@@ -99,12 +100,17 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
     )
 
 
-def _code(lines: list[SourceLine]) -> tuple[CodeLine, ...]:
+def _code(lines: list[SourceLine], failure: Failure) -> tuple[CodeLine, ...]:
     """Each line once. If there are too many, those of installed packages go first, then the earliest."""
     distinct = list(dict.fromkeys(lines))
-    own = [line for line in distinct if is_user_code(line.file)]
-    if len(distinct) > MOST_LINES and 2 * len(own) >= len(distinct):
-        distinct = own
+    if len(distinct) > MOST_LINES:
+        kept = [line for line in distinct if is_user_code(line.file)][-MOST_LINES:]
+        # A package may be the program, so its lines fill the room that is left. A traceback has the telling ones.
+        has_traceback = any(f"{line.file}:{line.line} " in text for line in kept for text in failure.reason)
+        if not has_traceback and 2 * len(kept) < len(distinct):
+            installed = [line for line in distinct if not is_user_code(line.file) and is_program_file(line.file)]
+            kept += installed[::-1][: MOST_LINES - len(kept)]
+        distinct = [line for line in distinct if line in kept] or distinct
     return tuple(CodeLine(line.file, line.line, line.function, line.text) for line in distinct[-MOST_LINES:])
 
 
@@ -151,7 +157,7 @@ def findings(
         never_taken=tuple(name for name in checker.actions if name not in totals.actions) if checker else (),
         goals=tuple(sorted(totals.goals)),
         hidden=tuple(checker.hidden) if checker else (),
-        not_evaluated=tuple(checker.unevaluated) if checker else (),
+        not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
         counterexample=found,
         scope=scope,

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.work import WorkDone
 
 
 @dataclass
@@ -21,6 +22,7 @@ class Reach:
     uncompared: int = 0  # steps that followed a late stall
     has_processes: bool = False  # whether any node is a process
     leftovers: set[str] = field(default_factory=set)  # variables of modules and classes that runs have changed
+    work: WorkDone = field(default_factory=WorkDone)
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -37,6 +39,13 @@ class Reach:
             has_threads=sim.has_threads,
             uncompared=uncompared,
             has_processes=bool(run.transcript.languages),
+            work=replace(
+                run.work,
+                deliveries=sum(step.kind == "message" or bool(step.causes) for step in run.steps),
+                timers=sum(step.kind == "timer" for step in run.steps),
+                refused={address for address, is_taken in sim.listened.items() if not is_taken},
+                reached={address for address, is_taken in sim.listened.items() if is_taken},
+            ),
         )
 
     def add(self, other: Reach) -> None:
@@ -50,3 +59,4 @@ class Reach:
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
         self.leftovers |= other.leftovers
+        self.work.add(other.work)

@@ -44,6 +44,8 @@ ACTIONS = MappingProxyType(
         ),
     }
 )
+#: The actions that keep no request from being served.
+HARMLESS = frozenset({"client", "splitting", "coalescing", "preemption"})
 #: The action that ends each lasting fault.
 ENDED_BY = MappingProxyType(
     {"hold": "release", "cut": "heal", "pause": "resume", "kill": "restart", "power_loss": "restart"}

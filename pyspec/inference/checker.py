@@ -153,6 +153,14 @@ class Checker:
             | dict.fromkeys(of_all_runs, "only `pyspec check` decides liveness and refinement")
         )
 
+    @property
+    def messages_read(self) -> dict[str, list[str]]:
+        """The types of message that each property reads."""
+        return {
+            predicate.name: [info.type.name for info in self.spec.messages if info.var in predicate.reads]
+            for predicate in self._models.monitor({}).predicates
+        }
+
     # ------------------------------------------------------------------------------------------------- checks
 
     def snapshot(self, node: str, view: object) -> View | None:

@@ -54,6 +54,8 @@ class Fiber:
         self.priority_round = -1
         self.is_waiting = True
         self.is_done = False
+        self.is_lasting = False  #: it began before `start` returned, so it is probably meant to last
+        self.has_failed = False
         self.is_traced = False
         self.has_new_tracers = False
         self.is_plain = False  #: it is inside a plain `start` or `client`, which may run an event loop of its own

@@ -235,7 +235,11 @@ class Incarnation(Node):
             with outside():
                 text = "".join(traceback.format_exception(problem))
             step, time = at or (self.step_index, self.machine.scheduler.now)
-            self._run.errors.append(ProgramError(step, time, self.name, problem, text, in_start, origin, is_held))
+            fiber = self.threads.current
+            ends_thread = fiber is not None and fiber.is_lasting and fiber.has_failed
+            self._run.errors.append(
+                ProgramError(step, time, self.name, problem, text, in_start, origin, is_held, ends_thread)
+            )
             self._recorded.append(problem)
 
     def _watch_failed_tasks(self) -> None:

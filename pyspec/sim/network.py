@@ -68,6 +68,13 @@ class Network:
         self._seed = seed
         self._usual_latency = conditions.delay[1]
         self._links: dict[tuple[Machine, Machine], Link] = {}
+        #: For each node and port to which a connection or a datagram came: whether a socket ever took one.
+        self.listened: dict[tuple[str, int], bool] = {}
+
+    def note_arrival(self, link: Link, port: int, is_taken: bool) -> None:
+        """Record that a connection or a datagram has come to a port."""
+        address = (link.target.name, port)
+        self.listened[address] = is_taken or self.listened.get(address, False)
 
     def link(self, source: Machine, target: Machine) -> Link:
         """Return the link from one node to another."""

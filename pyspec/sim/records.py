@@ -68,6 +68,7 @@ class ProgramError(NamedTuple):
     in_start: bool  #: `start` itself raised it, so the node has no program
     origin: Origin | None = None
     is_held: bool = False  #: the program still held the task or future, and might have asked for its result later
+    ends_lasting_thread: bool = False  #: it ended a thread that began before `start` returned
 
 
 class Deadlock(Exception):

@@ -162,6 +162,11 @@ class Simulation:
         return sum((machine.effects for machine in self._machines.values()), Counter())
 
     @property
+    def listened(self) -> dict[str, bool]:
+        """For each "node:port" to which a connection or a datagram came, whether a socket ever took one."""
+        return {f"{node}:{port}": is_taken for (node, port), is_taken in self._network.listened.items()}
+
+    @property
     def out_of_reach(self) -> dict[str, str]:
         """The files that no fault of the disk can reach, with the reason. Complete after the `with` block."""
         files = dict.fromkeys(sorted(self._elsewhere.read_back), "outside me.folder")

@@ -454,6 +454,7 @@ class DatagramSocket(Socket):
         link = packet.channel.link
         data, source, port = packet.data
         receiver = link.target.process and link.target.process.ports.get((self.kind, port))
+        self.network.note_arrival(link, port, bool(receiver))
         if receiver and (receiver.remote is None or receiver.remote[1] == source[1]):
             receiver.inbox.append(packet)
             receiver._wake("message", link.source.name, data)

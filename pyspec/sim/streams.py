@@ -322,6 +322,7 @@ class StreamSocket(Socket):
         listener = process and process.ports.get((self.kind, self.remote[1]))
         if self._closed or self.error == errno.ETIMEDOUT:
             return
+        self.network.note_arrival(link, self.remote[1], bool(listener and listener._backlog is not None))
         if process is None or not listener or listener._backlog is None:
             self.network.send(Packet(Channel(back), self._receive_reset, None, ()))
             return

@@ -86,6 +86,7 @@ def _start(threads: Threads, thread: Any) -> None:
     thread._sim_threads = threads
     thread._sim_fiber = threads.spawn(partial(_run, threads, thread), thread)
     thread._sim_fiber.origin = calling_line()
+    thread._sim_fiber.is_lasting = not threads.process.started
     synchronize(threads, sys._getframe(2))
 
 
@@ -102,6 +103,7 @@ def _run(threads: Threads, thread: Any) -> None:
     except BaseException as problem:  # noqa: BLE001 - reported in `errors`
         # A hook that only logs must not hide a bug, so the exception counts even if the program has one.
         if not isinstance(problem, SystemExit):
+            threads.me.has_failed = True
             threads.process.record_error(problem)
         call_exception_hook(threads.process, thread, problem)
 

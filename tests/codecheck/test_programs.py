@@ -82,7 +82,7 @@ def test_a_refused_client_call_is_a_warning():
         raise Refused
 
     result = checked(gossip({"spread": spread, "resends": False, "finish": lambda self, nodes: None}))
-    assert result.verdict == "passed"
+    assert [claim.claim for claim in result.scope.unexcused] == ["requests"] and result.counterexample is None
     assert [(one.code, line_of(one)) for one in result.warnings] == [("W0872", "raise Refused")]
 
 
