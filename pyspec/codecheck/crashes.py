@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import linecache
+import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from pyspec.codecheck.durability import find_early_sends
+from pyspec.codecheck.excerpts import excerpt_message
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import Event
 from pyspec.inference import Observation
 from pyspec.inference.patterns import Pattern, text
+from pyspec.sim import Step
 
 MOST_POWER_LOSSES, MOST_LINES = 3, 6
 
@@ -22,18 +28,62 @@ def lost_writes(run: Run, last: int) -> Iterator[str]:
             yield f"  and {len(lost) - MOST_LINES:,} more"
 
 
+def describe_early_send(run: Run, last: int) -> Iterator[str]:
+    """If the last crash up to a step took something that was not on disk when a message left, yields lines on it."""
+    crash = next((step for step in reversed(run.steps[: last + 1]) if step.kind == "crash"), None)
+    if crash is None or (kill := _find_kill(run, crash)) is None:
+        return
+    whole = _run_without(run, kill, crash)
+    end = crash.index + (kill.arguments[1] is not None)
+    began = max((step.index for step in run.steps[:end] if (step.node, step.kind) == (crash.node, "start")), default=0)
+    lost = set()
+    if run.adapter.checker is not None:
+        before = next(_stable(run, crash.node, reversed(whole.observations[:end])), {})
+        saved = next(_stable(run, crash.node, run.observations[crash.index :]), {})
+        lost = {name for name, value in saved.items() if before.get(name, value) != value}
+    for send in reversed(list(find_early_sends(whole))):
+        step = send.step
+        if step.node != crash.node or not began < step.index < end or send.transmission.data is None:
+            continue
+        number = whole.sim.transmissions[step.index].index(send.transmission)
+        has_left = number < len(run.sim.transmissions.get(step.index, ()))
+        is_harmed = step.index == crash.index or bool(run.sim.losses.get(crash.index))
+        if has_left and (send.variables & lost or (run.adapter.checker is None and is_harmed)):
+            what = f"the change of {', '.join(sorted(send.variables & lost))}" if lost else "its last write"
+            receiver = send.transmission.receiver
+            yield f"{step.node} sent this to {receiver} at {step.time:.3f} s, before {what} was on disk:"
+            yield from (f"  {line}" for line in excerpt_message(_open(send.transmission.data), None, ()))
+            for file, line in send.transmission.lines:
+                yield f"  {os.path.basename(file)}:{line}: {linecache.getline(file, line).strip()}"
+            return
+
+
+def _open(data: object) -> object:
+    try:
+        return data() if callable(data) else data
+    except Exception:  # noqa: BLE001 - its class may be of a package that only the node had loaded
+        return "a message"
+
+
+def _find_kill(run: Run, crash: Step) -> Event | None:
+    for before, event in run.applied[::-1]:
+        if before <= crash.index and event.action in ("kill", "power_loss") and event.arguments[0] == crash.node:
+            return event
+    return None
+
+
+def _run_without(run: Run, kill: Event, crash: Step) -> Run:
+    events = tuple(event for event in run.schedule.events if event != kill)
+    return Run(run.adapter, replace(run.schedule, events=events).up_to(crash.time)).execute()
+
+
 def torn_step(run: Run, index: int) -> Iterator[str]:
     """If a crash inside a step saved only part of its change, yields lines on that and on what the user can do."""
     step = run.steps[index]
-    kills = [
-        event
-        for before, event in run.applied
-        if before <= index and event.action in ("kill", "power_loss") and event.arguments[0] == step.node
-    ]
-    if step.kind != "crash" or not kills or kills[-1].arguments[1] is None:
+    kill = _find_kill(run, step)
+    if step.kind != "crash" or kill is None or kill.arguments[1] is None:
         return
-    events = tuple(event for event in run.schedule.events if event != kills[-1])
-    whole = Run(run.adapter, replace(run.schedule, events=events).up_to(step.time)).execute()
+    whole = _run_without(run, kill, step)
     earlier = list(_stable(run, step.node, run.observations[:index]))
     after, saved = (next(_stable(run, step.node, one.observations[index:]), None) for one in (whole, run))
     if not earlier or after is None or saved is None or saved in (after, *earlier):

@@ -36,6 +36,7 @@ from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation, Outcome
 from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
+from pyspec.sim.records import DiskMark
 
 INSTANT = 1e-7  # of the time scale: far less than any latency
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
@@ -75,6 +76,7 @@ class Run:
         self.signatures: list[Signature | None] = []  # None if the step neither sent nor changed anything
         self.changes: list[View | None] = []  # the changed variables with their new values
         self.observations: list[Observation] = []
+        self.disk_marks: list[DiskMark] = []
         self.lines: list[list[SourceLine]] = []  # with a tracer only
         self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
         self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
@@ -99,6 +101,7 @@ class Run:
             unpreempted=adapter.own_code,
             sqlite_rollback="sqlite_rollback" in adapter.faults,
         )
+        self.sim.record_transmissions()
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
@@ -166,7 +169,13 @@ class Run:
 
     def failing_schedule(self, failure: Failure) -> Schedule:
         """Returns the schedule up to the failure."""
-        end = self.failing_step(failure).time + INSTANT * self.schedule.timescale / 2
+        end = self.failing_step(failure).time
+        if failure.kind in ("rejected", "violated", "unknown"):
+            # What a node did just before its crash is judged by the view with which it comes back.
+            for last in {step.node: step for step in self.steps[: failure.index]}.values():
+                if last.kind == "crash" and last.sent_to:
+                    end = max(end, self.failing_step(replace(failure, index=last.index)).time)
+        end += INSTANT * self.schedule.timescale / 2
         in_finish = self.settles and failure.index == len(self.steps) - 1
         return self.schedule if in_finish or failure.is_late or end > self.schedule.until else self.schedule.up_to(end)
 
@@ -321,6 +330,7 @@ class Run:
             signature = Signature(self.adapter.roles[node], step.kind, ())
         self.steps.append(step)
         self.changes.append(change)
+        self.disk_marks.append(self.sim.mark_disk(node))
         self.signatures.append(signature)
         self.observations.append(Observation(node, view, step.kind, step.causes, bool(step.sent_to)))
         if self._logged:

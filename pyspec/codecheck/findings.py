@@ -13,7 +13,7 @@ from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
 from pyspec.codecheck.claims import DISK_FAULTS, find_scope, list_unchecked_properties, name_files
-from pyspec.codecheck.crashes import lost_writes, torn_step
+from pyspec.codecheck.crashes import describe_early_send, lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
@@ -89,7 +89,12 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         node=step.node,
         time=step.time,
         step=step.index,
-        reason=(*failure.reason, *lost_writes(run, step.index), *(torn_step(run, failure.index) if rejected else ())),
+        reason=(
+            *failure.reason,
+            *describe_early_send(run, step.index),
+            *lost_writes(run, step.index),
+            *(torn_step(run, failure.index) if rejected else ()),
+        ),
         schedule=run.failing_schedule(failure),
         original_events=original_events,
         code=() if failure.in_finish else _code(run.lines[step.index], failure),

@@ -45,9 +45,13 @@ class Waiting:
 
 
 class Nemesis:
-    """Takes over a run at the time `start`; before that, the run follows its schedule."""
+    """Takes over a run at the time `start`; before that, the run follows its schedule.
 
-    def __init__(self, run: Run, seed: int, start: float) -> None:
+    It injects at most `budget` faults. With none, it only ends those of the schedule, and makes client calls.
+    """
+
+    def __init__(self, run: Run, seed: int, start: float, budget: float = math.inf) -> None:
+        self.budget = budget
         self.run, self.start, self.random = run, start, Random(seed)
         self.nodes, self.faults, self.scale = run.adapter.nodes, run.adapter.faults, run.schedule.timescale
         random = self.random
@@ -208,7 +212,7 @@ class Nemesis:
 
     def _has_room(self) -> bool:
         active = len(set(self.active.values()) - self.background) or self.run.sim.now < self.reserved
-        return self.added < MOST_EVENTS and active < self.most_faults
+        return self.added < MOST_EVENTS and self.injections < self.budget and active < self.most_faults
 
     # The faults. Each gets a node, and the receivers of the step that triggered it.
 

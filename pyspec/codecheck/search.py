@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import math
 from collections import Counter, deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 
@@ -13,11 +14,12 @@ from pyspec.base.source import Span
 from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
+from pyspec.codecheck.durability import Suspicions, aim_crashes
 from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.reach import Reach
-from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.tracing import Tracer
 
@@ -27,6 +29,7 @@ LAG = 32
 TRACED = 24  # one run in so many records its lines, which takes three times as long
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
+AFTERMATH = 6  # time scales after an aimed crash; the node is down for at most five
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
 
@@ -39,6 +42,8 @@ class Plan:
     schedule: Schedule
     start: float
     seed: int  # of the new faults
+    budget: float = math.inf  # the most new faults
+    is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
 
 
 @dataclass(frozen=True)
@@ -55,6 +60,7 @@ class Trial:
     goals: frozenset[str]
     tolerated: Counter[tuple[str, Span]]
     reach: Reach
+    crashes: dict[Hashable, Event]  # that would test its suspicious sends
 
     @classmethod
     def of(cls, run: Run) -> Trial:
@@ -70,6 +76,7 @@ class Trial:
             goals=frozenset(run.outcome.goals if run.outcome else ()),
             tolerated=run.tolerated,
             reach=Reach.of(run),
+            crashes=aim_crashes(run),
         )
 
 
@@ -124,10 +131,10 @@ def prepared(cls: type) -> Adapter:
 def attempt(cls: type, plan: Plan) -> Trial:
     """Carries out a plan. Raises SpecError."""
     adapter = prepared(cls)
-    is_traced = plan.number % TRACED == 1 and adapter.has_lines
+    is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
     run = Run(adapter, plan.schedule, Tracer() if is_traced else None)
-    run.execute(Nemesis(run, plan.seed, plan.start).attach)
-    is_repeated = plan.number < 2 or plan.number % REPEATED == 0
+    run.execute(Nemesis(run, plan.seed, plan.start, plan.budget).attach)
+    is_repeated = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
     if is_repeated:
         determinism.require_repeatable(run)
     trial = Trial.of(run.check(effort=EFFORT))
@@ -150,9 +157,11 @@ def search(
     """
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial]]] = deque()
+    suspicions = Suspicions()
+    numbers = itertools.count()
     while True:
         while len(pending) < LAG:
-            plan = _plan(totals.runs + len(pending), random, corpus, timescales)
+            plan = _plan(next(numbers), random, corpus, timescales)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
         trial = result()
@@ -166,6 +175,13 @@ def search(
         totals.features = len(corpus.hits)
         if totals.failed is not None or not go_on(totals):
             return totals
+        # An aimed run goes before those that are planned already. It leads to no other, so at most half are aimed.
+        if not plan.is_aimed:
+            suspicions.add(trial.schedule, trial.crashes, plan.start)
+            if (prefix := suspicions.pop()) is not None:
+                schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
+                aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
+                pending.appendleft((aimed, start(aimed)))
 
 
 def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float]) -> Plan:

@@ -19,6 +19,7 @@ from itertools import pairwise
 from random import Random
 from typing import Literal, NamedTuple
 
+from pyspec.sim.records import DiskMark
 from pyspec.sim.scheduler import Scheduler
 
 WRITEBACK_SECONDS = 60.0  #: changes older than this are durable without a sync
@@ -90,11 +91,19 @@ class Disk:
         self.has_databases = False
         self.has_unobserved_writers = False
         self.is_written = False  #: whether a program has changed anything
+        self.operations = 0  #: those at which a kill can fall
+        self._unsynced: set[File] = set()
         self.clock: Callable[[], float] = float  #: the machine's wall clock
         self._journal: deque[Naming] = deque()
         self._scheduler, self._seed, self._sector = scheduler, seed, sector
         self._namings = self._losses = 0
         self._modelled = True
+
+    def mark(self) -> DiskMark:
+        """Return how far the writes have come."""
+        if self._unsynced:
+            self._unsynced = {file for file in self._unsynced if file.changes}
+        return DiskMark(self.operations, not self._unsynced and not self._journal)
 
     def find(self, path: str) -> File | None:
         """Return the regular file at a path. One that was made unobserved is recorded as durable."""
@@ -111,6 +120,7 @@ class Disk:
         file.times = Times(file.times.accessed if file.times else now, now, now)
         if file.modelled:
             file.changes.append(Change(self._scheduler.now, offset, data))
+            self._unsynced.add(file)
             self._write_back(file)
 
     def name(
@@ -126,6 +136,8 @@ class Disk:
         self.is_written = True
         self._stamp_naming(kind, path, file, source)
         old = self.files.pop(path, None)
+        if old is not None:
+            self._unsynced.discard(old)
         journal.append(Naming(self._namings, now, kind, path, source, None if kind == "create" else old))
         if file is not None:
             self.files.pop(source, None)

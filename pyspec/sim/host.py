@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Any, NoReturn
 
 from pyspec.sim.loop import Loop
-from pyspec.sim.network import Network, Packet, note_sending
+from pyspec.sim.network import Network, Packet
 from pyspec.sim.packages import PrivatePackages
 from pyspec.sim.process import Machine, Process
 from pyspec.sim.records import Kind, SimulationError
@@ -123,7 +123,9 @@ class Host:
         if node.dead:
             return False
         network, target = node.network, node.machines[to]
-        link, causes = network.link(node.machine, target), note_sending(node, target)
+        link = network.link(node.machine, target)
+        copier = _copier(message)
+        causes = network.note_sending(node, target, copier)
         if link.is_cut or not isinstance(target.process, Node):
             if link.is_cut:
                 target.effects["partition"] += 1
@@ -131,9 +133,9 @@ class Host:
                 network.scheduler.add(node.machine.time, node.machine, node.change_link, (to, False))
             return False
         if network.conditions.unreliable_messages:
-            network.send_datagram(link, _receive_at_any_incarnation, _copier(message), causes)
+            network.send_datagram(link, _receive_at_any_incarnation, copier, causes)
         else:
-            network.send(Packet(link.messages, target.process.receive, _copier(message), causes))
+            network.send(Packet(link.messages, target.process.receive, copier, causes))
         return True
 
     def every(self, seconds: float, function: Callable[[], object]) -> None:

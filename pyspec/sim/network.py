@@ -10,10 +10,12 @@ from typing import Any
 
 from pyspec.sim.addresses import Directory
 from pyspec.sim.process import Machine, Process
-from pyspec.sim.records import Conditions
+from pyspec.sim.program_files import calling_line
+from pyspec.sim.records import Conditions, Transmission
 from pyspec.sim.scheduler import Event, Scheduler
 
 _REORDERING = 10  #: a reordered or duplicated datagram is late by up to so many times the greatest latency
+_CALLERS = 3  #: most programs send through a helper or two, so one line does not tell their sends apart
 _INNER_DELAY = (2e-5, 1e-4)
 
 
@@ -53,13 +55,6 @@ class Packet:
         self.has_arrived = False
 
 
-def note_sending(process: Process, target: Machine) -> tuple[int, ...]:
-    """Record that the current step sends to a node; return the causes for the packet."""
-    if target.name not in process.sent_to:
-        process.sent_to += (target.name,)
-    return (process.step_index,)
-
-
 class Network:
     """All links. Each has its own random generator, so a fault on one does not change the delays on another."""
 
@@ -70,6 +65,19 @@ class Network:
         self._links: dict[tuple[Machine, Machine], Link] = {}
         #: For each node and port to which a connection or a datagram came: whether a socket ever took one.
         self.listened: dict[tuple[str, int], bool] = {}
+        self.transmissions: dict[int, list[Transmission]] | None = None  #: by step, if they are recorded
+
+    def note_sending(
+        self, process: Process, target: Machine, data: bytes | Callable[[], object] | None, stream: object = None
+    ) -> tuple[int, ...]:
+        """Record that the current step sends to a node; return the causes for the packet."""
+        if target.name not in process.sent_to:
+            process.sent_to += (target.name,)
+        if self.transmissions is not None:
+            lines = tuple(calling_line(_CALLERS)) if process.disk.is_written else ()
+            transmission = Transmission(target.name, data, stream, process.disk.mark(), lines)
+            self.transmissions.setdefault(process.step_index, []).append(transmission)
+        return (process.step_index,)
 
     def note_arrival(self, link: Link, port: int, is_taken: bool) -> None:
         """Record that a connection or a datagram has come to a port."""

@@ -188,7 +188,9 @@ class Process:
 
     def before_write(self) -> None:
         """Count a file operation that is about to happen, and die here if a kill is due."""
-        if self.writes_left is not None and CURRENT.process is self and not self.quiet and not self.dead:
+        counts = CURRENT.process is self and not self.quiet and not self.dead
+        self.disk.operations += counts
+        if self.writes_left is not None and counts:
             if self.writes_left == 0:
                 self.die()
             self.writes_left -= 1

@@ -29,9 +29,12 @@ def is_program_file(file: str) -> bool | None:
     return kind == "user" or (kind == "library" and top not in _FRAMEWORKS)
 
 
-def calling_line() -> list[tuple[str, int]]:
-    """Return the innermost line of the program on the stack, if there is one."""
+def calling_line(most: int = 1) -> list[tuple[str, int]]:
+    """Return the innermost line of the program on the stack, if there is one, or several."""
+    lines = []
     for frame in stack(sys._getframe(1)):
-        if is_program_file(frame.f_code.co_filename):
-            return [(frame.f_code.co_filename, frame.f_lineno)]
-    return []
+        if is_program_file(file := frame.f_code.co_filename):
+            lines.append((file, frame.f_lineno))
+            if len(lines) == most:
+                break
+    return lines

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
@@ -31,6 +32,23 @@ class Step(NamedTuple):
     sender: str | None
     data: object  #: what was received: bytes, a custom transport's message, or a text for kind "network"
     sent_to: tuple[str, ...]  #: the nodes that this step sent to, whether or not anything arrives
+
+
+class DiskMark(NamedTuple):
+    """How many file operations a node has made in all, and whether a power loss could undo none of them."""
+
+    operations: int
+    is_synced: bool
+
+
+class Transmission(NamedTuple):
+    """One datagram, one message of `Host.send`, or one write to a stream."""
+
+    receiver: str
+    data: bytes | Callable[[], object] | None  #: a function copies a message of `Host.send`; None ends a stream
+    stream: object  #: stands for one direction of a connection; None if there is none
+    disk: DiskMark  #: of the sender, at that moment
+    lines: tuple[tuple[str, int], ...]  #: the innermost lines of the program, if the sender has ever written a file
 
 
 @dataclass(frozen=True)

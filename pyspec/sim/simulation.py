@@ -28,7 +28,16 @@ from pyspec.sim.incarnation import Incarnation, Run
 from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.network import Link, Network
 from pyspec.sim.process import CURRENT, Machine, Process, locate
-from pyspec.sim.records import MODEL_VERSION, Conditions, EndlessStep, ProgramError, SimulationError, Step
+from pyspec.sim.records import (
+    MODEL_VERSION,
+    Conditions,
+    DiskMark,
+    EndlessStep,
+    ProgramError,
+    SimulationError,
+    Step,
+    Transmission,
+)
 from pyspec.sim.replacing import replacing_functions
 from pyspec.sim.scheduler import Scheduler
 from pyspec.sim.watchdog import watchdog
@@ -198,6 +207,19 @@ class Simulation:
     def long_waits(self) -> list[LongWait]:
         """The threads that wait for a lock whose holder has ended, or waits for a condition."""
         return [wait for process in self._processes() for wait in find_long_waits(process.threads)]
+
+    @property
+    def transmissions(self) -> Mapping[int, Sequence[Transmission]]:
+        """What each step has sent since `record_transmissions`, by its index."""
+        return self._network.transmissions or {}
+
+    def record_transmissions(self) -> None:
+        """Keep all that is sent from now on."""
+        self._network.transmissions = {}
+
+    def mark_disk(self, node: str) -> DiskMark:
+        """Return how far the writes of a node have come."""
+        return self._machine(node).disk.mark()
 
     def report_held_errors(self) -> None:
         """Move `held_errors` to `errors`."""

@@ -13,7 +13,7 @@ from typing import Any, NoReturn
 
 from pyspec.sim.addresses import LOOPBACK, WILDCARDS, is_local
 from pyspec.sim.fibers import Fiber, running_threads
-from pyspec.sim.network import Link, Network, Packet, note_sending
+from pyspec.sim.network import Link, Network, Packet
 from pyspec.sim.preemption import synchronize
 from pyspec.sim.process import Halt, Process, check_timeout
 from pyspec.sim.readers import add_buffers
@@ -419,7 +419,7 @@ class DatagramSocket(Socket):
         if self.local is None:
             self.bind(("", 0))
         link = self._route(ip, port)
-        causes = note_sending(self.process, link.target)
+        causes = self.network.note_sending(self.process, link.target, data)
         self.network.send_datagram(link, self._deliver, (data, self._source(ip), port), causes)
         return len(data)
 

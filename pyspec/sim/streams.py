@@ -13,7 +13,7 @@ from typing import Any, NoReturn
 from pyspec.sim import silence
 from pyspec.sim.addresses import LOOPBACK
 from pyspec.sim.fibers import running_threads
-from pyspec.sim.network import Channel, Link, Network, Packet, note_sending
+from pyspec.sim.network import Channel, Link, Network, Packet
 from pyspec.sim.process import Process
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
@@ -33,6 +33,7 @@ class StreamSocket(Socket):
         self._backlog: deque[StreamSocket] | None = None  #: a listener's connections that wait for `accept`
         self._peer: StreamSocket | None = None
         self._channel: Channel | None = None  #: for outgoing packets
+        self._identity = object()  #: for records, which must not keep the socket alive
         self._last_write: Packet | None = None
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
@@ -138,7 +139,8 @@ class StreamSocket(Socket):
         link, network = channel.link, self.network
         if peer._has_vanished:
             self._time_out_after(silence.write_seconds(self.options.given), link)
-        causes, conditions, last = note_sending(process, link.target), network.conditions, self._last_write
+        causes = network.note_sending(process, link.target, data, self._identity)
+        conditions, last = network.conditions, self._last_write
         if conditions.coalescing and last and link.random() < conditions.coalescing and self._can_join(last):
             last.data += data
             last.causes += causes
@@ -312,7 +314,8 @@ class StreamSocket(Socket):
         elif not self._sent_end:
             self._sent_end = True
             # The end of a stream can be what completes a message, so it has a cause like data.
-            causes = () if self.process.dead else note_sending(self.process, self._channel.link.target)
+            target = self._channel.link.target
+            causes = () if self.process.dead else self.network.note_sending(self.process, target, None, self._identity)
             self._send_control(self._peer._receive_end, causes)
 
     def _reach_listener(self, packet: Packet) -> None:

@@ -1,0 +1,93 @@
+"""A power loss is aimed at each message that leaves before its write."""
+
+import asyncio
+import os
+from pathlib import Path
+
+import pytest
+
+from pyspec.codecheck import campaign
+from pyspec.codecheck.search import prepared
+from tests.codecheck.conftest import checked, plain
+from tests.codecheck.orders import Orders, orders
+
+DISK = ["power_loss", "crash_in_write"]
+
+
+def confirm_first(self, node, buyer, order):
+    self.confirm(node, buyer, order)
+    self.save(node)
+
+
+def sync_last(self, node, buyer, order):
+    self.save(node, lambda number: (self.confirm(node, buyer, order), os.fsync(number)))
+
+
+def never_sync(self, node, buyer, order):
+    self.save(node, int)
+    self.confirm(node, buyer, order)
+
+
+def save_later(self, node, buyer, order):
+    self.confirm(node, buyer, order)
+    asyncio.get_running_loop().call_later(1e-5, self.save, node)
+
+
+def on_one_path(mistake):
+    def on_order(self, node, buyer, order):
+        if node.serial == 4:
+            node.serial += 1
+            mistake(self, node, buyer, order)
+        else:
+            Orders.on_order(self, node, buyer, order)
+
+    return {"on_order": on_order}
+
+
+@pytest.mark.parametrize("mistake", [confirm_first, sync_last, never_sync, save_later])
+def test_an_early_message_is_found_named_and_replayed(mistake):
+    cls = orders(on_one_path(mistake), faults=DISK)
+    found = checked(cls, 8).counterexample
+    text = "\n".join(found.reason)
+    assert "before the change of serial was on disk" in text and "'serial': 5" in text, text
+    assert campaign.replay(prepared(cls), found.schedule).verdict == "failed"
+
+
+def test_a_harmless_early_message_passes():
+    def on_order(self, node, buyer, order):
+        self.send(node, buyer, {"serial": 0})
+        Orders.on_order(self, node, buyer, order)
+
+    assert checked(orders({"on_order": on_order}, faults=DISK), 8).verdict == "passed"
+
+
+def test_no_fault_is_aimed_that_is_turned_off():
+    assert checked(orders(on_one_path(confirm_first), faults=["power_loss"]), 8).verdict == "passed"
+    assert checked(orders(on_one_path(never_sync), faults=["crash"]), 8).verdict == "passed"
+
+
+@pytest.mark.parametrize(("hasty", "verdict"), [(3, "failed"), (None, "passed")])
+def test_assertions_judge_it_without_a_specification(hasty, verdict):
+    async def start(self, me):
+        path = Path(me.folder, "count")
+
+        def count(reader, writer):
+            with path.open("ab", buffering=0) as file:
+                number = file.tell()
+                if number == hasty:
+                    writer.write(b"%d\n" % number)
+                file.write(b".")
+                os.fsync(file.fileno())
+            writer.write(b"%d\n" % number)
+            writer.close()
+
+        return await asyncio.start_server(count, me.name, 70)
+
+    async def client(self, node, random):
+        reader, writer = await asyncio.open_connection("n1", 70)
+        if number := await reader.readline():
+            assert number not in vars(self).setdefault("numbers", [])
+            self.numbers.append(number)
+        writer.close()
+
+    assert checked(plain({"start": start, "client": client}, nodes=2, faults=DISK), 10).verdict == verdict
