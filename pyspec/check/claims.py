@@ -11,6 +11,7 @@ from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
+from pyspec.check.realtime.gaps import list_time_assumptions
 from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -88,6 +89,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
     skipped += list_untried_values(instance, searched)
+    skipped += result.untimely
     return VerdictScope(
         tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
     )
@@ -131,7 +133,8 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
     skipped += _list_idle_roles(instance, result)
     skipped += [replace(values, excused=True) for values in list_untried_values(instance)]  # runs claim no coverage
     assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
-    return VerdictScope(tuple(checked), tuple(assumed), (*skipped, *_omissions(instance, result)))
+    timing = list_time_assumptions(instance.spec)
+    return VerdictScope(tuple(checked), (*assumed, *timing), (*skipped, *_omissions(instance, result)))
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -231,6 +234,7 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
     spec = instance.spec
     written = spec.origin.name if spec.origin else str
     yield from forging_assumptions(spec, (p for p in spec.properties if written(p.name) in searched))
+    yield from list_time_assumptions(spec)
     liveness = [p for p in spec.properties if p.kind in LIVENESS and written(p.name) in searched]
     if not liveness:
         return

@@ -13,7 +13,7 @@ from pyspec.check import driver
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_walks
 from pyspec.check.options import SearchOptions
-from pyspec.check.rounds import SearchedInstance
+from pyspec.check.realtime.confirm import confirm_search
 from pyspec.check.stepping import GrowingMachine
 from pyspec.check.widening import Widening
 from pyspec.lang import core
@@ -188,7 +188,8 @@ class StateModel:
 
         Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
         """
-        result = self._search(self.instance, engine, options).result
+        asked, engines = self._plan_search(engine, options)
+        result = confirm_search(driver.search(self.instance, asked, engines), asked, engines)
         engine = engine if self._native else "python"
         return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
@@ -200,15 +201,15 @@ class StateModel:
             result, assess=partial(Assessment, result.verdict != "violated" and scope.is_complete, (), scope)
         )
 
-    def _search(self, instance: Instance, engine: str, options: Mapping[str, Any]) -> SearchedInstance:
+    def _plan_search(self, engine: str, options: Mapping[str, Any]) -> tuple[SearchOptions, driver.EngineChoice]:
         if engine == "python" or (engine == "auto" and self._native is None):
-            return driver.search(instance, SearchOptions(**options))
+            return SearchOptions(**options), driver.INTERPRETER
         if self._native is None:
             raise ValueError("there is no C compiler on this machine: use engine='python'")
         options = dict(options)
         is_required = not options.pop("fallback", True)
         engines = driver.EngineChoice(partial(self._native, fallback=False), is_required)
-        return driver.search(instance, SearchOptions(**options), engines)
+        return SearchOptions(**options), engines
 
     # --------------------------------------------------------------------------------------------- names
 

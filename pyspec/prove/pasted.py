@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import partial
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
@@ -11,6 +12,7 @@ from pyspec.lang import core, load
 from pyspec.prove import engine
 from pyspec.prove.capacities import discharge_capacities
 from pyspec.prove.lemmas.spell import lemma_line
+from pyspec.prove.realtime import confirm_proof
 from pyspec.prove.suggest import Suggestions
 
 
@@ -23,14 +25,16 @@ def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engi
     if found.status != "inductive" or pasted is None:
         return replace(found, lemmas=lemmas, status="partial" if lemmas else "nothing")
     asked = tuple(prop for prop in pasted.properties if prop.kind not in ("refines", "law"))
-    proof = engine.prove(replace(pasted, properties=asked), (), replace(options, cti_seconds=0.0))
+    pasted = replace(pasted, properties=asked)
+    prove = partial(engine.prove, options=replace(options, cti_seconds=0.0))
+    proof = confirm_proof(prove(pasted), pasted, None, prove)
     # A step property without an encoding is ignored here: no lemma can prove it.
     unproved_names = [
         p.name for p in proof.properties if p.fate != "proved" and (p.kind, p.fate) != ("step", "unsupported")
     ]
     if proof.satisfiable and not unproved_names:
         later = replace(options, max_seconds=options.max_seconds - proof.seconds)
-        proof = discharge_capacities(replace(pasted, properties=asked), None, proof, later)
+        proof = discharge_capacities(pasted, None, proof, later)
         return replace(found, lemmas=lemmas, proof=proof)
     unproved = ", ".join(unproved_names) or "whether there is an initial state"
     reason = f"still unproved with the lemmas as printed: {unproved}"

@@ -18,6 +18,9 @@ from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver
 from pyspec.check.claims import list_overridden_budgets, list_untried_values
 from pyspec.check.options import SearchOptions
+from pyspec.check.realtime.confirm import list_covers, make_variant
+from pyspec.check.realtime.covers import build_punctual
+from pyspec.check.realtime.gaps import find_gaps, is_timed
 from pyspec.check.scenario.scenario_product import (
     POSITION,
     add_unwritten_steps,
@@ -108,6 +111,29 @@ def run_scenario(
     if len(stages) > 1 and (run := searcher.search_in_stages(stages, unwritten)) is not None:
         return run
     return searcher.search_whole(list_deciding_lines(scenario), unwritten)
+
+
+def confirm_run(
+    run: ScenarioRun, spec: core.Spec, scenario: core.Scenario, flaws: tuple[str, ...], search: GoalSearch
+) -> ScenarioRun:
+    """The run, undecided unless its outcome is also that in continuous time. A scenario may count ticks instead."""
+    unwritten = list_unwritten_steps(spec, scenario.lines)
+    if not any(action.timing == "tick" and core.StepPattern(action.name) in unwritten for action in spec.actions):
+        return run
+    lines = add_unwritten_steps(list_deciding_lines(scenario), unwritten)
+    product = instantiate(*build_product(spec, choose_scenario_model(spec, scenario), lines), {}, flaws)
+    if not is_timed(product.spec):
+        return run
+    gaps = find_gaps(product.spec, ())
+    if run.outcome == "possible" and gaps.adds_runs:
+        is_confirmed = run_scenario(build_punctual(spec), scenario, flaws, search).outcome == "possible"
+    elif run.outcome == "impossible" and gaps.loses_runs:
+        results = (search(make_variant(product, build, list_goals(product)[-1:])) for build in list_covers(gaps))
+        is_confirmed = any(result.properties[-1].verdict == "violated" and not result.limited for result in results)
+    else:
+        is_confirmed = True
+    reason = f"{run.outcome} on ticks, but maybe not in continuous time; {gaps.explain()}"
+    return run if is_confirmed else ScenarioRun("undecided", run.trace, run.states, reason=(reason,))
 
 
 def list_deciding_lines(scenario: core.Scenario) -> list[core.ScenarioLine]:

@@ -33,6 +33,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
 from pyspec.base.origin import Origin
 from pyspec.base.source import NOWHERE, Span
+from pyspec.lang.core.clocks import Clocks, Counting, DelayBound
 from pyspec.lang.core.expressions import (
     BagLit,
     Call,
@@ -379,6 +380,7 @@ class Spec:
     assumptions: tuple[tuple[str, Expr], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: They add and remove no behaviour, so digests of a model leave them out.
     scenarios: tuple[Scenario, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    clocks: Clocks | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 __all__ = [
@@ -388,5 +390,5 @@ __all__ = [
     "MapLit", "MessageInfo", "Model", "OF_STEPS", "Op", "Param", "Prime", "Proj", "Property", "Quant", "RecordExpr",
     "Refines", "RoleInfo", "STEP_KINDS", "SeqComp", "SeqLit", "SetComp", "SetLit", "Setting", "Spec", "StateVar",
     "Stmt", "TupleExpr", "Union", "Value", "Var", "When", "With",
-    "Binder", "Scenario", "ScenarioClaim", "ScenarioLine", "StepPattern",
+    "Binder", "Scenario", "ScenarioClaim", "ScenarioLine", "StepPattern", "Clocks", "Counting", "DelayBound",
 ]  # fmt: skip

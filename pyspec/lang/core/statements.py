@@ -82,6 +82,8 @@ class Any(Stmt):
     var: str
     domain: Expr
     cond: Expr | None
+    #: Whether it is the choice in `set t to LO..HI`. No engine reads it.
+    is_duration: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

@@ -89,6 +89,22 @@ def _list_counted(out: Lowered) -> list[tuple[Role, c.Var]]:
     return [(role, out.names.vars[name]) for role in out.names.roles.values() for name in list_timers(role)]
 
 
+def describe_clocks(out: Lowered) -> c.Clocks | None:
+    """What the `clocks` and `delay` lines say."""
+    if out.ticking is None or out.rates is None:
+        return None
+    delays = []
+    for delay in out.delays:
+        messages = tuple(name for name, message in out.names.messages.items() if message.var == delay.held.name)
+        delays.append(c.DelayBound(messages, delay.bound, delay.condition, delay.ages.name))
+    counting = []
+    for role, var in _list_counted(out):
+        node = c.Local(role.sort, "node..0")
+        guards = list_counting_guards(var, role, node, out.names, var.span)
+        counting.append(c.Counting(var.name, node, _join("and", guards, var.span)))
+    return c.Clocks(out.ticking, *out.rates, tuple(delays), tuple(counting))
+
+
 def add_tick(out: Lowered) -> None:
     """Add the action `tick`. It is disabled if it would change nothing, so that a deadlock stays one."""
     if out.ticking is None or out.rates is None:
@@ -229,10 +245,15 @@ def assume_time_goes_on(out: Lowered) -> None:
     if tick is None or out.ticking is None or not _may_stay_urgent(out):
         return
     span = tick.span
-    changes = next(stmt.cond for stmt in tick.body if isinstance(stmt, c.When) and stmt.purpose == "new")
-    is_awaited = _join("and", [out.ticking, _join("or", [changes, c.Call(BOOL, URGENT, (), span=span)], span)], span)
-    awaited = c.Call(BOOL, _define("tick awaited()", (), is_awaited, out), (), span=span)
+    awaited = c.Call(BOOL, _define("tick awaited()", (), build_awaited(tick, out.ticking), out), (), span=span)
     out.time_assumption[TIME_GOES_ON] = op("weakly_fair", BOOL, span, build_taken(tick, out.names), awaited)
+
+
+def build_awaited(tick: c.Action, ticking: c.Expr) -> c.Expr:
+    """Whether time cannot pass unseen: a tick would change something, or a step must come first."""
+    span = tick.span
+    changes = next(stmt.cond for stmt in tick.body if isinstance(stmt, c.When) and stmt.purpose == "new")
+    return _join("and", [ticking, _join("or", [changes, c.Call(BOOL, URGENT, (), span=span)], span)], span)
 
 
 def _may_stay_urgent(out: Lowered) -> bool:

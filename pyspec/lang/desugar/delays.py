@@ -17,6 +17,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.lang.desugar.lower import Delay, Lowered, op
 from pyspec.lang.typing.infer import boolean, check
 from pyspec.lang.typing.messaging import find_message
@@ -123,6 +124,24 @@ def forget_ages(out: Lowered) -> None:
     for delay in out.delays:
         follow = partial(_follow_removal, delay, out.names.vars[delay.ages.name].type)
         out.actions[:] = [replace(action, body=expand_statements(action.body, follow)) for action in out.actions]
+        if delay.condition is None:
+            continue
+        forgetting = build_forgetting(out.names.vars[delay.ages.name], delay.condition)
+        for at, action in enumerate(out.actions):
+            if action.timing != "tick" and _may_falsify(action, delay.condition, out):
+                out.actions[at] = replace(action, body=(*action.body, forgetting))
+
+
+def build_forgetting(ages: c.Var, condition: c.Expr) -> c.Stmt:
+    """Forgets the ages unless their bound applies. It may apply again before the next tick, and then counts anew."""
+    kept = c.StateVar(value_type(ages.type), ages.name, span=ages.span)
+    return c.Assign(ages.name, (), c.IfExpr(kept.type, condition, kept, _build_empty(ages.type)), span=ages.span)
+
+
+def _may_falsify(action: c.Action, condition: c.Expr, out: Lowered) -> bool:
+    read = variables_read(condition, {function.name: function for function in out.functions})
+    stored = [stmt.value for stmt in descendants(action) if isinstance(stmt, c.Assign) and stmt.var in read]
+    return any(value != c.Lit(BOOL, True) or not isinstance(condition, c.StateVar) for value in stored)
 
 
 def _follow_removal(delay: Delay, kind: t.Type, stmt: c.Stmt) -> Iterator[c.Stmt]:

@@ -15,7 +15,14 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
-from pyspec.lang.desugar.clocks import add_tick, assume_time_goes_on, declare_time, define_urgency, list_time_fairness
+from pyspec.lang.desugar.clocks import (
+    add_tick,
+    assume_time_goes_on,
+    declare_time,
+    define_urgency,
+    describe_clocks,
+    list_time_fairness,
+)
 from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
@@ -324,5 +331,6 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         shadowings=tuple(linked.imports.warnings),
         files=linked.files,
         origin=linked.origin,
+        clocks=describe_clocks(out),
         assumptions=tuple(out.assumptions.items()),
     )

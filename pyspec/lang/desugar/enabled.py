@@ -30,6 +30,7 @@ from pyspec.lang.typing.names import Env, FunctionSig, Names
 
 #: The name prefix of the generated `enabled` functions. It contains a space, so no declared name can clash.
 PREFIX = "enabled "
+TAKEN = "taken "
 _call = RULES[s.CallExpr]
 
 
@@ -70,7 +71,7 @@ def _names_only_an_action(argument: s.Expr, env: Env) -> bool:
 
 def is_taken(node: object) -> TypeGuard[c.Op]:
     """Whether a node is a `taken(...)` that `taken.py` has yet to expand. Its operator is the name of a function."""
-    return isinstance(node, c.Op) and node.op.startswith("taken ")
+    return isinstance(node, c.Op) and node.op.startswith(TAKEN)
 
 
 def of_steps(e: c.Expr) -> bool:

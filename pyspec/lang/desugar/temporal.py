@@ -61,6 +61,17 @@ def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Propert
     return replace(claim, kind=kind, body=first, second=second)
 
 
+def build_formula(prop: c.Property) -> c.Expr:
+    """The formula of a liveness property of any kind, without its assumptions."""
+    formula = prop.body
+    if prop.kind == "leads_to" and prop.second is not None:
+        goal = op("eventually", BOOL, prop.span, prop.second)
+        return op("always", BOOL, prop.span, op("implies", BOOL, prop.span, formula, goal))
+    for operator in reversed(_CHAINS.get(prop.kind, ())):
+        formula = op(operator, BOOL, prop.span, formula)
+    return formula
+
+
 def _classify(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
     """The kind of a property and its parts. The common shapes have kinds that are decided without an automaton."""
     for kind, chain in _CHAINS.items():

@@ -25,6 +25,7 @@ from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, und
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.modules.shadowing import NameKey, follow_shadowing, locate_names, rename_shadowed
+from pyspec.lang.modules.timed import refuse_foreign_clocks
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 from pyspec.lang.typing.import_graph import ImportGraph
@@ -263,6 +264,7 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
         own = tuple(map(prefixed.apply, own))
     own, *plain = side_by_side([own, *(part for d, part in zip(imports, parts, strict=True) if not d.alias)])
     parts = [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
+    refuse_foreign_clocks(own, parts, is_protocol)
     own, parts = settle_networks(own, parts, is_protocol)
     rest = iter(own)
     modules = iter(parts)

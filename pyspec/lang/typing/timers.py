@@ -41,7 +41,7 @@ def set_or_cancel(stmt: s.TimerStmt, env: Env) -> list[c.Stmt]:
     if isinstance(written, s.Binary) and written.op == "..":
         chosen = env.fresh("duration")
         durations = infer(written, scope)
-        choice += [*_refuse_empty(durations, span), c.Any(chosen, durations, None, span=span)]
+        choice += [*_refuse_empty(durations, span), c.Any(chosen, durations, None, span=span, is_duration=True)]
         duration: c.Expr = c.Local(INT, chosen, span=span)
     else:
         duration = check(written, scope, INT, "the duration")

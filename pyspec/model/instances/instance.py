@@ -282,7 +282,13 @@ def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
         imported_models=(*spec.imported_models, *(model for model in spec.models if model.module is not None)),
         messages=tuple(map(make.node, spec.messages)),
         refines=tuple(_fold_refines(make, refines) for refines in spec.refines),
+        clocks=spec.clocks and _fold_clocks(make, spec.clocks),
     )
+
+
+def _fold_clocks(make: Concretizer, clocks: core.Clocks) -> core.Clocks:
+    delays = tuple(map(make.node, clocks.delays))
+    return dataclasses.replace(make.node(clocks), delays=delays, counting=tuple(map(make.node, clocks.counting)))
 
 
 def _fold_fairness(make: Concretizer, spec: FairSpec, actions: tuple[core.Action, ...]) -> tuple[Fairness, ...]:

@@ -213,6 +213,7 @@ def search_and_report(
     """
     from pyspec.check import driver
     from pyspec.check.claims import scope_of_search, warn_of_no_traitor
+    from pyspec.check.realtime.confirm import confirm_search
     from pyspec.check.rounds import SearchedInstance
     from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint
@@ -228,7 +229,9 @@ def search_and_report(
         searched = driver.search(instance, replace(first, progress=progress), choose_engines(first, together))
     else:
         searched = SearchedInstance(done, Widening.of(instance).widen(dict(done.widened)))
-    result, instance = driver.search_beyond(searched, first, choose_engines(first), _list_expected(expects))
+    searched = driver.search_beyond(searched, first, choose_engines(first), _list_expected(expects))
+    result = confirm_search(searched, replace(first, symmetry=request.symmetry), choose_engines(first))
+    instance = searched.instance
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
     lints = lint(spec) if is_pristine(given) and spec.origin is None else ()

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.claims import BUDGETS
-from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, list_goals, run_scenario
+from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, confirm_run, list_goals, run_scenario
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, choose_model, describe_constants
@@ -124,6 +124,12 @@ def _list_violated(trace: Trace) -> Iterator[str]:
                 yield name
 
 
+def _decide(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, search: GoalSearch) -> ScenarioRun:
+    run = run_scenario(spec, scenario, claim.flaws, search)
+    is_as_claimed = run.outcome == ("possible" if claim.possible else "impossible")
+    return confirm_run(run, spec, scenario, claim.flaws, search) if is_as_claimed else run
+
+
 def add_scenarios(report: Report, request: Request, spec: core.Spec, search: GoalSearch) -> Report:
     """The report with the verdict of each scenario that belongs to the request. Raises SpecError."""
     chosen, skipped = choose_scenarios(request, spec)
@@ -135,7 +141,7 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         if stopped_by == "interrupt":
             skipped.append(SkippedClaim(f"scenario {scenario.name}", BUDGETS[stopped_by]))
             continue
-        runs = [run_scenario(spec, scenario, claim.flaws, search) for claim in scenario.claims]
+        runs = [_decide(spec, scenario, claim, search) for claim in scenario.claims]
         is_witnessed = any(run.outcome == "possible" for run in runs)
         decisions = [_Decision(claim, run, is_witnessed) for claim, run in zip(scenario.claims, runs, strict=True)]
         properties.append(_report(scenario, decisions))

@@ -36,6 +36,7 @@ from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
     from pyspec.lang import core
+    from pyspec.model.instances.instance import Instance
     from pyspec.prove.counterexamples.induction import Cti
     from pyspec.prove.engine import Options, Progress
     from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof
@@ -168,6 +169,23 @@ def _prove(
 
 
 def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress | None = None) -> ProofResult:
+    """The proof, which for a timed specification must also stand in continuous time."""
+    from pyspec.prove.conditions.limits import cpu_time
+    from pyspec.prove.realtime import confirm_proof
+
+    until = cpu_time() + options.max_seconds
+
+    def prove_variant(variant: core.Spec) -> ProofResult:
+        later = replace(options, max_seconds=max(0.0, until - cpu_time()))
+        return _prove_as_written(asked, variant, later, progress)[0]
+
+    proof, instance = _prove_as_written(asked, spec, options, progress)
+    return confirm_proof(proof, spec, instance, prove_variant)
+
+
+def _prove_as_written(
+    asked: Asked, spec: core.Spec, options: Options, progress: Progress | None
+) -> tuple[ProofResult, Instance | None]:
     """The proof of the properties, and then that it left out no step because of a capacity."""
     from pyspec.check.claims import list_stepless_roles, list_untried_values
     from pyspec.lang.queries.vacuous import list_vacuous
@@ -185,7 +203,7 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
     vacuous = [*list_vacuous(instance.spec), *list_stepless_roles(instance)] if instance else list_vacuous(spec)
     untried = list_untried_values(instance) if instance else ()
     result = replace(result, skipped=(*result.skipped, *vacuous, *untried))
-    return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time()))
+    return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time())), instance
 
 
 def _proof_like(whole: ProofResult, asked: Asked, spec: core.Spec, options: Options) -> ProofResult:

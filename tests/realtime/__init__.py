@@ -1,0 +1,1 @@
+"""Tests that a timed pass is true in continuous time."""

@@ -1,0 +1,232 @@
+"""Each way in which ticks differ from continuous time, with a protocol that is wrong and one that is right."""
+
+import pytest
+
+from pyspec import run
+
+#: The keeper takes over after ROUNDS probes. That is safe if ROUNDS * PROBE / FAST > GRANT / SLOW.
+TAKEOVER = """const GRANT: int = {grant}
+const PROBE: int = {probe}
+clocks tick at {rates}
+role Holder:
+    timer grant: GRANT = GRANT
+role Keeper:
+    rounds: 0..4 = 0
+    early: bool = false
+    timer probe: PROBE = PROBE
+    on timeout probe:
+        rounds += 1
+        if rounds < 4: set probe
+        else: early = exists h in Holder: h.grant.running
+{claim}
+model ci: Holder = 1, Keeper = 1
+"""
+CLAIMS = [
+    "invariant safe: all k in Keeper: not k.early",
+    "step safe: all k in Keeper: not k.early'",
+    "step safe: all k in Keeper: taken(timeout_probe) implies not k.early'",
+    "action audit(k: Keeper): assert not k.early\ninvariant typed: all k in Keeper: k.rounds >= 0",
+    "liveness safe: eventually all k in Keeper: k.rounds == 4 and not k.early",
+    "liveness safe(k: Keeper): k.probe.remaining > 0 leads to k.rounds == 4 and not k.early",
+    "deadlock free\nterminal over: all k in Keeper: not k.early",
+    "scenario hasty is impossible:\n    ...\n    when exists k in Keeper: k.early",
+]
+
+
+@pytest.fixture
+def write(tmp_path):
+    def save(text):
+        (tmp_path / "p.pspec").write_text("protocol p\n" + text)
+        return tmp_path / "p.pspec"
+
+    return save
+
+
+def check(path, **options):
+    return run.check(path, engine="python", **options)
+
+
+def list_reasons(result):
+    return " ".join(omission.reason for omission in result.skipped if not omission.excused)
+
+
+@pytest.mark.parametrize("claim", CLAIMS)
+def test_a_repeated_timer_keeps_what_its_clock_gained(write, claim):
+    unsafe = check(write(TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim)))
+    assert unsafe.exit_code == 3
+    assert "multiply every duration and delay by 2" in list_reasons(unsafe)
+    assert check(write(TAKEOVER.format(grant=14, probe=6, rates="1..2", claim=claim))).exit_code == 1
+    assert check(write(TAKEOVER.format(grant=3, probe=3, rates="1..2", claim=claim))).exit_code == 0
+
+
+def test_a_view_does_not_hide_the_time_between_ticks(write):
+    claim = "invariant safe: all k in Keeper, h in Holder: k.rounds < 4 or h.grant.remaining < 1 * k.rounds - 3"
+    view = ", view ({(k.rounds, k.probe) for k in Keeper}, {h.grant for h in Holder})\n"
+    text = TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim)
+    assert check(write(text.rstrip() + view)).exit_code == 3
+
+
+def test_a_pass_lists_its_rates_and_delays(write):
+    claim = f"{CLAIMS[0]}\nmessage Ping from Keeper to Holder via bag\ndelay of Ping <= 3"
+    assumed = " ".join(check(write(TAKEOVER.format(grant=2, probe=2, rates="1..2", claim=claim))).assumed)
+    assert "clocks run at rate 1..2" in assumed
+    assert "delay of Ping <= 3" in assumed
+
+
+def test_timers_on_one_clock_keep_their_order(write):
+    path = write("""clocks tick at 1..2
+role Caller:
+    timer retry: 4 = 4
+    timer give_up: 6 = 6
+invariant ordered: all c in Caller: c.retry.running implies c.give_up.running
+model ci: Caller = 1
+""")
+    assert check(path).exit_code == 0
+
+
+def test_guards_can_tell_three_instants_within_one_tick_apart(write):
+    path = write("""clocks tick
+role Runner:
+    laps: 0..5 = 0
+    timer first: 1 = 1
+    timer second: 1
+    action start:
+        when laps == 0 and first.remaining > 0
+        set second
+        laps = 1
+    on timeout first:
+        if second.remaining > 0: laps = 2
+invariant together: all r in Runner: r.laps < 2
+model ci: Runner = 1
+""")
+    result = check(path)
+    assert result.exit_code == 3
+    assert "reads a remaining time" in list_reasons(result)
+
+
+@pytest.mark.parametrize("use", ["assert s.lock.running", "stale = not s.lock.running"])
+def test_a_guard_on_a_lease_without_a_margin_passes(write, use):
+    path = write(f"""clocks tick at 1..2
+role Store:
+    timer lock: 4
+role Reader:
+    may pause
+    stale: bool = false
+    timer lease: 2
+    action acquire(s: Store):
+        set lease
+        set s.lock
+    action read(s: Store):
+        when lease.remaining > 0
+        {use}
+invariant fresh: all r in Reader: not r.stale
+model ci: Store = 1, Reader = 1, pauses <= 1
+""")
+    assert check(path).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "reachable swapped: exists c in Caller: c.swapped()",
+        "scenario swaps:\n    when exists c in Caller: c.swapped()",
+    ],
+)
+@pytest.mark.parametrize(("retry", "exit_code"), [(3, 3), (4, 0)])
+def test_a_goal_is_not_reached_by_a_late_timeout(write, claim, retry, exit_code):
+    path = write(f"""clocks tick at 1..2
+role Caller:
+    timer retry: {retry} = {retry}
+    timer give_up: 4 = 4
+    def swapped(): retry.running and not give_up.running
+{claim}
+model ci: Caller = 1
+""")
+    assert check(path).exit_code == exit_code
+
+
+def test_a_delay_counts_anew_after_a_storm_between_two_ticks(write):
+    path = write("""clocks tick
+var calm: bool = true
+message Ping from Node to Node via bag
+delay of Ping <= 2 if calm
+role Node:
+    timer storm: 1
+    timer lull: 1
+    timer limit: 3
+    sent, heard: bool = false
+    action ping:
+        when not sent
+        sent = true
+        send Ping to self
+        set storm
+        set lull
+        set limit
+    on timeout storm: calm = false
+    on timeout lull:
+        when not calm
+        calm = true
+    on Ping: heard = true
+invariant in_time: all n in Node: n.sent and not n.heard implies n.limit.running
+model ci: Node = 1
+""")
+    assert check(path).exit_code == 1
+
+
+RACE = """{constants}
+clocks tick at {rates}
+role Holder:
+    timer grant: {grant} = {grant}
+role Keeper:
+    timer wait: {wait} = {wait}
+invariant safe: all h in Holder, k in Keeper: k.wait.remaining == 0 implies h.grant.remaining == 0
+lemma ahead: all h in Holder, k in Keeper: {lemma}
+model ci: Holder = 1, Keeper = 1
+"""
+AHEAD = "2 * h.grant.remaining <= k.wait.remaining"
+TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 and WAIT >= 2 and "
+
+
+@pytest.mark.parametrize(
+    ("constants", "grant", "wait", "lemma", "exit_code"),
+    [
+        ("", 2, 4, AHEAD, 0),
+        ("", 3, 6, AHEAD, 0),
+        ("", 2, 3, f"{AHEAD} + 1", 3),
+        (f"{TIMES}2 * GRANT <= WAIT", "GRANT", "WAIT", f"{AHEAD} + 1", 0),
+        (f"{TIMES}2 * GRANT <= WAIT + 1", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
+        (f"{TIMES}2 * GRANT <= WAIT", "GRANT", "(WAIT - 1)", f"{AHEAD} + 1", 3),
+        ("const GRANT: 2..2 = 2\nconst WAIT: 3..4 = 4", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
+    ],
+)
+def test_a_proof_does_not_gain_from_rounding(write, constants, grant, wait, lemma, exit_code):
+    path = write(RACE.format(constants=constants, rates="1..2", grant=grant, wait=wait, lemma=lemma))
+    assert run.prove(path).exit_code == exit_code
+
+
+def test_a_proof_for_one_model_does_not_gain_from_rounding(write):
+    path = write(RACE.format(constants="", rates="1..2", grant=2, wait=3, lemma=f"{AHEAD} + 1"))
+    assert run.prove(path, model="ci").exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("imported", "line", "exit_code"),
+    [
+        ("module alarm\nclocks tick\nrole Bell:\n    timer ring: 1", "", 2),
+        ("module alarm\nclocks tick\nrole Bell:\n    timer ring: 1", "clocks tick", 0),
+        ("protocol alarm\nclocks tick\nrole Bell:\n    timer ring: 1", "", 0),
+        ("module alarm\nclocks tick\nsort Bell", "", 0),
+        ("module alarm\nrole Bell:\n    timer ring: 1", "", 1),
+    ],
+)
+def test_an_import_does_not_time_a_file_unasked(tmp_path, write, imported, line, exit_code):
+    (tmp_path / "alarm.pspec").write_text(imported + "\n")
+    path = write(f"""import alarm
+{line}
+role Cook:
+    timer egg: 1 = 1
+    timer rice: 2 = 2
+invariant ordered: all c in Cook: c.egg.running implies c.rice.running
+model ci: Bell = 1, Cook = 1
+""")
+    assert check(path).exit_code == exit_code
