@@ -59,6 +59,7 @@ nightly-docs: $(if $(filter-out 1/%,$(SHARD)),,docs)  # in the first shard
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
+	@$(PYTHON_BIN) -m pyspec check --recheck --seed $(or $(subst -,,$(NIGHT)),0) $(SHARDED) $(SPECS)
 
 # cvc5 confirms every obligation of `make prove`, and of the long proofs in specs/proofs.
 nightly-proofs: setup

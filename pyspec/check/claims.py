@@ -95,6 +95,21 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     )
 
 
+def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:
+    """Adds what `--recheck` audited. Only a native search that saw every state needs it."""
+    if not result.rechecked:
+        reason = "the interpreter searched" if result.engine == "python" else "the search did not see every state"
+        return replace(scope, skipped=(*scope.skipped, SkippedClaim("the recheck", reason, excused=True)))
+    audit = CheckedClaim("native code against the interpreter", "exhaustive", plural(result.rechecked, "state"))
+    skipped = list(scope.skipped)
+    if result.rechecked < result.distinct:
+        extent = f"{result.rechecked:,} of {result.distinct:,} states, seed {seed}"
+        audit = replace(audit, evidence="sampled", extent=extent)
+        lively = (prop.name for prop in result.properties if prop.kind in LIVENESS)
+        skipped += [SkippedClaim(f"the recheck of {name}", "it needs all states", excused=True) for name in lively]
+    return replace(scope, checked=(*scope.checked, audit), skipped=tuple(skipped))
+
+
 def scope_of_walks(instance: Instance, result: CheckResult, runs: int, seed: int) -> VerdictScope:
     """What random walks checked and skipped. They never cover liveness, and cannot show that a goal is out of reach."""
     amount = "some" if result.stopped_by or result.error else f"{runs:,}"

@@ -47,7 +47,8 @@ class SearchOptions:
     checkpoint_seconds: float = 60.0
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
     guided: bool = False  # only look for violations, in a model that is too large to exhaust
-    seed: int = 0  # of a guided search
+    seed: int = 0  # of a guided search, or of the sample for `recheck`
+    recheck: bool = False  # audit a native search with the interpreter
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
     explain: bool = False  # take a sample of the states if the search does not finish

@@ -115,6 +115,7 @@ class CheckResult:
     widened: tuple[tuple[str, int], ...] = ()  # the default capacities that were raised, by kind of collection
     sample: StateSample | None = field(default=None, compare=False)  # of an unfinished search, with `explain`
     bitstate: bool = False  # states with the same hashes counted as one, so some may have been missed
+    rechecked: int = field(default=0, kw_only=True)  # the states in which the interpreter audited native code
     #: What was not carried over from ticks to continuous time, besides the properties.
     untimely: tuple[SkippedClaim, ...] = field(default=(), kw_only=True)
 

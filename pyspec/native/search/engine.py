@@ -30,10 +30,11 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.model import Generated
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import liveness, ranks
+from pyspec.native.search.audit import audit_search
 from pyspec.native.search.build import CannotBuild, available
 from pyspec.native.search.code import Code
 from pyspec.native.search.compiled import Compiled, c_options, compile_model, raise_failure
-from pyspec.native.search.kinds import qualified, refuse_impossible
+from pyspec.native.search.kinds import ended_early, qualified, refuse_impossible
 from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, Unsaved
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
@@ -219,6 +220,8 @@ def _search(
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
+            if asked.recheck and not (result.stopped_by or asked.bitstate or ended_early(result, asked)):
+                result = audit_search(instance, asked, search, result)
             # Sampling, freeing a large table and deleting its log may outlast the time limit, and must keep the result.
             ending.enter_context(uninterrupted())
             if asked.explain and result.stopped_by and not search.abandoned:

@@ -26,7 +26,7 @@ def with_overflows(result: CheckResult, options: SearchOptions, queues: int, sea
     if result.stopped_by or ended_early(result, options):
         return result
     states, seconds = 0, result.seconds
-    for found, final in _searches(result, replace(options, only=(), whole=True), queues, search):
+    for found, final in _searches(result, replace(options, only=(), whole=True, recheck=False), queues, search):
         states, seconds = states + found.distinct, found.seconds
         if found.error or (found.stopped_by and final):
             return _ended_by(found, result)

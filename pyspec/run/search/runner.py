@@ -212,7 +212,7 @@ def search_and_report(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check import driver
-    from pyspec.check.claims import scope_of_search, warn_of_no_traitor
+    from pyspec.check.claims import add_recheck, scope_of_search, warn_of_no_traitor
     from pyspec.check.realtime.confirm import confirm_search
     from pyspec.check.rounds import SearchedInstance
     from pyspec.check.widening import Widening
@@ -253,6 +253,8 @@ def search_and_report(
                 context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
+    if request.recheck:
+        scope = add_recheck(scope, result, request.seed)
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)

@@ -69,6 +69,7 @@ def check(
     partial_order: bool = False,
     bitstate: bool = False,
     guided: bool = False,
+    recheck: bool = False,
     seed: int | None = None,
     checkpoint: PathLike | None = None,
     resume: PathLike | None = None,
@@ -91,7 +92,7 @@ def check(
     `flaws` are switched on; `with_flaws` then runs every declared flaw. `only` names the properties to check.
     `with_tla` also checks the TLA+ modules in a folder that have a configuration. `guided` only looks for violations,
     in a model that is too large to exhaust; the same `seed` gives the same search. `save_scenario` is a file for the
-    first counterexample, as a scenario.
+    first counterexample, as a scenario. `recheck` audits a native pass with the interpreter.
     """
     positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
     base = Request("", model, as_constants(consts), as_names(flaws), engine, use_cache=cache, named_only=named_only)
@@ -100,9 +101,9 @@ def check(
     )
     base = replace(base, only=as_names(only) or None, keep_going=keep_going, partial_order=partial_order, ranks=ranks)
     base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
-    if seed is not None and not guided:
-        raise UsageError("--seed needs --guided")
-    base = replace(base, guided=guided, seed=seed or 0, symmetry=symmetry and not guided)
+    if seed is not None and not (guided or recheck):
+        raise UsageError("--seed needs --guided or --recheck")
+    base = replace(base, guided=guided, recheck=recheck, seed=seed or 0, symmetry=symmetry and not guided)
     names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
     plan = _Plan(
         base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
@@ -135,6 +136,8 @@ class _Plan:
         positive(**self.budgets)
         if base.engine == "python" and (base.ranks is not None or base.partial_order or base.bitstate):
             raise UsageError("--partial-order, --bitstate and --mpi need the native engine")
+        if base.recheck and (base.engine == "python" or base.bitstate or base.guided or base.ranks is not None):
+            raise UsageError("--recheck cannot be combined with --engine python, --bitstate, --guided or --mpi")
         if base.guided:
             self._validate_guided()
         one_search(files, vars(base))
