@@ -3,10 +3,14 @@
 import random
 from dataclasses import replace
 
+import pytest
+
 import pyspec
 from tests import sweeps
 from tests.realtime.programs import draw_program, observe, write_program
 from tests.realtime.rational import sample_observations
+
+pytestmark = pytest.mark.compiler
 
 
 def load(folder, program, excluded=()):

@@ -39,12 +39,11 @@ class TimeReads:
         """The most that a step or the condition of a delay reads, and where."""
         assert self._spec.clocks is not None
         actions = tuple(action for action in self._spec.actions if action.timing not in ("tick", "elapse"))
-        return self._find_most((actions, tuple(delay.condition for delay in self._spec.clocks.delays)))
+        return self.find_most((actions, tuple(delay.condition for delay in self._spec.clocks.delays)))
 
     def of_property(self, prop: core.Property) -> Detail:
         """The most that a property and the user's assumptions for it read."""
-        others = tuple(list_assumed(prop).values()) if prop.kind == "temporal" else prop.second
-        return self._find_most((prop.body, others))[0]
+        return self.find_most(list_formulas(prop))[0]
 
     def is_about_ticks(self, prop: core.Property) -> bool:
         """Whether a property has no meaning without ticks. A lemma or a mapping may compute with the stored numbers."""
@@ -59,7 +58,8 @@ class TimeReads:
             if claim.kind != "lemma" and self.is_about_ticks(claim):
                 yield SkippedClaim(f"{claim.name} in continuous time", "it is a claim about ticks", excused=True)
 
-    def _find_most(self, root: object) -> tuple[Detail, Span]:
+    def find_most(self, root: object) -> tuple[Detail, Span]:
+        """The most that some expressions or statements read, and where."""
         return max(self._list_reads(root), key=lambda read: read[0], default=(Detail.RUNNING, NOWHERE))
 
     def _list_reads(self, root: object) -> Iterator[tuple[Detail, Span]]:
@@ -119,6 +119,11 @@ class TimeReads:
 
 def _is_next_variable(value: core.Expr) -> bool:
     return isinstance(value, core.Prime) and isinstance(value.item, core.StateVar)
+
+
+def list_formulas(prop: core.Property) -> tuple[core.Expr | None, ...]:
+    """The parts of a property that the user wrote, with its assumptions."""
+    return (prop.body, *list_assumed(prop).values()) if prop.kind == "temporal" else (prop.body, prop.second)
 
 
 def list_assumed(prop: core.Property) -> dict[str, core.Expr]:

@@ -16,9 +16,9 @@ from typing import Literal
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver
+from pyspec.check.between_ticks import list_covers, make_variant
 from pyspec.check.claims import list_overridden_budgets, list_untried_values
 from pyspec.check.options import SearchOptions
-from pyspec.check.realtime.confirm import list_covers, make_variant
 from pyspec.check.realtime.covers import build_punctual
 from pyspec.check.realtime.gaps import find_gaps, is_timed
 from pyspec.check.scenario.scenario_product import (
@@ -128,7 +128,8 @@ def confirm_run(
     if run.outcome == "possible" and gaps.adds_runs:
         is_confirmed = run_scenario(build_punctual(spec), scenario, flaws, search).outcome == "possible"
     elif run.outcome == "impossible" and gaps.loses_runs:
-        results = (search(make_variant(product, build, list_goals(product)[-1:])) for build in list_covers(gaps))
+        goal = list_goals(product)[-1:]
+        results = (search(make_variant(product, build, goal)) for build in list_covers(product, ()))
         is_confirmed = any(result.properties[-1].verdict == "violated" and not result.limited for result in results)
     else:
         is_confirmed = True

@@ -35,6 +35,8 @@ def declare_delay(d: s.DelayDecl, out: Lowered) -> c.Expr:
     """Add the variables for the ages of the messages. Returns the bound."""
     env = Env(out.names)
     bound = check(d.bound, constant_env(out.names, "a bound on delay"), INT, "the bound")
+    # An argument of a module has one span for all its uses, and finer ticks must tell this use from the others.
+    bound = replace(bound, span=d.messages[0].span)
     condition = boolean(d.condition, env) if d.condition is not None else None
     messages = [find_message(name.name, env, name.span) for name in d.messages]
     # The first of a channel's messages names the variable, whatever the order in this line.

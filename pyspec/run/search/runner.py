@@ -212,8 +212,8 @@ def search_and_report(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check import driver
+    from pyspec.check.between_ticks import confirm_search
     from pyspec.check.claims import add_recheck, scope_of_search, warn_of_no_traitor
-    from pyspec.check.realtime.confirm import confirm_search
     from pyspec.check.rounds import SearchedInstance
     from pyspec.check.widening import Widening
     from pyspec.lang.queries.lints import lint

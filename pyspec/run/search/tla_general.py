@@ -98,6 +98,8 @@ def walk_without_types(runs: int, steps: int, request: Request, note: str) -> Ch
 
 def _report_search(request: Request, note: str) -> Report:
     report = _to_report(check_without_types(request, note), request.path, each=request.keep_going or bool(request.only))
+    if request.recheck:
+        report["skipped"].append({"claim": "the recheck", "reason": "the interpreter searched", "excused": True})
     files = list(tla.model(request.path).files())
     return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": files}
 

@@ -78,7 +78,7 @@ class TlaStateModel(StateModel):
         if only := options.get("only"):
             options["only"] = origin.generated(only, [prop.name for prop in self.instance.spec.properties])
         bounded = instantiate(self._imported.spec("tight"), None, self._overrides)
-        result, instance = self._search(bounded, engine, options)
+        result, instance = driver.search(bounded, *self._plan_search(engine, options))
         result = origin.in_original_terms(result, with_omissions=not only)
         return instance, result, scope_of_search(self.instance, result)
 

@@ -7,10 +7,12 @@ from dataclasses import replace
 
 from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver
+from pyspec.check.beyond import ended_at_violation
 from pyspec.check.claims import BUDGETS, EVALUATION, NOT_CLAIMS
 from pyspec.check.options import SearchOptions
 from pyspec.check.realtime.cells import read_variable
 from pyspec.check.realtime.covers import build_coarse_cover, build_fine_cover, build_punctual
+from pyspec.check.realtime.finer import allows_finer_ticks, build_finer
 from pyspec.check.realtime.gaps import TickGaps, find_gaps, is_timed
 from pyspec.check.realtime.reads import TimeReads
 from pyspec.check.realtime.restate import assume_ticks_go_on, check_only_when_settled
@@ -60,12 +62,25 @@ def _doubt_counterexample(searched: SearchedInstance) -> Iterator[str]:
         yield f"a timeout in this run may be late, since {gaps.explain()}"
 
 
-def list_covers(gaps: TickGaps) -> Iterator[Callable[[core.Spec], core.Spec]]:
-    """What builds each cover that closes these gaps for a search, the smallest first."""
+def list_covers(instance: Instance, claims: Sequence[core.Property]) -> Iterator[Callable[[core.Spec], core.Spec]]:
+    """What builds each cover in which a search can decide these claims, the smallest first."""
+    gaps = find_gaps(instance.spec, claims)
+
+    def build_coarse(spec: core.Spec, early: Sequence[str] = gaps.early) -> core.Spec:
+        return assume_ticks_go_on(build_coarse_cover(spec, early))
+
+    def build_fine(spec: core.Spec) -> core.Spec:
+        return assume_ticks_go_on(check_only_when_settled(*build_fine_cover(spec, gaps)))
+
+    may_refine = bool(gaps.early) and allows_finer_ticks(instance, claims)
     if not gaps.reader:
-        yield lambda spec: assume_ticks_go_on(build_coarse_cover(spec, gaps.early))
+        yield build_coarse
+        if may_refine:
+            yield lambda spec: build_coarse(build_finer(spec), ())
     if gaps.reader or gaps.shared:
-        yield lambda spec: assume_ticks_go_on(check_only_when_settled(*build_fine_cover(spec, gaps)))
+        yield build_fine
+        if may_refine:
+            yield lambda spec: build_fine(build_finer(spec))
 
 
 def make_variant(instance: Instance, build: Callable[[core.Spec], core.Spec], claims: Sequence[str]) -> Instance:
@@ -105,7 +120,7 @@ class _CoverSearcher:
         names = [claim.name for claim in claims]
         if self._first.verdict == "holds" and not self._first.partial:
             names.append(EVALUATION)
-        for build in list_covers(gaps):
+        for build in list_covers(self._instance, claims):
             names = self._search(build, names)
         return dict.fromkeys(names, self._explain("true on ticks, but may fail in continuous time", gaps))
 
@@ -128,12 +143,12 @@ class _CoverSearcher:
             return names
         variant = make_variant(self._instance, build, names)
         only = tuple(prop.name for prop in variant.spec.properties if prop.name in names)
-        options = replace(self._options, only=only, whole=not only, keep_going=True)
+        options = replace(self._options, only=only, whole=not only, keep_going=len(only) > 1)
         result = driver.search(variant, options, self._engines).result
         self._options = self._options.deduct(result.seconds)
         self._stopped_by = result.stopped_by
         held = {prop.name for prop in result.properties if prop.verdict == "holds"}
-        if not (result.error or result.stopped_by or result.partial):
+        if not (result.error or result.stopped_by or result.partial or ended_at_violation(result)):
             held.add(EVALUATION)
         if held.issuperset(names) and build is not build_punctual:
             self.notes.append(f"a search of {result.distinct:,} states covered the runs between ticks")
