@@ -42,6 +42,8 @@ def _check(text: str, file: str = "pings.pspec") -> tuple[str, bool, tuple[str, 
         ("invariant p: ticks == 0 or heard()", "", "violated"),
         ("invariant p: exists n in Node: n in correct(Node) and ticks == 0 or pinged(n)", "", "violated"),
         ("invariant p: all n in byzantine(Node): pinged(n)", "", "violated"),
+        ("invariant p: heard()\nlemma q from p: true", "", "violated"),
+        ("step p: heard()'\ninvariant q from p: true", "", "violated"),
         ("liveness p: always heard()", "", "violated"),
         ("initially p: heard()", "", "violated"),
         ("initially p: not heard()", "", "holds"),
@@ -90,6 +92,53 @@ def test_a_claim_whose_worst_case_is_known_adds_no_steps(claim: str, verdict: st
     assert _check(f"{PINGS}{DEAD}{claim}\n{MODEL}") == (verdict, True, ())
 
 
+DATA = """var log: seq[0..2, 2] in seq[0..2, 2]
+var seen: set[0..1] in set[0..1]
+const COST: map[0..1, int] = {0: 1, 1: 2}
+def is_filled(items: seq[int]): items != []
+def newest(items: seq[int]): items[-1]
+def top(): log[-1]
+action clear: log = []
+"""
+
+
+@pytest.mark.parametrize(
+    ("statements", "guard", "too_weak"),
+    [
+        ("when heard() or (GUARD and log[-1] == 1)", "len(log) >= 1", "len(log) >= 0"),
+        ("when heard() or GUARD or log[-2] == 1", "len(log) < 2", "len(log) < 1"),
+        ("when heard() or (GUARD and log[ticks] == 1)", "ticks < len(log)", "ticks <= len(log)"),
+        ("when heard() or (GUARD and newest(log) == 1)", "is_filled(log)", "is_filled([ticks])"),
+        ("when heard() or (GUARD and top() == 1)", "1 in log", "1 not in log"),
+        ("when heard() or (log[0] == 1 if GUARD else false)", "log != []", "log != [1]"),
+        ("when heard() or all i in GUARD: log[i - 1] <= log[i]", "1..len(log) - 1", "0..len(log) - 1"),
+        ("when heard() or {log[i] for i in 0..2 if GUARD} == {}", "i < len(log)", "i != len(log)"),
+        ("when heard() or (GUARD implies max(seen) == 1)", "seen != {}", "seen != {0}"),
+        ("when heard() or (GUARD and only(seen) == 1)", "len(seen) == 1", "len(seen) >= 1"),
+        ("when heard() or (GUARD and 2 // ticks == 1)", "ticks != 0", "ticks != 1"),
+        ("when heard() or (GUARD and COST[ticks - 1] == 1)", "ticks > 0", "ticks < 2"),
+        ("when heard() or [1, 2][GUARD] == 1", "ticks % 2", "ticks % 3"),
+        ("when heard() or [1, 2][GUARD] == 1", "min(ticks, 1)", "max(ticks, 1)"),
+        ("when heard() or ticks % GUARD == 1", "len(Node)", "len(seen)"),
+        ("when log != []; GUARD; when heard() or top() == 1", "seen = {}", "log = []"),
+        ("let old = log; log = [1]; when GUARD != []; when heard() or old[0] == 1", "old", "log"),
+        ("when log != []; for i in 0..1:;     when heard() or top() == 1;     GUARD", "seen = {}", "log = []"),
+        ("if GUARD: pass; else:;     when heard() or top() == 1", "log == []", "log != []"),
+    ],
+)
+def test_only_an_operation_that_its_guard_does_not_cover_adds_steps(statements: str, guard: str, too_weak: str) -> None:
+    body = statements.replace("; ", "\n    ")
+    text = f"{PINGS}{DATA}action look:\n    {body}\n{MODEL}"
+    assert not load_text(text.replace("GUARD", guard)).forging_causes
+    assert _check(text.replace("GUARD", guard) + DEAD)[:2] == ("holds", True)
+    assert _check(text.replace("GUARD", too_weak))[:2] == ("error", True)
+
+
+def test_a_guard_says_nothing_of_a_later_state() -> None:
+    claim = "liveness p: log != [] implies eventually (heard() and top() == 1)\n"
+    assert [cause.reason for cause in load_text(PINGS + DATA + claim + MODEL).forging_causes] == ["failure"]
+
+
 def test_a_node_that_is_correct_in_one_role_can_forge_in_another() -> None:
     other = "byzantine role Clock of Node:\n    slow: bool = false\n"
     assert _check(f"{PINGS}{other}invariant p: exists n in correct(Node): pinged(n)\n{MODEL}")[:2] == ("violated", True)
@@ -99,7 +148,6 @@ def test_a_node_that_is_correct_in_one_role_can_forge_in_another() -> None:
     ("claim", "assumption"),
     [
         ("lemma p: heard()", "every forged Ping message counts as sent, in p"),
-        ("invariant p: heard()\ninvariant q from p: true", "every forged Ping message counts as sent, in p"),
         (
             "const COST: map[0..1, int] = {0: 1, 1: 2}\naction look:\n    when heard() or COST[ticks] == 1",
             "values stay within their types in conditions that a forged Ping cuts short",

@@ -50,6 +50,24 @@ def test_a_specification_has_its_models_and_no_violation(release: str, file: str
     assert result.ok or (result.exit_code == 3 and result.to_json()["stopped_by"] == "states"), result.text
 
 
+@pytest.mark.compiler
+@pytest.mark.parametrize(
+    ("release", "name", "cause", "states"),
+    [
+        ("9029895e", "pbft_messages", "invariant executed_in_order (line 129)", 17_110),
+        pytest.param("9029895e", "tendermint", "invariant validity (line 185)", 292_834, marks=pytest.mark.slow),
+        pytest.param("3b0d4e04", "proofs/pbft_agreement", "step commits_stay", 17_110, marks=pytest.mark.slow),
+    ],
+)
+def test_a_claim_that_relied_on_forged_messages_is_named_and_spares_the_others(
+    release: str, name: str, cause: str, states: int, unpack: Unpack
+) -> None:
+    path = unpack(release) / "specs" / f"{name}.pspec"
+    assert cause in run.check(path, engine="python", max_states=1).text
+    result = run.check(path, only=["agreement"], symmetry=name != "tendermint", max_states=2 * states)
+    assert (result.exit_code, result.reports[0]["distinct"]) == (0, states), result.text
+
+
 @pytest.mark.slow
 @pytest.mark.compiler
 @pytest.mark.parametrize("release", RELEASES[1:])  # `test_documented.py` has the first

@@ -51,7 +51,7 @@ def _restrict(spec: c.Spec, acting: dict[str, str]) -> c.Spec:
     """Restrict the forged certificates that `_apart` has released, by the guards as they are now."""
     if not any(message.signed for message in spec.messages):
         return spec
-    restrictor = CertificateRestrictor(list(spec.functions))
+    restrictor = CertificateRestrictor(list(spec.functions), (*spec.vars, *spec.consts))
 
     def restrict(node: Any) -> Any:
         return spell_binders(restrictor.rewrite(renew_binders(node)))

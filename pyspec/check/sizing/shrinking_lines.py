@@ -11,6 +11,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.check.sizing.explosion import Contribution
 from pyspec.check.sizing.gauges import Gauge, list_gauges, read_initial_sizes
 from pyspec.check.sizing.growth import pick_unused_name
+from pyspec.check.sizing.traitors import count_least_nodes, count_traitors, keeps_attack
 from pyspec.check.sizing.unbounded import Climb
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -51,6 +52,11 @@ def choose_limit(
 
     It admits every initial state, and a rise of each growing gauge. None if there is no such limit.
     """
+    if any(count_traitors(instance).values()) and any(prop.kind == "reachable" for prop in spec.properties):
+        # A goal needs a quorum of messages, which the first levels lack. So bound only what has no end otherwise.
+        sets = {message.var for message in spec.messages if message.network == "set"}
+        growing = {gauge: climb for gauge, climb in growing.items() if gauge.var not in sets}
+        largest = ()
     large = [gauge for part in largest for gauge in list_gauges(spec, instance, part.var) if gauge.kind != "falling"]
     starts = read_initial_sizes(Machine(instance, only=()), [*growing, *large])
     if any(gauge not in starts for gauge in growing):
@@ -129,12 +135,14 @@ def lower_constants(
     for is_large, _, name, value in sorted(_weigh_constants(spec, instance, parts, is_steep), reverse=True):
         if lowered and not (is_large or is_steep):
             break
+        settings = {**overrides, **lowered, name: value}
         try:
-            smaller = instantiate(spec, instance.model, {**overrides, **lowered, name: value}, instance.flaws)
+            smaller = instantiate(spec, instance.model, settings, instance.flaws)
         except SpecError:  # an assumption or a type rules the value out
             continue
         before = {var.name: cardinality(var.type) for var in instance.spec.vars}
-        if all(cardinality(var.type) <= before.get(var.name, 0) for var in smaller.spec.vars):
+        is_smaller = all(cardinality(var.type) <= before.get(var.name, 0) for var in smaller.spec.vars)
+        if is_smaller and keeps_attack(spec, instance, smaller, settings):
             lowered[name] = value
         if len(lowered) == MAX_SETTINGS:
             break
@@ -150,8 +158,9 @@ def _weigh_constants(
     for name in spec.sorts:
         size = len(instance.sort(name).elements or ())
         lower = max(USUAL_SIZE, int(share * size)) if size > USUAL_SIZE else size - 1
+        lower = max(lower, count_least_nodes(instance, name))
         weight = sum(bits.get(var.name, 0) for var in instance.spec.vars if name in sorts_in(var.type))
-        if lower >= 2 and weight:
+        if 2 <= lower < size and weight:
             yield size > USUAL_SIZE, weight * (1 - lower / size), name, lower
     for name, value in instance.constants.items():
         least = 0 if name.startswith("budget.") else 1

@@ -25,7 +25,7 @@ count.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -67,6 +67,7 @@ from pyspec.lang.core.expressions import (
     Value,
     With,
 )
+from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.identity import Binder
 from pyspec.lang.core.scenarios import ScenarioLine, StepPattern
 from pyspec.lang.core.statements import (
@@ -381,6 +382,12 @@ class Spec:
     #: They add and remove no behaviour, so digests of a model leave them out.
     scenarios: tuple[Scenario, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     clocks: Clocks | None = field(default=None, compare=False, repr=False, kw_only=True)
+    forging_causes: tuple[ForgingCause, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    unfiltered: tuple[UnfilteredCertificate, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: Desugars the text again, heeding only some `forging_causes`. `replace` drops it: the copy is not of that text.
+    reforge: Callable[[frozenset[ForgingCause]], Spec] | None = field(
+        default=None, compare=False, repr=False, init=False
+    )
 
 
 __all__ = [

@@ -9,17 +9,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields, replace
-from typing import Any
+from typing import Any, TypeGuard
 
+from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.failures import error_kinds
+from pyspec.lang.core.forging_costs import UnfilteredCertificate, UnfilteredReason
 from pyspec.lang.core.substitute import Unfolder
-from pyspec.lang.core.walk import descendants, descendants_through_calls, locals_in, rewritten
+from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import locals_in, rewritten
+from pyspec.lang.desugar.guards import Guards, TermTable
 from pyspec.lang.desugar.lower import Lowered
 
 #: The values of local names, in terms of the generators of the forged message.
 _Values = Mapping[str, c.Expr]
+#: An expression and whether it must be true, or a statement with an effect or a choice.
+_Evaluated = tuple[c.Expr | c.Stmt, bool]
 _NODES = (c.Expr, c.Stmt, c.Gen, c.IndexStep, c.Param, c.Action, c.Function, c.Property)
 
 
@@ -27,10 +32,11 @@ def restrict_certificates(out: Lowered) -> None:
     """Restrict the forged messages in the parameters of actions, and in quantifiers."""
     if not any(message.decl.signed for message in out.names.messages.values()):
         return
-    restrictor = CertificateRestrictor(out.functions)
+    restrictor = CertificateRestrictor(out.functions, (*out.vars, *out.names.consts.values()))
     out.actions = [restrictor.rewrite(action) for action in out.actions]
     out.functions = [restrictor.rewrite(function) for function in out.functions]
     out.properties = [restrictor.rewrite(prop) for prop in out.properties]
+    out.unfiltered = list(restrictor.unfiltered.values())
 
 
 def lift_restrictions(node: Any) -> Any:
@@ -83,10 +89,13 @@ def _substitute(e: c.Expr, values: _Values) -> c.Expr:
 
 
 class CertificateRestrictor:
-    """Restricts forged certificates by guards, which may call the given functions."""
+    """Restricts forged certificates by guards, which may use the given functions, variables and constants."""
 
-    def __init__(self, functions: list[c.Function]) -> None:
+    def __init__(self, functions: list[c.Function], places: Iterable[c.Var | c.ConstDecl] = ()) -> None:
         self._unfolder = Unfolder(functions)
+        self._table = TermTable(functions, places)
+        #: For each read, the first thing that kept a guard on its votes from being used.
+        self.unfiltered: dict[Span, UnfilteredCertificate] = {}
 
     def rewrite(self, node: Any) -> Any:
         """A node in which each read of forged certificates is restricted."""
@@ -115,37 +124,80 @@ class CertificateRestrictor:
         for at, gen in enumerate(gens):
             if subsets := find_subsets(gen.domain):
                 (votes,) = subsets.args
-                for vote, test in self._list_tests(forged, at, self._list_guards(block, {name: forged.body})):
+                guards = list(self._list_guards(block, {name: forged.body}))
+                for vote, test in self._list_tests(forged, at, guards):
                     assert isinstance(votes.type, t.Set)
                     passing = c.Local(votes.type.item, vote)
                     votes = c.SetComp(votes.type, (c.Gen(vote, votes),), test, passing, repeats_guard=True)
                 gens[at] = replace(gen, domain=_replace_subsets(gen.domain, replace(subsets, args=(votes,))))
         return replace(domain, args=(*domain.args[:-1], replace(forged, gens=tuple(gens))))
 
-    def _list_tests(
-        self, forged: c.SetComp, at: int, guards: Iterable[tuple[c.Expr, bool]]
-    ) -> Iterator[tuple[str, c.Expr]]:
+    def _list_tests(self, forged: c.SetComp, at: int, guards: list[_Evaluated]) -> Iterator[tuple[str, c.Expr]]:
         """The conditions on each single vote of one generator, with the name of the vote.
 
-        The list ends at what may fail once the votes have been read: leaving out some sets could hide that error.
+        The list ends at the first effect or choice, and at what may fail once the votes have been read: leaving out
+        some sets could hide that error.
         """
         votes = forged.gens[at].var
         later = {gen.var for gen in forged.gens[at:]}
+        start = Guards(self._table)  # what is known where the votes are filtered
+        for gen in forged.gens[:at]:
+            start = start.bind(gen.var, gen.domain)
+        reached = start  # what is known where the reader evaluates a guard
+        earlier: list[c.Expr] = []  # the guards so far that can be evaluated before the votes are chosen
         is_read = False
-        for guard, is_required in guards:
+        while any(is_required and _is_on_each(guard, votes) for guard, is_required in guards):
+            (guard, is_required), *guards = guards
+            if isinstance(guard, c.Stmt):
+                self._note(forged, "late", guard.span)
+                return
             is_read = is_read or votes in locals_in(guard)
-            parts = [(guard, False)]
-            if is_required and isinstance(guard, c.Quant) and guard.kind == "all" and _is_local(guard.domain, votes):
-                parts = list(self._list_conjuncts(guard.body, {}))
-            for part, is_test in parts:
-                if self._may_fail(part, forged.body):
-                    if is_read:
-                        return
-                elif is_test and isinstance(guard, c.Quant) and locals_in(part).isdisjoint(later):
-                    yield guard.var, part
+            if is_required and _is_on_each(guard, votes):
+                for test in self._list_vote_tests(forged, guard, later, earlier, start, reached):
+                    yield guard.var, test
+            if is_read and (failing := reached.find_failing(guard, forged.body)):
+                if any(_is_on_each(other, votes) for other, _ in guards):
+                    self._note(forged, "failure", failing.span)
+                return
+            if is_required:
+                reached = reached.assume(guard)
+                if locals_in(guard).isdisjoint(later) and not start.find_failing(_conjoin(earlier, guard)):
+                    earlier.append(guard)
 
-    def _list_guards(self, block: c.Block, values: _Values) -> Iterator[tuple[c.Expr, bool]]:
-        """What a block evaluates before its first effect or choice, in order, and whether it must be true."""
+    def _list_vote_tests(
+        self, forged: c.SetComp, guard: c.Quant, later: set[str], earlier: list[c.Expr], start: Guards, reached: Guards
+    ) -> Iterator[c.Expr]:
+        """The conjuncts of `all m in votes: ...` that can filter the votes.
+
+        A filter is evaluated before all guards. So it repeats the `earlier` ones if it could fail without them.
+        """
+        # The filter also sees votes when the set that is chosen afterwards is empty, but it never reads that set.
+        start = start.bind(guard.var, guard.domain)
+        reached = reached.bind(guard.var, guard.domain)
+        for part, is_test in self._list_conjuncts(guard.body, {}):
+            assert isinstance(part, c.Expr)
+            if failing := reached.find_failing(part, forged.body):
+                self._note(forged, "failure", failing.span)
+                return
+            if not is_test:
+                continue
+            reached = reached.assume(part)
+            test = _conjoin(earlier, part) if start.find_failing(part) else part
+            if not locals_in(part).isdisjoint(later):
+                self._note(forged, "dependent", part.span)
+            elif failing := start.find_failing(test):
+                self._note(forged, "failure", failing.span)
+            else:
+                start = start.assume(test)  # the next filter sees only the votes that pass
+                yield test
+
+    def _note(self, forged: c.SetComp, reason: UnfilteredReason, obstacle: Span) -> None:
+        assert isinstance(forged.body.type, t.Record)
+        certificate = UnfilteredCertificate(forged.body.type.name, reason, obstacle, forged.span)
+        self.unfiltered.setdefault(forged.span, certificate)
+
+    def _list_guards(self, block: c.Block, values: _Values) -> Iterator[_Evaluated]:
+        """What a block evaluates, in order."""
         for stmt in block:
             if isinstance(stmt, c.Let):
                 values = {**values, stmt.name: _substitute(stmt.value, values)}
@@ -153,9 +205,11 @@ class CertificateRestrictor:
             elif isinstance(stmt, c.When):
                 yield from self._list_conjuncts(stmt.cond, values)
             else:
-                return
+                yield stmt, False
+                if isinstance(stmt, c.If):  # only to tell the user of a guard that comes too late
+                    yield from self._list_guards((*stmt.then, *stmt.other), values)
 
-    def _list_conjuncts(self, e: c.Expr, values: _Values) -> Iterator[tuple[c.Expr, bool]]:
+    def _list_conjuncts(self, e: c.Expr, values: _Values) -> Iterator[_Evaluated]:
         if isinstance(e, c.Op) and e.op == "and":
             for operand in e.args:
                 yield from self._list_conjuncts(operand, values)
@@ -166,24 +220,14 @@ class CertificateRestrictor:
         else:
             yield _substitute(e, values), True
 
-    def _may_fail(self, e: c.Expr, message: c.Expr) -> bool:
-        """Whether evaluating an expression may be an error, other than an overflow of 64 bits."""
-        for node in descendants_through_calls(e, self._unfolder.functions):
-            if isinstance(node, c.Call):
-                if node.name in self._unfolder.recursive:
-                    return True
-            elif isinstance(node, c.Expr) and set(error_kinds(node)) - {"overflow"} and not _is_total(node, message):
-                return True
-        return False
-
 
 def _is_local(e: c.Expr, name: str) -> bool:
     return isinstance(e, c.Local) and e.name == name
 
 
-def _is_total(e: c.Expr, message: c.Expr) -> bool:
-    """Whether an operation that can fail elsewhere cannot fail here."""
-    if isinstance(e, c.Op) and e.op == "map.at":  # every element of a sort is a key
-        return isinstance(e.args[1].type, t.Sort)
-    # The parts of a forged message are built from the values of their own types.
-    return e in descendants(message)
+def _is_on_each(guard: object, votes: str) -> TypeGuard[c.Quant]:
+    return isinstance(guard, c.Quant) and guard.kind == "all" and _is_local(guard.domain, votes)
+
+
+def _conjoin(earlier: list[c.Expr], last: c.Expr) -> c.Expr:
+    return c.Op(BOOL, "and", (*earlier, last), span=last.span) if earlier else last

@@ -13,6 +13,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.lang.core.forging_costs import ForgingCause
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
 from pyspec.lang.desugar.clocks import (
@@ -27,6 +28,7 @@ from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
+from pyspec.lang.desugar.forging_choice import StateObserver
 from pyspec.lang.desugar.imported_models import type_imported_models
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
@@ -79,7 +81,19 @@ def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
             means_own.update(dict.fromkeys(ambiguous, True))
 
 
-def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
+def _reforge(linked: Linked, scenarios: tuple[c.Scenario, ...], needed: frozenset[ForgingCause]) -> c.Spec:
+    # A scenario may name a step that is now gone. They are kept as they were, for reports to list them.
+    spec, _ = _run_phases(linked, needed)
+    return _attach_text(replace(spec, scenarios=scenarios), linked)
+
+
+def _attach_text(spec: c.Spec, linked: Linked) -> c.Spec:
+    if spec.forging_causes:
+        object.__setattr__(spec, "reforge", partial(_reforge, linked, spec.scenarios))
+    return spec
+
+
+def _run_phases(linked: Linked, needed: frozenset[ForgingCause] | None = None) -> tuple[c.Spec, Names]:
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls, diagnostics, linked.imports)
     names.generic_patterns = linked.generic_patterns
@@ -94,14 +108,14 @@ def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     out.raise_if_errors()
     # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
     # variable, so it needs both to be final; and refinement uses the result.
-    fairness = lower_byzantine(out, fairness, _list_observers(linked, out))
+    fairness = lower_byzantine(out, fairness, _list_observers(linked, out), needed)
     conditions = take_conditions(out)
     expand_taken(out)
     for a in linked.abstracts:
         out.attempt(partial(refined, a, linked, out))
     out.raise_if_errors()
     models, flaws = models_of(linked, out)
-    scenarios = () if out.found else lower_scenarios(linked.decls, out, conditions, models)
+    scenarios = () if out.found or needed is not None else lower_scenarios(linked.decls, out, conditions, models)
     out.found.extend(constant_calls(out.functions, names))
     out.raise_if_errors()
     spec = with_fairness(_assemble_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
@@ -109,7 +123,7 @@ def _run_phases(linked: Linked) -> tuple[c.Spec, Names]:
     check_ghosts(spec)
     if linked.imported_models:
         spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
-    return spell_spec(spec), names
+    return _attach_text(spell_spec(spec), linked), names
 
 
 def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
@@ -129,7 +143,7 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     return out
 
 
-def _list_observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
+def _list_observers(linked: Linked, out: Lowered) -> Iterator[StateObserver]:
     """Yields the limits, views and refinement mappings, typed before the way of forging messages is chosen.
 
     They are typed again afterwards, and that reports their errors.
@@ -146,11 +160,14 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[c.Expr]:
         if isinstance(d, s.FlawDecl):
             with suppress(SpecError):
                 settings += flaw_of(replace(d, violates=()), out.names, [], models).overrides
-    yield from (setting.value for setting in settings if setting.kind in ("limit", "view") and setting.value)
+    for setting in settings:
+        if setting.kind in ("limit", "view") and setting.value:
+            yield StateObserver(setting.value, f"the {setting.kind} at line {setting.span.line}", setting=setting.span)
     for a in linked.abstracts:
         with suppress(SpecError):
-            out.mapped += mapped_values(a, _lower_abstract(a, linked, out), out)
-    yield from out.mapped
+            values = mapped_values(a, _lower_abstract(a, linked, out), out)
+            out.mapped += values
+            yield from (StateObserver(value, f"refines {a.alias}", claim=f"refines_{a.alias}") for value in values)
 
 
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
@@ -333,4 +350,6 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         origin=linked.origin,
         clocks=describe_clocks(out),
         assumptions=tuple(out.assumptions.items()),
+        forging_causes=tuple(out.forging_causes),
+        unfiltered=tuple(out.unfiltered),
     )

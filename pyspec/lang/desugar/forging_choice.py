@@ -3,73 +3,185 @@
 With every forged message counted as sent, a search sees the runs in which the Byzantine nodes send everything first.
 If actions only wait for messages, those runs reach every state of the other variables. They are the worst runs for a
 claim about one state that messages can only make false. Any other claim needs the runs with fewer messages too.
+
+Each cause is kept with the claim or setting that it belongs to, so that a search of other claims can do without it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
+from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
 from pyspec.lang import core as c
+from pyspec.lang.core.forging_costs import ForgingCause, StepsReason
 from pyspec.lang.core.polarity import NONE, Polarity, Signs
 from pyspec.lang.core.substitute import expand_statements
-from pyspec.lang.core.temporal import is_temporal
+from pyspec.lang.core.temporal import ASSUMING, is_temporal, operands
 from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.lang.desugar.clocks import URGENT
 from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps
 from pyspec.lang.desugar.fairness import Fairness
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import PROGRESS, forgeable
-from pyspec.lang.desugar.hidden_errors import PARTIAL, TOTAL, HiddenErrors
+from pyspec.lang.desugar.hidden_errors import PARTIAL, FailureRisk, HiddenErrors
 from pyspec.lang.desugar.invariance import conjuncts, is_invariance
 from pyspec.lang.desugar.lower import Lowered
+from pyspec.lang.desugar.read_sites import locate_read
 from pyspec.lang.typing.names import Message
 
 #: Kinds of properties that claim something of every state or step.
 SAFETY = ("invariant", "lemma", "step")
+#: Stands for the scenarios as the claim of a cause. It has a space, so no property has this name.
+_SCENARIOS = "the scenarios"
+
+
+class StateObserver(NamedTuple):
+    """An expression that chooses or identifies states. The other fields are those of a `ForgingCause`."""
+
+    value: c.Expr
+    place: str
+    claim: str | None = None
+    setting: Span | None = None
 
 
 def choose_forged_by_steps(
-    out: Lowered, fairness: Iterable[Fairness], observers: Iterable[c.Expr] = ()
+    out: Lowered,
+    fairness: Iterable[Fairness],
+    observers: Iterable[StateObserver] = (),
+    needed: Container[ForgingCause] | None = None,
 ) -> list[Message]:
     """The message types for which it matters which forged messages have been sent so far.
 
-    `observers` are the limits, views and refinement mappings. Notes in the other types what rests on their reading.
+    `observers` are the limits, views and refinement mappings. Only the causes that are `needed` count; by default,
+    all. Notes them in `out`, and in the other types what rests on their reading.
     """
-    messages = forgeable(out)
-    choice = _Choice(out, ForgedReads(out, messages))
-    errors = HiddenErrors(out, messages)
-    # The order in a queue matters, so there is no one state in which all messages have been sent.
-    chosen = {name for name, message in messages.items() if message.network == "fifo"}
-    distracting = _find_distracting(out, fairness)
-    chosen |= {name for name, sent in messages.items() if sent.network == "bag" and sent.record.name in distracting}
+    finder = _CauseFinder(out)
+    # A lemma may count forged messages as sent, and then says so.
+    claims = [prop for prop in out.properties if prop.kind not in ("lemma", "hint")]
+    _refuse_reading_ages(out, (*claims, *(observer.value for observer in observers)))
+    causes = list(finder.list_for_network())
     for action in out.actions:
-        # A step that a message can disable or change would be lost if the message were there from the start.
-        chosen |= _select_names(choice.polarity.of_action(action), False) | choice.find_asserted(action)
-        errors.add_action(action)
-    for observer in (*observers, *out.init_where):
-        # These choose or identify states, and neither truth value is the worst.
-        chosen |= _select_names(choice.reads.signs(observer))
-    claims = _list_claims(out.properties)
-    _refuse_reading_ages(out, (*claims, *observers))
+        causes += finder.list_for_action(action)
+    for observer in (*observers, *(StateObserver(cond, "`init where`") for cond in out.init_where)):
+        causes += finder.list_for_observer(observer)
     for prop in claims:
-        chosen |= choice.find_needed(prop)
+        causes += finder.list_for_claim(prop, fairness)
+    for prop in out.properties:
+        if prop.kind == "lemma":  # what it may hide is listed as assumed, and costs no states
+            finder.skipping.update(finder.errors.examine_formula(prop.body))
+    out.forging_causes = [cause for cause in dict.fromkeys(causes) if needed is None or cause in needed]
+    chosen = {cause.message for cause in out.forging_causes}
+    awaited = _select_names(NONE.union(*map(finder.choice.polarity.of_action, out.actions)))
+    for name, message in finder.messages.items():
+        message.awaited = message.record.name not in chosen and name in awaited
+        message.assumed_in_bounds = message.record.name not in chosen and name in finder.skipping
+    return [message for message in finder.messages.values() if message.record.name in chosen]
+
+
+class _CauseFinder:
+    """Lists the causes in declarations. `skipping` collects the placeholders that may hide a lesser failure."""
+
+    def __init__(self, out: Lowered) -> None:
+        self.out = out
+        self.messages = forgeable(out)
+        self.reads = ForgedReads(out, self.messages)
+        self.choice = _Choice(out, self.reads)
+        self.errors = HiddenErrors(out, self.messages)
+        self.skipping: set[str] = set()
+        self._functions = {function.name: function for function in out.functions}
+        # A message that only counts as sent is never overdue. That is the same as forging it just before its receipt,
+        # unless something else has seen it earlier.
+        bounded = {delay.held.name for delay in out.delays}
+        self._ageing = {name for name, message in self.messages.items() if message.var in bounded}
+
+    def list_for_network(self) -> Iterator[ForgingCause]:
+        """The types whose forged messages must really be in flight: to be in order, to be lost, or to grow old."""
+        for message in self.messages.values():
+            kind = message.record.name
+            if message.network == "fifo":  # the order matters, so there is no one state in which all have been sent
+                yield ForgingCause(kind, "queue", message.decl.span, "its declaration")
+            if {f"{fault}_{kind}" for fault in ("forge", "lose", "duplicate")} & self.out.scenario_steps:
+                yield ForgingCause(kind, "named", message.decl.span, "a scenario", _SCENARIOS)
+        for cond in self.out.scenario_conditions:
+            seen = _select_names(self.reads.signs(cond)) & self._ageing
+            for cause in self._blame_reads(seen, "delay", cond, None, "a scenario"):
+                yield replace(cause, claim=_SCENARIOS)
+
+    def list_for_action(self, action: c.Action) -> Iterator[ForgingCause]:
+        place = f"action {action.name}"
+        # A step that a message can disable or change would be lost if the message were there from the start.
+        noticed = _select_names(self.choice.polarity.of_action(action), False)
+        yield from self._blame_reads(noticed, "absence", action, False, place)
+        # An assertion fails in the runs that a guard of its negation allows.
+        failing = replace(action, body=_negate_assertions(action.body))
+        asserted = _select_names(self.choice.polarity.of_action(failing), False)
+        yield from self._blame_reads(asserted - noticed, "truth", failing, False, place)
+        yield from self._blame_failures(self.errors.examine_action(action), place)
+        reader = replace(action, params=()) if action.kind == "handler" else action
+        seen = self._ageing & variables_read(reader, self._functions)
+        yield from self._blame_reads(seen, "delay", reader, None, place)
+
+    def list_for_observer(self, observer: StateObserver) -> Iterator[ForgingCause]:
+        # Neither truth value is the worst.
+        seen = _select_names(self.reads.signs(observer.value))
+        for cause in self._blame_reads(seen, "history", observer.value, None, observer.place):
+            yield replace(cause, claim=observer.claim, setting=observer.setting)
+
+    def list_for_claim(self, prop: c.Property, fairness: Iterable[Fairness]) -> Iterator[ForgingCause]:
+        place = f"{'liveness' if prop.kind in c.LIVENESS else prop.kind} {prop.name} (line {prop.span.line})"
+        if any(prop.body is cond for cond in self.out.scenario_conditions):
+            place = "a scenario"
+        causes = [self._blame_claim(prop, name, place) for name in sorted(self.choice.find_needed(prop))]
         for formula in filter(None, (prop.body, prop.second)):
             # `silence.py` takes forged messages out of these, which skips what is evaluated only after one.
-            withheld = messages if prop.kind in PROGRESS else choice.polarity.through(formula, PREFIX)
-            errors.add_formula(formula, withheld)
-    chosen |= _find_held_in_flight(out, choice.reads)
-    # The steps of a proof are added only after this: what they may hide is listed as assumed, and costs no states.
-    chosen |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
-    for prop in out.properties:
-        if prop.kind in SAFETY and prop not in claims:
-            errors.add_formula(prop.body)
-    awaited = _select_names(NONE.union(*map(choice.polarity.of_action, out.actions)))
-    for name, message in messages.items():
-        message.awaited = name not in chosen and name in awaited
-        message.assumed_in_bounds = name not in chosen and errors.risks.get(name, TOTAL) != TOTAL
-    return [message for name, message in messages.items() if name in chosen]
+            withheld = self.messages if prop.kind in PROGRESS else self.choice.polarity.through(formula, PREFIX)
+            causes += self._blame_failures(self.errors.examine_formula(formula, withheld), place)
+        bags = {message.record.name for message in self.messages.values() if message.network == "bag"}
+        for kind, span in _find_distracting(self.out, prop, fairness).items():
+            if kind in bags:
+                causes.append(ForgingCause(kind, "fairness", span, place))
+        return (replace(cause, claim=prop.name) for cause in causes)
+
+    def _blame_claim(self, prop: c.Property, name: str, place: str) -> ForgingCause:
+        """The read, in a claim or in one of its assumptions, that is the likeliest reason for needing a placeholder."""
+        kind = self.messages[name].record.name
+        # Each formula, with the sign of the reads that have no worst case in it.
+        suspects: list[tuple[c.Expr, bool | None, str]] = []
+        if prop.kind == "leads_to" and prop.second is not None:
+            suspects = [(prop.body, True, place), (prop.second, False, place)]
+        elif prop.kind in ("invariant", "reachable", *PROGRESS):
+            suspects = [(prop.body, prop.kind == "invariant", place)]
+            for premise, formula in zip(prop.premises, operands(prop.second or prop.body, ASSUMING), strict=False):
+                suspects.append((formula, True, f"assumption {premise} of {place}"))
+        suspects += [(formula, None, where) for formula, _, where in suspects or [(prop.body, None, place)]]
+        reasons: dict[bool | None, StepsReason] = {True: "truth", False: "falsity", None: "history"}
+        for formula, grows, where in suspects:
+            if name in _select_names(self.reads.signs(formula), grows):
+                for node in descendants(formula):
+                    if isinstance(node, c.Call) and name in self.choice.polarity.through(node, PREFIX):
+                        return ForgingCause(kind, "enabled", node.span, where)
+                return ForgingCause(kind, reasons[grows], locate_read(self.reads, formula, name, grows), where)
+        taken = next(filter(is_taken, descendants(prop)), None)
+        if taken is not None:
+            return ForgingCause(kind, "enabled", taken.span, place)
+        return ForgingCause(kind, "history", prop.span, place)
+
+    def _blame_reads(
+        self, names: set[str], reason: StepsReason, root: c.Expr | c.Action, grows: bool | None, place: str
+    ) -> Iterator[ForgingCause]:
+        for name in sorted(names):
+            span = locate_read(self.reads, root, name, grows)
+            yield ForgingCause(self.messages[name].record.name, reason, span, place)
+
+    def _blame_failures(self, risks: Mapping[str, FailureRisk], place: str) -> Iterator[ForgingCause]:
+        for name, risk in sorted(risks.items()):
+            if risk.level == PARTIAL:
+                yield ForgingCause(self.messages[name].record.name, "failure", risk.span, place)
+            else:
+                self.skipping.add(name)
 
 
 def _refuse_reading_ages(out: Lowered, claims: tuple[c.Property | c.Expr, ...]) -> None:
@@ -95,49 +207,21 @@ def _refuse_reading_ages(out: Lowered, claims: tuple[c.Property | c.Expr, ...]) 
             raise error("E0427", why, reader.span)
 
 
-def _find_held_in_flight(out: Lowered, reads: ForgedReads) -> set[str]:
-    """The placeholders of the types whose forged messages must really be in flight: to be lost, or to grow old.
-
-    A message that only counts as sent is never overdue. That is the same as forging it just before its receipt, unless
-    something else has seen it earlier.
-    """
-    functions = {function.name: function for function in out.functions}
-    seen = _select_names(NONE.union(*map(reads.signs, out.scenario_conditions)))
-    for action in out.actions:
-        domains = tuple(param.domain for param in action.params if action.kind != "handler")
-        seen |= variables_read((action.body, domains), functions)
-    bounded = {delay.held.name for delay in out.delays}
-    held = set()
-    for name, message in forgeable(out).items():
-        faults = {f"{fault}_{message.record.name}" for fault in ("forge", "lose", "duplicate")}
-        if faults & out.scenario_steps or (message.var in bounded and name in seen):
-            held.add(name)
-    return held
-
-
-def _find_distracting(out: Lowered, fairness: Iterable[Fairness]) -> set[str | None]:
+def _find_distracting(out: Lowered, prop: c.Property, fairness: Iterable[Fairness]) -> dict[str, Span]:
     """The message types whose receipt can satisfy a fairness condition in place of a step that a claim needs.
 
     Taking a forged message from a bag is a step even if the handler changes nothing, and can be repeated for ever.
     For a message that only counts as sent it would be stuttering, which satisfies no fairness.
     """
-    claims = [prop for prop in out.properties if prop.kind in c.LIVENESS]
-    if not claims:
-        return set()
+    if prop.kind not in c.LIVENESS:
+        return {}
     # A `fair` handler has no text: it is fair to each message, so one receipt stands in for no other.
-    sharing = {member.action for condition in fairness if condition.text for member in condition.members}
-    premises = tuple(prop.second for prop in claims if prop.kind == "temporal" and prop.second)
-    sharing |= {
-        out.names.functions[node.op].name.removeprefix(PREFIX) for node in descendants(premises) if is_taken(node)
-    }
-    return {action.message for action in out.actions if action.kind == "handler" and action.name in sharing}
-
-
-def _list_claims(properties: list[c.Property]) -> list[c.Property]:
-    """The properties other than the steps of a proof, which may count forged messages as sent and then say so."""
-    cited = {name for prop in properties if prop.kind in SAFETY for name in prop.premises}
-    proof_steps = {prop.name for prop in properties if prop.kind in SAFETY and prop.name in cited}
-    return [prop for prop in properties if prop.kind not in ("lemma", "hint") and prop.name not in proof_steps]
+    sharing = {member.action: line.span for line in fairness if line.text for member in line.members}
+    if prop.kind == "temporal":
+        for node in filter(is_taken, descendants(prop.second)):
+            sharing[out.names.functions[node.op].name.removeprefix(PREFIX)] = node.span
+    handlers = (action for action in out.actions if action.kind == "handler" and action.name in sharing)
+    return {handler.message: sharing[handler.name] for handler in handlers if handler.message}
 
 
 def _select_names(signs: Signs, grows: bool | None = None) -> set[str]:
@@ -152,10 +236,6 @@ class _Choice:
         self.out = out
         self.reads = reads
         self.polarity = Polarity(out.functions, forgeable(out))
-
-    def find_asserted(self, action: c.Action) -> set[str]:
-        """The messages that can make an assertion true. It fails in the runs that a guard of its negation allows."""
-        return _select_names(self.polarity.of_action(replace(action, body=_negate_assertions(action.body))), False)
 
     def find_needed(self, prop: c.Property) -> set[str]:
         if prop.kind in PROGRESS:

@@ -11,6 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import yield_spellings
+from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import narrowing
@@ -58,6 +59,8 @@ class Lowered:
     time_assumption: dict[str, c.Expr] = field(default_factory=dict)  # that time goes on, if fairness cannot say it
     scenario_conditions: list[c.Expr] = field(default_factory=list)
     scenario_steps: set[str] = field(default_factory=set)  # the names of actions, as scenarios write them
+    forging_causes: list[ForgingCause] = field(default_factory=list)
+    unfiltered: list[UnfilteredCertificate] = field(default_factory=list)
 
     def attempt(self, run: Callable[[], None]) -> None:
         """Run one step, and collect its errors instead of raising them."""

@@ -5,12 +5,12 @@ A step is *unaided* if it needs no forged message, sends none, and is not taken 
 - Fairness requires a step only while an unaided one is enabled. Any step that is taken counts, aided or not.
 - If only aided steps remain, the fault `stay_silent` disables them, and the engines find an ordinary deadlock.
 - A claim of progress ignores forged messages where they would make it true. An invariant, also one written
-  `always p`, sees them all. A step of a proof may rely on them, and records that in `Property.counted_as_sent`.
+  `always p`, sees them all. A lemma may rely on them, and records that in `Property.counted_as_sent`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import replace
 from functools import partial, reduce
 
@@ -18,6 +18,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.forging_costs import ForgingCause
 from pyspec.lang.core.polarity import Polarity
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
@@ -38,7 +39,7 @@ from pyspec.lang.desugar.forging import (
     nobody,
     resolve,
 )
-from pyspec.lang.desugar.forging_choice import SAFETY, choose_forged_by_steps
+from pyspec.lang.desugar.forging_choice import SAFETY, StateObserver, choose_forged_by_steps
 from pyspec.lang.desugar.hidden_errors import PARTIAL, HiddenErrors
 from pyspec.lang.desugar.invariance import is_invariance, rewrite_conjuncts
 from pyspec.lang.desugar.lower import Lowered, op
@@ -51,15 +52,19 @@ SILENT = "byzantine.silent"
 
 
 def lower_byzantine(
-    out: Lowered, fairness: tuple[Fairness, ...], observers: Iterable[c.Expr] = ()
+    out: Lowered,
+    fairness: tuple[Fairness, ...],
+    observers: Iterable[StateObserver] = (),
+    needed: Container[ForgingCause] | None = None,
 ) -> tuple[Fairness, ...]:
     """Desugar Byzantine roles. Returns the fairness conditions, restricted to unaided steps.
 
-    `observers` yields what else reads the state. It is not consumed unless a role is Byzantine.
+    `observers` yields what else reads the state. It is not consumed unless a role is Byzantine. With `needed`, only
+    these causes have a message type forged by steps.
     """
     if not any(role.decl.byzantine for role in out.names.roles.values()):
         return fairness
-    by_steps = choose_forged_by_steps(out, fairness, tuple(observers))
+    by_steps = choose_forged_by_steps(out, fairness, tuple(observers), needed)
     silence = _Silence(out, [m for m in forgeable(out).values() if m not in by_steps])
     # Properties first: the unaided steps are those of the actions without `forge_M` and `stay_silent`. The placeholders
     # go last, since every step before needs to see them.
@@ -170,10 +175,9 @@ class _Silence:
         """The message types whose forged messages count as sent in a formula, and may make it true or defined."""
         # A new analysis, since rewriting may have added copies of recursive functions.
         reads = ForgedReads(self.out, self.messages)
-        errors = HiddenErrors(self.out, self.messages)
-        errors.add_formula(formula)
+        risks = HiddenErrors(self.out, self.messages).examine_formula(formula)
         helping = {name for name, grows in reads.signs(formula) if grows}
-        helping |= {name for name, risk in errors.risks.items() if risk == PARTIAL}
+        helping |= {name for name, risk in risks.items() if risk.level == PARTIAL}
         return tuple(message.record.name for name, message in self.messages.items() if name in helping)
 
     def _withhold(self, formula: c.Expr, grows: bool, among: frozenset[str] | None = None) -> c.Expr:

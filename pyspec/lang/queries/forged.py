@@ -1,8 +1,8 @@
-"""Says which verdicts rest on the rule that every message which a Byzantine node can forge counts as sent."""
+"""Says which verdicts rest on counting every forged message as sent, and lets a search count more of them so."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from pyspec.lang import core as c
 
@@ -17,3 +17,25 @@ def forging_assumptions(spec: c.Spec, properties: Iterable[c.Property]) -> list[
     if skipping := [message.type.name for message in spec.messages if message.assumed_in_bounds]:
         lines.append(f"values stay within their types in conditions that a forged {' or '.join(skipping)} cuts short")
     return lines
+
+
+def narrow_forging(spec: c.Spec, model: c.Model, only: Collection[str] | None) -> c.Spec:
+    """The specification for a search of some properties in one model: it forges by steps only what these need.
+
+    Its other properties, models and scenarios must not be decided with it.
+    """
+    if only is None or spec.reforge is None:
+        return spec
+    claims = {None, *only}
+    if any(prop.kind == "deadlock_free" and prop.name in only for prop in spec.properties):
+        claims |= {prop.name for prop in spec.properties if prop.kind == "terminal"}
+    settings = {None, *(setting.span for setting in model.settings)}
+    needed = frozenset(cause for cause in spec.forging_causes if cause.claim in claims and cause.setting in settings)
+    if len(needed) == len(spec.forging_causes):
+        return spec
+    narrowed = spec.reforge(needed)
+    # A lemma or a refinement causes no steps, but is exact where there are some. Naming it must not weaken it.
+    relied_on = {message for prop in narrowed.properties if prop.name in only for message in prop.counted_as_sent}
+    if kept := {cause for cause in spec.forging_causes if cause.message in relied_on}:
+        return spec.reforge(needed | kept)
+    return narrowed

@@ -8,11 +8,15 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import messages_in
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.certificates import find_subsets
+from pyspec.lang.queries.forging_notes import explain_unfiltered
 from pyspec.model.data.operators import MAX_SUBSETS_OF
 
 
 def advise_on_certificate(spec: core.Spec, span: Span) -> str | None:
     """The hint for too many subsets at a place; None unless they are the values of a field of a forged message."""
+    for certificate in spec.unfiltered:
+        if certificate.read == span:
+            return "; ".join(explain_unfiltered(spec, certificate))
     for owner in (*spec.actions, *spec.functions, *spec.properties):
         for node in descendants(owner):
             if isinstance(node, core.SetComp) and node.span == span and node.is_forged:

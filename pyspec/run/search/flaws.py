@@ -96,7 +96,8 @@ class Campaign:
         pairs = [self._requests(flaw) for flaw in flaws]
         controls = {_key(pair[1], flaw): pair[1] for flaw, pair in reversed(list(zip(flaws, pairs, strict=True)))}
         for request in dict.fromkeys([*self._models, *controls.values(), *(pair[0] for pair in pairs)]):
-            instance, first, _ = together.prepared[request] = runner.prepare_search(request, self.spec)
+            narrowed = runner.narrow_to_request(request, self.spec)
+            instance, first, _ = together.prepared[request] = runner.prepare_search(request, narrowed)
             together.add(instance, first)
         return together
 

@@ -215,13 +215,17 @@ def search_and_report(
     from pyspec.check.between_ticks import confirm_search
     from pyspec.check.claims import add_recheck, scope_of_search, warn_of_no_traitor
     from pyspec.check.rounds import SearchedInstance
+    from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.widening import Widening
+    from pyspec.lang.queries.forging_notes import list_forging_notes, warn_of_forging
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
 
     spec = spec or load(request.path)
     given = request
     request = in_generated_names(request, spec)
+    if done is None:
+        spec = narrow_to_request(request, spec)
     instance, first, expects = (together and together.prepared.get(request)) or prepare_search(request, spec)
     request = apply_without(request, spec)
     full_only = request.symmetry and not first.symmetry
@@ -262,6 +266,11 @@ def search_and_report(
         context["seed"] = request.seed
         context["guided"] = True
     warnings = [*map(to_json, (*lints, *warn_of_no_traitor(instance))), *compared["warnings"]]
+    if any(count_traitors(instance).values()):
+        if result.stopped_by:
+            warnings += map(to_json, warn_of_forging(spec))
+        else:
+            context["notes"] += list_forging_notes(spec)
     return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
 
@@ -345,6 +354,14 @@ def find_known_mistakes(request: Request, result: CheckResult) -> list[MistakeRe
 def is_pristine(request: Request) -> bool:
     """Whether the model is searched unchanged. Only then do its `expect` lines apply."""
     return not (request.consts or request.flaws or request.only or request.bounds_of or request.unpinned)
+
+
+def narrow_to_request(request: Request, spec: core.Spec) -> core.Spec:
+    """The specification without the steps of forging that only other properties and models need."""
+    from pyspec.lang.queries.forged import narrow_forging
+    from pyspec.model.instances.instance import choose_model
+
+    return narrow_forging(spec, bounds(spec, choose_model(spec, request.model), request.bounds_of), request.only)
 
 
 def prepare_search(request: Request, spec: core.Spec) -> Prepared:
