@@ -22,7 +22,7 @@ class RandomProtocol:
 
     def __init__(self, seed: int, byzantine: bool) -> None:
         self.rng = rng = random.Random(seed)
-        networks = {kind: rng.choice(NETWORKS) for kind in "AB"[: rng.choice([1, 1, 1, 2] if byzantine else [1, 2])]}
+        networks = self._choose_networks(byzantine)
         wanted = {"crashes": "", "losses": "lossy", "duplications": "duplicating", "disconnects": "fifo"}
         budgets = {b: 1 for b, word in wanted.items() if word in " ".join(networks.values()) and rng.random() < 0.4}
         addressed = {kind: "fifo" in network or rng.random() < 0.5 for kind, network in networks.items()}
@@ -34,13 +34,17 @@ class RandomProtocol:
         self.readable = sorted(networks.keys() - self.noticed)
         self.read_by: dict[str, set[str]] = {}
         self.lines = self._head()
-        for name, receives in [("a", None), ("b", None), *((f"on_{kind}", kind) for kind in networks)]:
+        for name, receives in [("a", None), ("b", None), *((f"on_{kind}", kind) for kind in addressed)]:
             self._action(name, receives)
         self._fair_together()
         self.liveness = {f"live{i}": (shape, self._local(), self._goal()) for i, shape in enumerate(SHAPES)}
         goals = " ".join(goal[0] for _, _, goal in self.liveness.values())
         self.p.reread |= {kind for kind in networks if f"network.{kind}" in goals}
         self.terminal = self._goal()
+
+    def _choose_networks(self, byzantine: bool) -> dict[str, str]:
+        kinds = "AB"[: self.rng.choice([1, 1, 1, 2] if byzantine else [1, 2])]
+        return {kind: self.rng.choice(NETWORKS) for kind in kinds}
 
     def text(self) -> str:
         lines = [*self.lines, "deadlock free", f"terminal over: {self.terminal[0]}"]
@@ -71,13 +75,16 @@ class RandomProtocol:
         body += [self._effect()] if name != "a" or rng.random() < 0.3 else []
         fair = rng.choice(["", "fair ", "fair ", "fair ", "strongly fair "])
         head = f"on {receives}(k) from sender" if receives else f"action {name}(k: 0..1)"
-        self.lines += [f"    {fair}{head}:", *(f"        {line}" for lines, _ in body for line in lines)]
-        text = " ".join(line for lines, _ in body for line in lines)
-        self.read_by[name] = {kind for kind in self.p.networks if f"{kind}(v = " in text or f"network.{kind}" in text}
-        self.p.reread |= self.read_by[name]
+        self._declare(name, f"{fair}{head}", body)
         self.p.actions.append(Action(name, receives, [meaning for _, meaning in body]))
         if fair:
             self.p.fairness.append(("strongly" in fair, lambda s: (s.node, s.args) if s.action == name else None))
+
+    def _declare(self, name: str, head: str, body: list[Statement]) -> None:
+        self.lines += [f"    {head}:", *(f"        {line}" for lines, _ in body for line in lines)]
+        text = " ".join(line for lines, _ in body for line in lines)
+        self.read_by[name] = {kind for kind in self.p.networks if f"{kind}(v = " in text or f"network.{kind}" in text}
+        self.p.reread |= self.read_by[name]
 
     def _condition(self, network: bool) -> tuple[str, Callable[[Run], bool], str | None]:
         """Its text, its meaning, and the message type that it reads. More messages never make it false."""
@@ -126,7 +133,7 @@ class RandomProtocol:
         return [f"if ({text}): x = 2", "else: x = 1"], lambda run: _assigned(run, 2 if holds(run) else 1)
 
     def _send(self, receives: str | None) -> Statement:
-        kind = self.rng.choice(list(self.p.networks))
+        kind = self.rng.choice(list(self.p.addressed))
         receivers: dict[str, Callable[[Run], list[int | None]]] = {f"send {kind}(k)": lambda run: [None]}
         if self.p.addressed[kind]:
             receivers = {

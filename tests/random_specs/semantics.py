@@ -1,4 +1,5 @@
-"""Roles, networks, crashes, Byzantine nodes and fairness as docs/language.md defines them, in plain Python.
+"""The language as the manual defines it, in plain Python: roles, networks, crashes, pauses, timers, Byzantine nodes,
+signatures, procedures, fairness and scenarios.
 
 This is the oracle for the desugaring, so it imports nothing from pyspec.
 """
@@ -11,11 +12,16 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 
+class Undefined(Exception):
+    """An evaluation error."""
+
+
 class Message(NamedTuple):
     kind: str
     value: int
     sender: int
     to: int | None
+    votes: tuple[Message, ...] = ()  # in a certificate, sorted
 
 
 class State(NamedTuple):
@@ -27,6 +33,9 @@ class State(NamedTuple):
     byzantine: frozenset[int]
     network: tuple[Message, ...]
     budgets: tuple[tuple[str, int], ...]
+    wide: tuple[int, ...]  # a volatile field of a wide range
+    paused: tuple[bool, ...]
+    timer: tuple[int | None, ...]  # the remaining time; None while it is off
 
 
 class Run(NamedTuple):
@@ -37,9 +46,13 @@ class Run(NamedTuple):
     k: int
     sender: int | None
     forged: frozenset[Message]
+    votes: tuple[Message, ...] = ()
 
     def visible(self) -> set[Message]:
         return {*self.state.network, *self.forged}
+
+
+Block = list[Callable[[Run], list[Run]]]
 
 
 class Step(NamedTuple):
@@ -56,7 +69,35 @@ class Action:
 
     name: str
     receives: str | None
-    body: list[Callable[[Run], list[Run]]]
+    body: Block
+
+
+@dataclass
+class Timer:
+    """The timer `t` of each node. `rates` are the amounts that a clock may gain in a tick; none if untimed."""
+
+    initial: int | None
+    is_stable: bool
+    rates: range
+    handler: Block | None = None
+    is_remaining_read: bool = False
+
+
+class Certificate(NamedTuple):
+    """The message type C, which carries a set of messages of type A."""
+
+    is_signed: bool
+    values: range
+    capacity: int
+
+
+class Line(NamedTuple):
+    """A line of a scenario: a condition, or else one step that `fits`, or any number of them in a gap."""
+
+    fits: Callable[[Step], bool] = lambda step: True
+    is_gap: bool = False
+    condition: Callable[[State], bool] | None = None
+    action: str | None = None  # that the single step names
 
 
 #: Whether it is strong, and the label that it gives to a step, or None.
@@ -75,6 +116,8 @@ class Protocol:
     reread: set[str] = field(default_factory=set)  # types that an action or a liveness goal looks for in the network
     actions: list[Action] = field(default_factory=list)
     fairness: list[Fairness] = field(default_factory=list)
+    timer: Timer | None = None
+    certificate: Certificate | None = None
 
     def fifo(self, kind: str) -> bool:
         return self.networks[kind].startswith("fifo")
@@ -103,6 +146,23 @@ def put(values: tuple, at: int, value: object) -> tuple:  # type: ignore[type-ar
     return (*values[:at], value, *values[at + 1 :])
 
 
+def change(state: State, node: int, **values: object) -> State:
+    """The state with new values in some fields of a node."""
+    return state._replace(**{name: put(getattr(state, name), node, value) for name, value in values.items()})
+
+
+def execute(block: Block, start: Run) -> list[Run]:
+    runs = [start]
+    for statement in block:
+        runs = [after for run in runs for after in statement(run)]
+    return runs
+
+
+def call(procedure: Block, argument: int, caller: Run) -> list[Run]:
+    """Run a procedure whose parameter is also called k. Only its changes of the state reach the caller."""
+    return [caller._replace(state=run.state) for run in execute(procedure, caller._replace(k=argument))]
+
+
 def taken(state: State, message: Message) -> State:
     if message not in state.network:
         return state
@@ -125,26 +185,42 @@ class Semantics:
         self.p, self.explicit = protocol, explicit
         n, budgets = protocol.nodes, tuple(protocol.budgets.items())
         choices = map(frozenset, combinations(range(n), protocol.byzantine))
-        self.initial = [State((0,) * n, (1,) * n, (True,) * n, faulty, (), budgets) for faulty in choices]
+        timers = (protocol.timer and protocol.timer.initial,) * n
+        start = State((0,) * n, (1,) * n, (True,) * n, frozenset(), (), budgets, (0,) * n, (False,) * n, timers)
+        self.initial = [start._replace(byzantine=faulty) for faulty in choices]
+        self.fails = False  # whether an action has an evaluation error
+        self.idle: set[State] = set()  # where a tick may pass and changes nothing
         self.steps: dict[State, list[Step]] = {}
         self.unaided: dict[State, list[Step]] = {}
 
     def explore(self, most: int) -> bool:
         """Build the graph; False if it has more than `most` states."""
         todo = list(self.initial)
-        while todo and len(self.steps) <= most:
+        seen = set(todo)
+        while todo and len(seen) <= most:
             state = todo.pop()
             if state not in self.steps:
-                faults = [*self._crashes(state), *self._network_faults(state)]
+                faults = [*self._crashes(state), *self._network_faults(state), *self._pauses(state), *self._time(state)]
                 self.unaided[state] = [*self.of_actions(state, frozenset()), *faults]
                 self.steps[state] = [*self.of_actions(state, self.forged(state)), *faults, *self._forging(state)]
                 todo += [step.after for step in self.steps[state]]
-        return len(self.steps) <= most
+                seen.update(step.after for step in self.steps[state])
+        return len(seen) <= most
 
     def _forgeable(self, state: State) -> Iterator[Message]:
         for kind, addressed in self.p.addressed.items():
             receivers = range(self.p.nodes) if addressed else [None]
             yield from (Message(kind, *parts) for parts in product((0, 1), state.byzantine, receivers))
+        if self.p.certificate:
+            yield from self._forgeable_certificates(state, self.p.certificate)
+
+    def _forgeable_certificates(self, state: State, certificate: Certificate) -> Iterator[Message]:
+        votes = [Message("A", value, sender, None) for value in (0, 1) for sender in range(self.p.nodes)]
+        if certificate.is_signed:
+            shown = {part for m in state.network for part in (m, *m.votes)}
+            votes = [vote for vote in votes if vote.sender in state.byzantine or vote in shown]
+        for value, sender, size in product(certificate.values, state.byzantine, range(certificate.capacity + 1)):
+            yield from (Message("C", value, sender, None, chosen) for chosen in combinations(votes, size))
 
     def forged(self, state: State) -> frozenset[Message]:
         return frozenset(m for m in self._forgeable(state) if m.kind not in self.explicit)
@@ -157,17 +233,59 @@ class Semantics:
                 yield Step("forge", None, None, m, self.p.sent(state, m))
 
     def of_actions(self, state: State, forged: frozenset[Message]) -> Iterator[Step]:
-        acting = [n for n in range(self.p.nodes) if state.up[n] and n not in state.byzantine]
+        yield from self._timeouts(state, forged)
         offered = self.p.available(state) | forged
-        for action, node in product(self.p.actions, acting):
+        for action, node in product(self.p.actions, self._acting(state)):
             starts: list[tuple[object, Run]] = [(k, Run(state, node, k, None, forged)) for k in (0, 1)]
             if action.receives is not None:
                 starts = list(self._received(state, node, action.receives, offered, forged))
             for args, start in starts:
-                runs = [start]
-                for statement in action.body:
-                    runs = [after for run in runs for after in statement(run)]
+                runs = self._execute(action.body, start)
                 yield from (Step(action.name, node, start.k, args, run.state) for run in runs)
+
+    def _acting(self, state: State) -> list[int]:
+        return [n for n in range(self.p.nodes) if state.up[n] and not state.paused[n] and n not in state.byzantine]
+
+    def _execute(self, block: Block, start: Run) -> list[Run]:
+        try:
+            return execute(block, start)
+        except Undefined:
+            self.fails = True
+            return []
+
+    def _timeouts(self, state: State, forged: frozenset[Message]) -> Iterator[Step]:
+        timer = self.p.timer
+        for node in self._acting(state):
+            if timer and state.timer[node] is not None and (state.timer[node] == 0 or not timer.rates):
+                start = Run(change(state, node, timer=None), node, 0, None, forged)
+                for run in self._execute(timer.handler or [], start):
+                    yield Step("timeout_t", node, None, None, run.state)
+
+    def _time(self, state: State) -> Iterator[Step]:
+        timer = self.p.timer
+        if timer is None:
+            return
+        correct = (n for n in range(self.p.nodes) if n not in state.byzantine)
+        counting = [n for n in correct if state.timer[n] and (state.up[n] or timer.is_stable)]
+        if not timer.rates:
+            for node in counting * timer.is_remaining_read:
+                yield Step("elapse_t", node, None, None, change(state, node, timer=state.timer[node] - 1))
+        elif not list(self._timeouts(state, frozenset())):
+            if not counting:
+                self.idle.add(state)
+                return
+            for gains in product(timer.rates, repeat=len(counting)):
+                after = state
+                for node, gain in zip(counting, gains, strict=True):
+                    after = change(after, node, timer=max(state.timer[node] - gain, 0))
+                yield Step("tick", None, None, None, after)
+
+    def _pauses(self, state: State) -> Iterator[Step]:
+        if "pauses" in self.p.budgets and (paid := spent(state, "pauses")):
+            yield from (Step("pause", n, None, None, change(paid, n, paused=True)) for n in self._acting(state))
+        for node in range(self.p.nodes):
+            if state.paused[node]:
+                yield Step("resume", node, None, None, change(state, node, paused=False))
 
     def _received(
         self, state: State, node: int, kind: str, offered: set[Message], forged: frozenset[Message]
@@ -175,7 +293,7 @@ class Semantics:
         for m in offered:
             if m.kind == kind and m.to in (node, None):
                 rest = state if self.p.networks[kind] == "set" else taken(state, m)
-                yield m.sender if self.p.fifo(kind) else m, Run(rest, node, m.value, m.sender, forged)
+                yield m.sender if self.p.fifo(kind) else m, Run(rest, node, m.value, m.sender, forged, m.votes)
 
     def _crashes(self, state: State) -> Iterator[Step]:
         p = self.p
@@ -186,6 +304,9 @@ class Semantics:
             elif paid is not None and node not in state.byzantine:
                 x, up = state.x if p.stable else put(state.x, node, 0), put(state.up, node, not p.restart_later)
                 after = p.without_queues(paid._replace(x=x, up=up), lambda m, node=node: node in (m.sender, m.to))  # type: ignore[misc]
+                after = change(after, node, wide=0, paused=False)
+                if p.timer and not p.timer.is_stable:
+                    after = change(after, node, timer=p.timer.initial)
                 yield Step("crash", node, None, None, after)
 
     def _network_faults(self, state: State) -> Iterator[Step]:
@@ -205,6 +326,38 @@ class Semantics:
 
     def deadlock_free(self, terminal: Callable[[State], bool]) -> bool:
         return all(self.unaided[state] or terminal(state) for state in self.steps)
+
+    def evaluate_everywhere(self, formula: Callable[[State], bool]) -> set[bool | None]:
+        """The values of a formula in the reachable states; None for an error."""
+        values: set[bool | None] = set()
+        for state in self.steps:
+            try:
+                values.add(formula(state))
+            except Undefined:
+                values.add(None)
+        return values
+
+    def is_possible(self, lines: list[Line]) -> bool:
+        """Whether some run fits the lines of a scenario."""
+        passing = {"tick", "elapse_t"}
+        if self.p.timer and self.p.timer.handler is None:
+            passing.add("timeout_t")
+        unwritten = {"forge"} | passing - {line.action for line in lines}
+        states = set(self.initial)
+        for line in lines:
+            states = self._close(states, lambda s, line=line: s.action in unwritten or (line.is_gap and line.fits(s)))
+            if line.condition:
+                states = set(filter(line.condition, states))
+            elif not line.is_gap:
+                unchanged = states & self.idle if line.action == "tick" else set()
+                states = unchanged | {step.after for state in states for step in self.steps[state] if line.fits(step)}
+        return bool(states)
+
+    def _close(self, states: set[State], allows: Callable[[Step], bool]) -> set[State]:
+        new = states
+        while new := {step.after for state in new for step in self.steps[state] if allows(step)} - states:
+            states = states | new
+        return states
 
     def holds(self, shape: str, first: Callable[[State], bool], goal: Callable[[State], bool]) -> bool:
         """Whether every fair run satisfies a liveness property; `first` is the left side of `leads to`."""
@@ -230,7 +383,7 @@ class Semantics:
 
     def _fair_run(self, inside: set[State], again: set[State]) -> bool:
         """Whether a fair run can stay `inside` forever and visit one of `again` infinitely often."""
-        for part in (part for part in self._components(inside) if part & again):
+        for part in (part for part in self._components(inside) if part & again and self._has_time(part)):
             done = set().union(*(self._labels(s, [x for x in self.steps[s] if x.after in part]) for s in part))
             owed = {state: self._labels(state, self.unaided[state]) - done for state in part}
             if set.intersection(*owed.values()):
@@ -239,6 +392,12 @@ class Semantics:
             if calm == part or self._fair_run(calm, again):
                 return True
         return False
+
+    def _has_time(self, part: set[State]) -> bool:
+        """Whether a run that stays in a component can have ticks without end, if clocks tick at all."""
+        if not (self.p.timer and self.p.timer.rates) or part & self.idle:
+            return True
+        return any(step.action == "tick" and step.after in part for state in part for step in self.steps[state])
 
     def _components(self, inside: set[State]) -> Iterator[set[State]]:
         """The strongly connected components: what a state reaches and is reached from."""
