@@ -56,7 +56,8 @@ SWEEPS = {
     "sugar": Sweep(range(20), 150),  # 0.6
     "sugar_native": Sweep(range(2), 20),  # 1.4
     "forged_messages": Sweep(range(6), 50),  # 0.48
-    "whole_language": Sweep(range(12), 400),  # 0.5
+    "whole_language": Sweep(range(6), 300),  # 0.9
+    "whole_language_native": Sweep(range(5, 6), 24),  # 2
     "tla_expressions": Sweep(range(8), 400),  # 0.15
     "mutated_text": Sweep(range(100), 1500),  # 0.028
     "imports": Sweep(range(60), 1000),  # 0.008

@@ -92,13 +92,13 @@ class FeatureProtocol(RandomProtocol):
             lines.append(f"    wide: -{self.width}..{self.width} = 0")
         if "timers" in self.features:
             p.timer = Timer(
-                rng.choice([None, 1, 2]), rng.random() < 0.3, rng.choice([range(0), range(1, 2), range(1, 2)])
+                rng.choice([None, 1, 2]), rng.random() < 0.3, rng.choice([range(0), range(1, 2), range(1, 3)])
             )
             self.durations = rng.choice([range(2, 3), range(1, 3)])
             durations = "..".join(map(str, self.durations))
             lines.append(f"    {'stable ' * p.timer.is_stable}timer t: {durations} = {p.timer.initial or 'none'}")
             if p.timer.rates:
-                lines.insert(0, "clocks tick")
+                lines.insert(0, f"clocks tick at 1..{p.timer.rates[-1]}")
         return [header, *lines]
 
     def _fair_together(self) -> None:

@@ -7,12 +7,16 @@ liveness are defined for the way of forging that pyspec has chosen, so they are 
 from __future__ import annotations
 
 import random
+from functools import partial
+
+import pytest
 
 from pyspec.check import search
 from pyspec.check.scenario.scenarios import run_scenario
 from pyspec.lang import core, load_text
 from pyspec.lang.queries.forged import narrow_forging
 from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import engine
 from tests import sweeps
 from tests.random_specs.comparison import compare_steps, expected, verdicts
 from tests.random_specs.feature_specs import FEATURES, FeatureProtocol
@@ -75,3 +79,11 @@ def compare(seed: int) -> None:
 @sweeps.run_each("whole_language")
 def test_steps_verdicts_and_scenarios_are_those_of_the_definition(seed: int) -> None:
     compare(seed)
+
+
+@pytest.mark.compiler
+@pytest.mark.skipif(not engine.available(), reason="there is no C compiler")
+@sweeps.run_each("whole_language_native")
+def test_the_native_engine_decides_the_claims_alike(seed: int) -> None:
+    made, whole = generate(seed)
+    compare_claims(made, whole, load_text(made.text()), partial(engine.check, threads=1, draft=True))
