@@ -91,14 +91,15 @@ def implements(
     runs: int | None = None,
     steps: int = 2000,
     timescale: float | None = None,
+    timer_only: Sequence[str] | str = (),
     **settings: Any,
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
 
     The class has the methods `start(self, me)` and `view(self, node)`, and may have `client(self, node, random)`,
-    `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec` is a path from the folder of the calling file,
-    or a name in the library. `settings` are sizes and constants by name. docs/your-code.md describes the rest. Wrong
-    arguments are reported when the test runs.
+    `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
+    is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
+    docs/your-code.md describes the rest. Wrong arguments are reported when the test runs.
     """
     import os
     import sys
@@ -113,7 +114,7 @@ def implements(
 
         spec = tla.beside(place.file, spec, settings.pop("config", None), settings.pop("libraries", ()))
     declared = Declaration(
-        place, spec, role, nodes, roles, model, flaws, faults, ignore, runs, steps, timescale, settings
+        place, spec, role, nodes, roles, model, flaws, faults, ignore, runs, steps, timescale, settings, timer_only
     )
     if isinstance(spec, type):
         raise declared.invalid("`pyspec.implements` needs parentheses", 'write @pyspec.implements("my.pspec")')

@@ -22,6 +22,7 @@ from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.queries.phrases import load_vocabulary
 
 ATTRIBUTE = "__pyspec_implements__"
@@ -35,6 +36,7 @@ METHODS = MappingProxyType(
     {
         "start": ("me",),
         "view": ("node",),
+        "view_message": ("sender", "receiver", "data"),
         "client": ("node", "random"),
         "check": ("nodes",),
         "finish": ("nodes",),
@@ -60,6 +62,7 @@ class Declaration:
     steps: Any
     timescale: Any
     settings: Mapping[str, Any]
+    timer_only: Any = ()
 
     def invalid(self, message: str, hint: str | None = None) -> SpecError:
         """Returns the error for a wrong argument."""
@@ -83,6 +86,7 @@ class Adapter:
     named_faults: frozenset[str] = frozenset()  # those that `faults=` asks for; the others are defaults
     assumptions: VerdictScope = field(default_factory=VerdictScope)  # the `assume` lines, for these nodes and constants
     sizes_at_import: Mapping[str, int | None] = field(default_factory=measure_variables, repr=False, compare=False)
+    timer_only: frozenset[str] = frozenset()  # actions of the specification
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -129,6 +133,8 @@ def prepare(cls: type) -> Adapter:
     spec = None if path is None else load_vocabulary(path).spec
     if spec is not None and spec.origin is not None and spec.origin.omissions:
         raise SpecError(spec.origin.omissions)
+    if spec is not None and not spec.messages and (method := getattr(cls, "view_message", None)):
+        raise error("E0872", f"{spec.name} declares no message for `view_message`", _place_of(method, given.place))
     roles = _roles(given, spec)
     checker = _checker(given, spec, roles)
     return Adapter(
@@ -144,6 +150,7 @@ def prepare(cls: type) -> Adapter:
         timescale=given.timescale,
         named_faults=_named_faults(given),
         assumptions=VerdictScope() if checker is None else _check_assumptions(checker),
+        timer_only=_read_timer_actions(given, spec),
     )
 
 
@@ -243,7 +250,7 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
     if not isinstance(flaws, list | tuple | set) or not all(isinstance(flaw, str) for flaw in flaws):
         raise given.invalid(f"flaws= must be a list of names, not {given.flaws!r}")
     if spec is None:
-        if unused := [*given.settings, *(name for name in ("flaws", "model") if getattr(given, name))]:
+        if unused := [*given.settings, *(name for name in ("flaws", "model", "timer_only") if getattr(given, name))]:
             raise given.invalid(f"{unused[0]}= is no option, or needs a specification")
         return None
     try:
@@ -253,6 +260,18 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
         if first.span.line:
             raise
         raise error(first.code, first.message, given.place, first.hint) from None
+
+
+def _read_timer_actions(given: Declaration, spec: core.Spec | None) -> frozenset[str]:
+    names = (given.timer_only,) if isinstance(given.timer_only, str) else given.timer_only
+    if not isinstance(names, list | tuple | set) or not all(isinstance(name, str) for name in names):
+        raise given.invalid(f"timer_only= must be a list of names, not {given.timer_only!r}")
+    plain = tuple(action for action in spec.actions if action.kind == "action" and not action.restarts) if spec else ()
+    for name in names:
+        if not find_actions(plain, name):
+            hint = _suggestion(name, [action.name for action in plain])
+            raise given.invalid(f"there is no action {name!r} that a timer could take", hint)
+    return frozenset(action.name for name in names for action in find_actions(plain, name))
 
 
 def _check_assumptions(checker: Checker) -> VerdictScope:

@@ -10,6 +10,7 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.search import Totals
+from pyspec.inference import Checker
 
 Claim = CheckedClaim | SkippedClaim
 DISK_FAULTS = ("crash_in_write", "power_loss", "sqlite_rollback")
@@ -52,8 +53,11 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
         return {}
     reasons = {}
     for name in checker.evaluated:
-        if inferred := checker.messages_read[name]:
-            reasons[name] = f"it reads {', '.join(inferred)}, and messages are only inferred; assert it in `check`"
+        read = checker.messages_read[name]
+        if inferred := [kind for kind in read if not totals.reach.messages[kind]]:
+            reasons[name] = f"it reads {', '.join(inferred)}, which was only inferred; show it with `view_message`"
+        elif partial := [kind for kind in read if kind in totals.reach.partial_messages]:
+            reasons[name] = f"it reads {', '.join(partial)}, of which `view_message` leaves out fields"
     return reasons | checker.unevaluated
 
 
@@ -75,17 +79,33 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> I
     names = ["refinement", *(name for name in checker.evaluated if name not in unchecked)]
     if totals.undecided:
         yield from (SkippedClaim(name, f"undecided in {plural(totals.undecided, 'run')}") for name in names)
-    elif not totals.changes:
+    elif not totals.changes and not totals.reach.messages:
         yield from (SkippedClaim(name, "no view ever changed, so no step was compared", is_replay) for name in names)
     else:
         extent = f"{plural(totals.runs, 'run')}, {plural(totals.steps - totals.reach.uncompared, 'step')}"
         yield from (CheckedClaim(name, "sampled", extent) for name in names)
+        if adapter.has("view_message"):
+            yield from _judge_messages(checker, totals, is_replay)
         if totals.reach.has_threads:
             claim = "refinement when a thread stalls after it has sent or changed the view"
             yield SkippedClaim(claim, "such runs are judged by exceptions, deadlocks and assertions", excused=True)
         unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
         yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
     yield from (SkippedClaim(name, reason, excused=True) for name, reason in unchecked.items())
+
+
+def _judge_messages(checker: Checker, totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    compared = totals.reach.messages
+    if compared:
+        extent = ", ".join(f"{name} {number:,}" for name, number in sorted(compared.items()))
+        yield CheckedClaim("messages", "sampled", extent)
+    else:
+        yield SkippedClaim("messages", "`view_message` gave none that can be compared", is_replay)
+    for name in (info.type.name for info in checker.spec.messages):
+        if name in checker.incomparable:
+            yield SkippedClaim(name, "not compared: an action reads its bag or channel", excused=True)
+        elif compared and name not in compared:
+            yield SkippedClaim(name, "no such message of a node was seen, so any are inferred", excused=True)
 
 
 def _judge_work(totals: Totals, is_replay: bool) -> Iterator[Claim]:

@@ -52,17 +52,11 @@ def describe_early_send(run: Run, last: int) -> Iterator[str]:
             what = f"the change of {', '.join(sorted(send.variables & lost))}" if lost else "its last write"
             receiver = send.transmission.receiver
             yield f"{step.node} sent this to {receiver} at {step.time:.3f} s, before {what} was on disk:"
-            yield from (f"  {line}" for line in excerpt_message(_open(send.transmission.data), None, ()))
+            data = send.transmission.data
+            yield from (f"  {line}" for line in excerpt_message(data() if callable(data) else data, None, ()))
             for file, line in send.transmission.lines:
                 yield f"  {os.path.basename(file)}:{line}: {linecache.getline(file, line).strip()}"
             return
-
-
-def _open(data: object) -> object:
-    try:
-        return data() if callable(data) else data
-    except Exception:  # noqa: BLE001 - its class may be of a package that only the node had loaded
-        return "a message"
 
 
 def _find_kill(run: Run, crash: Step) -> Event | None:

@@ -67,7 +67,8 @@ def aim_crashes(run: Run) -> dict[Hashable, Event]:
         signature = run.signatures[step.index]
         changes = frozenset(name for name, _ in signature.changes) if signature else frozenset()
         role = run.adapter.roles[step.node]
-        kind = (role, step.kind, transmission.lines, variables, changes & variables, precedes_write)
+        types = frozenset(message.name for message in run.observations[step.index].messages)
+        kind = (role, step.kind, transmission.lines, types, variables, changes & variables, precedes_write)
         if kind in crashes or not margin < step.time < run.schedule.until:
             continue
         if not precedes_write:

@@ -28,7 +28,9 @@ from pyspec.codecheck.exceptions import (
     refuses_connection,
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
+from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
+from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
 from pyspec.codecheck.unawaited import noting_unawaited
@@ -113,6 +115,8 @@ class Run:
         self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
+        self._messages: MessageReader | None = None
+        self._timers = TimerSteps(adapter.timer_only, self.sim)
         # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
         self._stalls_hide_views = adapter.checker is None
         self._compared: int | None = None  # the number of steps that the checker gets, if not all
@@ -123,6 +127,8 @@ class Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
         self._instance = self._call("__init__", self.adapter.cls)
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
+        if self.adapter.checker is not None and self.adapter.has("view_message"):
+            self._messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
         try:
             with (
                 noting_unawaited(self.tolerated, self.adapter.place),
@@ -332,7 +338,13 @@ class Run:
         self.changes.append(change)
         self.disk_marks.append(self.sim.mark_disk(node))
         self.signatures.append(signature)
-        self.observations.append(Observation(node, view, step.kind, step.causes, bool(step.sent_to)))
+        messages = (
+            self._messages.read(node, self.sim.transmissions[step.index]) if self._messages and step.sent_to else ()
+        )
+        barred = self._timers.list_barred(step, has_view=view is not None)
+        self.observations.append(
+            Observation(node, view, step.kind, step.causes, bool(step.sent_to), step.sent_to, messages, barred)
+        )
         if self._logged:
             self._judge_logged(step)
         if self._check is not None or program is None or self._errors_seen < len(self._errors):

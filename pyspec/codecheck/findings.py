@@ -184,9 +184,9 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
     """Why a pass says little, and what to do about it."""
     if adapter.checker is None and not (adapter.has("check") or adapter.has("finish")):
         return "only the program's own exceptions are checked", "give a specification, or add a method `check`"
-    if adapter.has("view") and not totals.changes:
+    if adapter.has("view") and not totals.changes and not totals.reach.messages:
         return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
-    if adapter.checker is None or totals.liveliest is None or totals.runs == 1:
+    if adapter.checker is None or totals.liveliest is None or totals.runs == 1 or totals.reach.messages:
         return None
     observations = Run(adapter, totals.liveliest.schedule).execute().compared
     for corrupted in _corrupted(observations):

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.work import WorkDone
+from pyspec.inference.patterns import is_exact
 
 
 @dataclass
@@ -22,6 +23,8 @@ class Reach:
     uncompared: int = 0  # steps that followed a late stall
     has_processes: bool = False  # whether any node is a process
     leftovers: set[str] = field(default_factory=set)  # variables of modules and classes that runs have changed
+    messages: Counter[str] = field(default_factory=Counter)  # how many of each type were compared
+    partial_messages: set[str] = field(default_factory=set)  # the types of which a field was left out
     work: WorkDone = field(default_factory=WorkDone)
 
     @classmethod
@@ -30,7 +33,10 @@ class Reach:
         sim = run.sim
         viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
         uncompared = len(run.steps) - len(run.compared)
+        messages = [message for observation in run.compared for message in observation.messages]
         return cls(
+            messages=Counter(message.name for message in messages),
+            partial_messages={message.name for message in messages if not is_exact(message.pattern)},
             effects=sim.effects,
             judged=run.judged,
             viewed=viewed,
@@ -59,4 +65,6 @@ class Reach:
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
         self.leftovers |= other.leftovers
+        self.messages += other.messages
+        self.partial_messages |= other.partial_messages
         self.work.add(other.work)

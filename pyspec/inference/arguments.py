@@ -24,6 +24,8 @@ class Hints(NamedTuple):
 
     node: Atom | None = None
     numbers: tuple[int, ...] = ()
+    #: The only values to try for some parameters, each after the parameter's position.
+    fixed: tuple[tuple[int, Any], ...] = ()
 
 
 NO_HINTS = Hints()
@@ -67,7 +69,9 @@ def arguments(
         domain: list[Any] = list(model.domain(action.name, len(given))(state, *given))[::-1]
     except EvaluationError:
         return
-    if domain and type(domain[0]) is Atom and hints.node is not None:
+    if hints.fixed and (fixed := [value for at, value in hints.fixed if at == len(given)]):
+        domain = [value for value in fixed if value in domain]
+    elif domain and type(domain[0]) is Atom and hints.node is not None:
         domain.sort(key=lambda value: value is not hints.node)
     elif domain and type(domain[0]) is int and hints.numbers:
         rest = domain if len(domain) <= FEW else (domain[0], domain[-1])

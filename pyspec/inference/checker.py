@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.lazy import cached_property
 from pyspec.base.library import find
 from pyspec.inference.bounds import Instances
 from pyspec.inference.greedy import TRIES
@@ -16,7 +17,7 @@ from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.verdict import EFFORT, Budget, RunCheck
-from pyspec.inference.views import View, Views
+from pyspec.inference.views import View, Views, WireMessage
 from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
 
@@ -153,6 +154,14 @@ class Checker:
             | dict.fromkeys(of_all_runs, "only `pyspec check` decides liveness and refinement")
         )
 
+    @cached_property
+    def incomparable(self) -> list[str]:
+        """The types of message in a bag or channel that actions read. No record is kept of which have been sent."""
+        network = self._models.smallest.network
+        return [
+            name for name, info in network.carriers.items() if name not in network.tracked and info.network != "set"
+        ]
+
     @property
     def messages_read(self) -> dict[str, list[str]]:
         """The types of message that each property reads."""
@@ -166,6 +175,11 @@ class Checker:
     def snapshot(self, node: str, view: object) -> View | None:
         """Validate and copy what a node shows; None stays None. Raises SpecError if it does not fit the variables."""
         return None if view is None else self._views.snapshot(node, view)
+
+    def read_message(self, sender: str, receiver: str, shown: object) -> WireMessage | None:
+        """Validate and copy a message that a node sent; None if it cannot be compared. Raises SpecError."""
+        message = self._views.read_message(sender, receiver, shown)
+        return None if message is None or message.name in self.incomparable else message
 
     def check(
         self,

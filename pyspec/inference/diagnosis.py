@@ -76,6 +76,14 @@ class Diagnosis:
         explanation += [line for lines in refused.values() for line in lines]
         return explanation + self._describe_nearest(messages, set(refused)) + self._describe_unsent()
 
+    def describe_undelivered(self, messages: Sequence[Rec]) -> list[str]:
+        """Return a line on the first of some messages that would make the change, had it arrived."""
+        for message in messages:
+            for move in self._stepper.receive(self._position, message):
+                if not self._target.distance(move.own, move.shared):
+                    return [f"{describe(move)} would make this change, but no such message was seen to arrive"]
+        return []
+
     def _describe_restarts(self) -> list[str]:
         """Return a line on the first `restart action` that would make the change."""
         stepper = self._stepper

@@ -23,7 +23,8 @@ from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
 from pyspec.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
-from pyspec.inference.views import View
+from pyspec.inference.views import View, WireMessage
+from pyspec.inference.wire import Deliveries, WrongMessage, is_in_pool, read_pool
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
 #: again after each message that does not come closer either.
@@ -45,6 +46,8 @@ class _Trail(NamedTuple):
     number: int = -1
     sent: int = 0
     available: int = 0
+    #: Messages that the program sent, and whose steps the run therefore needs.
+    compared: int = 0
 
 
 class _State(NamedTuple):
@@ -71,6 +74,8 @@ class Stuck:
     change: Change
     gave_up: str | None
     positions: list[Position]
+    #: Set if some states fit the view, but none of them has sent this.
+    wrong_message: WrongMessage | None = None
 
 
 class Exhaustive:
@@ -80,11 +85,17 @@ class Exhaustive:
         self,
         stepper: Stepper,
         clocks: Callable[[], list[dict[str, int]]] | None,
+        deliveries: Deliveries,
         hidden: set[str],
         relaxed: bool,
         tokens: Tokens,
     ) -> None:
         self._stepper = stepper
+        self._deliveries = deliveries
+        #: For each actor, the messages that were examined during this change, and those of them that may change it.
+        self._arrived: dict[str, tuple[int, int]] = {}
+        self._barred: frozenset[str] = frozenset()
+        self._wrong_message: WrongMessage | None = None
         self._relaxed = relaxed
         self._tokens = tokens
         self._targets = Targets(stepper)
@@ -133,7 +144,7 @@ class Exhaustive:
                 self._gave_up = str(why)
             if not explained:
                 reached = [self._position(state, change.node) for state in self._reached if not state.detours]
-                return Stuck(change, self._gave_up or self._tokens.overflow, reached)
+                return Stuck(change, self._gave_up or self._tokens.overflow, reached, self._wrong_message)
         return None if self._relaxed else self._build_witness(self._groups[""][0].trail)
 
     def _group(self, actor: str) -> str:
@@ -149,13 +160,18 @@ class Exhaustive:
         self._index = change.index
         self._tokens.begin(change.index)
         changed = change.view is not self._views[node] or change.crash or change.unseen or node in self._unseen
+        self._arrived = {}
+        self._barred = change.barred
         if self._clocks is not None:
             self._known[node] = self._past(self._clocks()[change.index], node)
+        if self._deliveries and self._others_move:
+            self._settled = {}  # any node may have received something since its last change
         if changed and self._others_move and not self._coupled:
             self._settle_others(change)
         if change.status == "up":
             self._set_status(node, "up")
-        if changed or self._settled.get(node) != self._inputs(node):
+        has_news = bool(change.messages or (self._deliveries and change.received))
+        if changed or has_news or self._settled.get(node) != self._inputs(node):
             if not self._advance(node, self._targets.of(change), change):
                 return False
             self._settled[node] = self._inputs(node) if not self._coupled else None
@@ -243,9 +259,41 @@ class Exhaustive:
         for state in self._reached:
             if not state.must_crash and (unseen or not target.distance(state.owns[at], state.shared)):
                 self._add(matching, state._replace(detours=0))
-        if matching:
-            self._keep(node, [state for states in matching.values() for state in states])
-        return bool(matching)
+        kept = [state for states in matching.values() for state in states]
+        if change is not None:
+            for message in change.messages:
+                kept = self._require_sent(kept, node, message)
+        if kept:
+            self._keep(node, kept)
+        return bool(kept)
+
+    def _require_sent(self, states: list[_State], node: str, message: WireMessage) -> list[_State]:
+        """Return the states in which a message has been sent. One that covers another has sent all that it has."""
+        fitting = self._tokens.find_fitting(message.pattern)
+        kept = []
+        for state in states:
+            bits = fitting & (state.sent | self._outside)
+            if bits and not self._relaxed:
+                trail = _Trail(state.trail, self._index, self._position(state, node), compared=bits & -bits)
+                kept.append(state._replace(trail=trail))
+            elif bits or is_in_pool(self._stepper, state.shared, message):
+                kept.append(state)
+        if states and not kept:
+            tracked = (self._tokens.messages[number] for number in members(states[0].sent))
+            pool = read_pool(self._stepper, states[0].shared, message.name)
+            self._wrong_message = WrongMessage.among(message, tracked, pool)
+        return kept
+
+    def _select_arrived(self, actor: str, messages: int) -> int:
+        """Return those of some messages by which an actor may change its state."""
+        if not self._deliveries:
+            return messages
+        examined, arrived = self._arrived.get(actor, (0, 0))
+        for number in members(messages & ~examined):
+            if self._deliveries.may_change(actor, self._tokens.messages[number], self._index):
+                arrived |= 1 << number
+        self._arrived[actor] = (examined | messages, arrived)
+        return messages & arrived
 
     # ----------------------------------------------------------------------------------------------- closure
 
@@ -360,7 +408,7 @@ class Exhaustive:
         shown = target.values(state.owns[at], state.shared)
         far = distance(state)
         for actor in actors:
-            for after, received in self._steps(state, actor):
+            for after, received in self._steps(state, actor, target):
                 self._tokens.work += 1
                 if actor not in (node, ENVIRONMENT) and not self._same_view(actor, state, after):
                     continue
@@ -384,13 +432,18 @@ class Exhaustive:
         new = (after.owns[at], after.shared)
         return target.values(*old) == target.values(*new) or not (target.distance(*old) or target.distance(*new))
 
-    def _steps(self, state: _State, actor: str) -> Iterator[tuple[_State, bool]]:
+    def _steps(self, state: _State, actor: str, target: Target) -> Iterator[tuple[_State, bool]]:
         """Yield the state after each step of an actor that changes it, and whether the step received a message."""
         position = self._position(state, actor)
         available = self._available(state, actor)
         edges = self._tokens.edges(position, available)
         for move in edges.own:
-            yield self._apply_all(state, actor, [move]), move.rule.action.kind == "handler"
+            after = self._apply_all(state, actor, [move])
+            if move.rule.action.name in self._barred:
+                at = self._actors[target.node]
+                if target.shows_change((state.owns[at], state.shared), (after.owns[at], after.shared)):
+                    continue
+            yield after, move.rule.action.kind == "handler"
         if self._restarted is not None:
             for taker, rule in self._stepper.restarting[self._restarted]:
                 if taker == actor:
@@ -398,7 +451,7 @@ class Exhaustive:
                     yield from ((self._apply_all(state, actor, [move]), False) for move in moves)
         for effect, messages in list(edges.handled.items()):
             if messages & available:
-                for number, gone in self._tokens.choices(messages & available):
+                for number, gone in self._tokens.choices(self._select_arrived(actor, messages & available)):
                     trail = _Trail(state.trail, self._index, position, None, effect, number)
                     yield self._apply(state, actor, effect, gone, trail), True
 
@@ -417,12 +470,13 @@ class Exhaustive:
         return _State(owns, shared, sent, state.gone | gone, kept, state.must_crash, state.detours)
 
     def _build_witness(self, trail: Any) -> Witness:
-        """Return the steps of a trail. Of the steps that only send, it keeps those whose messages were received."""
+        """Return the steps of a trail. Of the steps that only send, it keeps those whose messages are needed."""
         # The trail runs backwards, so each message is known to be needed before the step that sends it is reached.
         steps: list[Step] = []
         needed = 0
         while isinstance(trail, _Trail):
             position = trail.position
+            needed |= trail.compared
             moves = []
             if trail.move is not None:
                 moves.append(trail.move)

@@ -22,9 +22,11 @@ from pyspec.inference.arguments import Hints
 from pyspec.inference.last_steps import CutStep, list_endings
 from pyspec.inference.mail import MessageHistory, SentMessage, Taken
 from pyspec.inference.observations import Change
+from pyspec.inference.outgoing import Depth, Outgoing, aim_at
 from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
 from pyspec.inference.views import View
+from pyspec.inference.wire import Deliveries, WrongMessage
 
 #: The most steps that are tried for one change.
 TRIES = 8000
@@ -59,10 +61,12 @@ class _Path(NamedTuple):
     distances: list[int]
     wasted: float
     taken: tuple[Taken, ...]
+    #: Whether it has reached the view without sending all that the program sent.
+    owes: bool = False
 
     @property
     def arrived(self) -> bool:
-        return not self.must_crash and not any(self.distances)
+        return not self.must_crash and not any(self.distances) and not self.owes
 
     @property
     def rank(self) -> float:
@@ -79,6 +83,7 @@ class Greedy:
         self,
         stepper: Stepper,
         clocks: Callable[[], list[dict[str, int]]] | None,
+        deliveries: Deliveries,
         hidden: set[str],
         tries: int,
         eager: bool,
@@ -92,7 +97,11 @@ class Greedy:
         self._cut_steps: dict[int, CutStep] = {}
         #: For each node, the last delivery from each sender since the node's view changed.
         self._waiting: dict[str, dict[str, int]] = {}
-        self.messages = MessageHistory(stepper, clocks, tries)
+        self.messages = MessageHistory(stepper, clocks, tries, deliveries)
+        #: Set if the search stopped at a change whose view it can explain, but not this message.
+        self.wrong_message: WrongMessage | None = None
+        #: Set during a search for steps that must also send these.
+        self._outgoing: Outgoing | None = None
         self._causal = clocks is not None
         self._targets = Targets(stepper)
         self._views: dict[str, View] = {}
@@ -178,6 +187,7 @@ class Greedy:
         if not change.unseen and change.status != "down":
             self._views[change.node] = change.view
         self._record(change)
+        Outgoing(self._stepper, self.messages, change).insert_steps(self.position(change.node))
 
     def _record(self, change: Change) -> None:
         if self._stepper.has_environment:
@@ -201,15 +211,23 @@ class Greedy:
             # The view may not show which of the deliveries was answered.
             self._cut_steps[change.index] = CutStep(change, self.position(node), waiting, ())
             self._take(change, ending)
-        if change.view is not self._views.get(node) or change.crash:
+        outgoing = Outgoing(self._stepper, self.messages, change)
+        if change.view is not self._views.get(node) or change.crash or self._owes(outgoing, node, (), Depth.LIKELY):
             target = self._targets.of(change)
             taken = self._search(change, target)
             if taken and self._coupled:
                 taken = self._shorten(taken, target)
             if taken is None and not change.unseen:
                 return False
+            shows_view = taken is not None
+            if self._owes(outgoing, node, taken or (), Depth.LIKELY):
+                taken = self._search_with_messages(change, target, outgoing, taken or ())
+                if taken is None:
+                    return False
+                shows_view = not change.unseen
+                self._views.pop(node, None)
             self._take(change, taken or ())
-            if taken is not None:
+            if shows_view:
                 self._views[node] = change.view
             if taken:
                 self.messages.settle(node)
@@ -226,7 +244,40 @@ class Greedy:
             self._take(change, [(node, move, None) for move in moves])
             self._views.pop(node, None)
         self._record(change)
-        return True
+        return not change.messages or outgoing.insert_steps(self.position(node)) is None
+
+    def _list_starts(self, node: str) -> list[Position]:
+        return [self.position(actor) for actor in ((node, ENVIRONMENT) if self._stepper.has_environment else (node,))]
+
+    def _owes(self, outgoing: Outgoing | None, node: str, taken: Sequence[Taken], depth: Depth = Depth.PRESENT) -> bool:
+        """Return whether steps from the current state leave out a message that the program sent."""
+        if outgoing is None or not outgoing.owed:
+            return False
+        return outgoing.find_unsent(self._list_starts(node), taken, depth) is not None
+
+    def _search_with_messages(
+        self, change: Change, target: Target, outgoing: Outgoing, plain: Sequence[Taken]
+    ) -> Sequence[Taken] | None:
+        """Return steps that also send what the program sent. The `plain` ones reach the view, but seem not to."""
+        self._outgoing = outgoing
+        taken = self._find_sending_end(change) if change.unseen else None
+        if taken is None:
+            taken = self._search(change, target)
+        self._outgoing = None
+        if taken is not None:
+            return taken
+        starts = self._list_starts(change.node)
+        unsent = outgoing.find_unsent(starts, plain, Depth.ALL)
+        if unsent is None:
+            return plain
+        self.wrong_message = outgoing.contrast(unsent, starts, plain)
+        return None
+
+    def _find_sending_end(self, change: Change) -> Sequence[Taken] | None:
+        """Return the fewest steps that send the messages of a change whose view is not known."""
+        cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
+        endings = list_endings(self._stepper, self.messages, cut)
+        return next((ending for ending in endings if not self._owes(self._outgoing, change.node, ending)), None)
 
     def _list_waiting(self, change: Change) -> tuple[int, ...]:
         """Return the deliveries that a change may answer, and note those that a later one may answer.
@@ -270,6 +321,8 @@ class Greedy:
         target = Target(self._stepper, change.node, change.view)
         self.messages.begin(target.numbers(self.owns[change.node], self.shared))
         for sent in itertools.islice(self.messages.likely(change.node, change.received), EAGER_TRIES):
+            if not self.messages.deliveries.may_change(change.node, sent.message, change.index):
+                continue
             position = self.position(change.node)
             for move in self._stepper.receive(position, sent.message):
                 private = move.own is not position.own and move.shared is position.shared
@@ -285,13 +338,14 @@ class Greedy:
         share = self._tries // len(crashes)
         searches = [(self._best_first, share), (self._level_by_level, share)]
         if change.crash:
-            if self._tries and (restart := self._find_restart(self.position(change.node), target)):
+            restart = self._find_restart(self.position(change.node), target) if self._tries else None
+            if restart and not self._owes(self._outgoing, change.node, restart):
                 return restart
             searches[:0] = [(self._best_first, self._tries // 16), (self._end_and_restart, share)]
         own = self.owns[change.node]
         for (search, tries), crash in itertools.product(searches, crashes):
             start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
-            if start.arrived:
+            if start.arrived and not self._owes(self._outgoing, change.node, ()):
                 return ()
             self.messages.begin(target.numbers(own, self.shared))
             self._candidates = {}
@@ -318,7 +372,8 @@ class Greedy:
         cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
         for ending in list_endings(self._stepper, self.messages, cut)[: tries // SLICE]:
             last = ending[-1][1]
-            if restart := self._find_restart(self._stepper.position(change.node, last.own, last.shared), target):
+            restart = self._find_restart(self._stepper.position(change.node, last.own, last.shared), target)
+            if restart and not self._owes(self._outgoing, change.node, [*ending, *restart]):
                 return [*ending, *restart]
         return None
 
@@ -339,7 +394,7 @@ class Greedy:
                     unlikely = itertools.islice(self._unlikely_steps(path, change), tries // 2)
                     options = itertools.chain(options, unlikely)
                 for option in options:
-                    longer = self._extend(path, option, target, seen) if option is not None else None
+                    longer = self._extend(path, option, change, target, seen) if option is not None else None
                     if longer is not None and longer.arrived:
                         return longer.taken
                     if longer is not None:
@@ -359,7 +414,7 @@ class Greedy:
             left = size
             aging = AGING
             for option in options:
-                longer = self._extend(path, option, target, seen) if option is not None else None
+                longer = self._extend(path, option, change, target, seen) if option is not None else None
                 if longer is not None and longer.arrived:
                     return longer.taken
                 if longer is not None:
@@ -367,8 +422,9 @@ class Greedy:
                         heap,
                         (longer.rank, next(order), longer, self._likely_steps(longer, target, change), True, SLICE),
                     )
-                    # After a message that comes closer the turn goes on: another one may fit exactly.
-                    if longer.rank < path.rank and not (longer.taken and longer.taken[-1][2]):
+                    # After an inferred message that comes closer the turn goes on: another one may fit exactly.
+                    is_guessed = longer.taken and longer.taken[-1][2] and not self.messages.deliveries
+                    if longer.rank < path.rank and not is_guessed:
                         left = 0
                         aging = 0.0
                 left -= 1
@@ -407,7 +463,9 @@ class Greedy:
             repeated.append((actor, move, sent))
         return None if target.distance(owns[target.node], shared) else repeated
 
-    def _extend(self, path: _Path, option: Sequence[Taken], target: Target, seen: set[Any]) -> _Path | None:
+    def _extend(
+        self, path: _Path, option: Sequence[Taken], change: Change, target: Target, seen: set[Any]
+    ) -> _Path | None:
         """Return the path with more steps, or None if they lead nowhere new."""
         owns = path.owns
         shared = path.shared
@@ -415,9 +473,16 @@ class Greedy:
         for actor, move, sent in option:
             if sent is not None and not self.messages.available(sent, [step[2] for step in path.taken]):
                 return None
+            if sent is not None and not self.messages.deliveries.may_change(actor, sent.message, change.index):
+                return None
             owns = {**owns, actor: move.own}
             shared = move.shared
-        key = (must_crash, shared, *owns.values())
+        before = (path.owns[target.node], path.shared)
+        after = (owns[target.node], shared)
+        if option and option[0][1].rule.action.name in change.barred and target.shows_change(before, after):
+            return None
+        taken = (*path.taken, *option)
+        key = (must_crash, shared, *owns.values(), *(self._outgoing.mark_sent(taken) if self._outgoing else ()))
         if key in seen:
             return None
         seen.add(key)
@@ -425,8 +490,6 @@ class Greedy:
             return None
         distances = target.distances(owns[target.node], shared, must_crash)
         wasted = path.wasted
-        before = (path.owns[target.node], path.shared)
-        after = (owns[target.node], shared)
         if any(map(operator.gt, distances, path.distances)) or (any(distances) and target.overshot(before, after)):
             # An overshoot can rarely be undone, so what the step gains in other variables does not count.
             wasted += 1 + max(0, _remaining(path.distances) - _remaining(distances))
@@ -434,7 +497,8 @@ class Greedy:
                 return None
         elif distances == path.distances and must_crash == path.must_crash:
             wasted += AGING
-        return _Path(owns, shared, must_crash, distances, wasted, (*path.taken, *option))
+        owes = not must_crash and not any(distances) and self._owes(self._outgoing, target.node, taken)
+        return _Path(owns, shared, must_crash, distances, wasted, taken, owes)
 
     def _likely_steps(self, path: _Path, target: Target, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield the node's own actions that can help, and the messages that it has just received."""
@@ -456,13 +520,34 @@ class Greedy:
         handled = self._handle_each(
             position, itertools.chain(self.messages.within(path.taken, node), self._list_messages(node, None))
         )
-        if change.delivered and not path.taken:
+        if self.messages.deliveries:
+            yield from self._handle_each(position, self.messages.list_delivered(node, change.received))
+        elif change.delivered and not path.taken:
             yield from itertools.islice(handled, SLICE)
-        yield from self._guess_steps(actors, lambda rule: bool(rule.writes & wrong), wrong)
+        if self._outgoing is not None:
+            for rule in filter(self._outgoing.can_send, stepper.changing[node]):
+                for owed in self._outgoing.owed:
+                    yield from ([(node, move, None)] for move in stepper.each_move(position, rule, aim_at(owed, rule)))
+        guesses = self._guess_steps(actors, lambda rule: bool(rule.writes & wrong), wrong)
+        yield from self._prefer_receivers(guesses, change.receivers)
         yield from handled
         yield from self._guess_steps(
             actors, lambda rule: not rule.writes & wrong and bool(rule.writes & self._hidden), wrong
         )
+
+    def _prefer_receivers(
+        self, options: Iterator[Sequence[Taken]], receivers: Sequence[str]
+    ) -> Iterator[Sequence[Taken]]:
+        """Yield last the steps that send to other nodes than the program did. No view may ever correct that choice."""
+        misdirected = []
+        for option in options:
+            actor, move, _ = option[0]
+            addressed = set(map(self._stepper.network.receiver, move.sent)) - {None, ENVIRONMENT, actor}
+            if receivers and addressed and addressed.isdisjoint(receivers):
+                misdirected.append(option)
+            else:
+                yield option
+        yield from misdirected
 
     def _guess_steps(
         self, actors: list[Position], useful: Callable[[Rule], bool], wrong: set[str]

@@ -50,10 +50,11 @@ def list_endings(stepper: Stepper, messages: MessageHistory, cut: CutStep) -> li
     def list_steps(position: Position, taken: tuple[Taken, ...]) -> Iterator[tuple[Move, SentMessage | None]]:
         used = [sent for _, _, sent in taken]
         for sent in received:
-            if messages.available(sent, used):
+            if messages.available(sent, used) and messages.deliveries.may_change(node, sent.message, change.index):
                 yield from ((move, sent) for move in stepper.receive(position, sent.message))
         for rule in stepper.changing[node]:
-            yield from ((move, None) for move in stepper.guesses(position, rule, hints))
+            if rule.action.name not in change.barred:
+                yield from ((move, None) for move in stepper.guesses(position, rule, hints))
 
     order = itertools.count()
     heap = [(0, next(order), cut.position, cut.taken)]

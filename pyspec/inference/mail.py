@@ -6,14 +6,19 @@ sends it, unless that step is already in the run. Only `supposed` messages have 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from itertools import chain, islice
 from typing import NamedTuple
 
 from pyspec.inference.arguments import Hints
 from pyspec.inference.observations import Change
+from pyspec.inference.patterns import is_exact
 from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Stepper
 from pyspec.inference.targets import Step
+from pyspec.inference.views import WireMessage
+from pyspec.inference.wire import Deliveries, matches
 from pyspec.model.data.values import Rec
 
 #: How many of a node's last deliveries, and how many of each sender's last messages, are likely.
@@ -57,7 +62,10 @@ class _Moment(NamedTuple):
 class MessageHistory:
     """The messages of one run. Without `clocks` it is not known which step can have influenced which."""
 
-    def __init__(self, stepper: Stepper, clocks: Callable[[], list[dict[str, int]]] | None, tries: int) -> None:
+    def __init__(
+        self, stepper: Stepper, clocks: Callable[[], list[dict[str, int]]] | None, tries: int, deliveries: Deliveries
+    ) -> None:
+        self.deliveries = deliveries
         self._stepper = stepper
         self._network = stepper.network
         self._clocks = clocks
@@ -76,6 +84,11 @@ class MessageHistory:
         self.inserted: list[tuple[Time, Step]] = []
         #: Other last steps that a node may have taken in an observation. `find_supposed` tells their messages apart.
         self.supposed: dict[int, Sequence[Move]] = {}
+        #: By type, what the steps of the run have sent; and the same by the values at some positions.
+        self.sent: dict[str, list[SentMessage]] = defaultdict(list)
+        self._indexes: dict[str, dict[tuple[int, ...], dict[object, list[SentMessage]]]] = defaultdict(dict)
+        #: What the program sent, by observation and receiver.
+        self._confirmed: dict[tuple[int, str], list[SentMessage]] = {}
 
     def begin(self, numbers: tuple[int, ...]) -> None:
         """Start a search in which these integers are likely arguments."""
@@ -119,6 +132,7 @@ class MessageHistory:
         for message in move.sent:
             self._serials += 1
             self._outbox[actor].append(SentMessage(message, (index, AFTER), self._serials))
+            self._note_sent(self._outbox[actor][-1])
 
     def available(self, sent: SentMessage, also_used: Sequence[SentMessage | None]) -> bool:
         """Return whether the network can still deliver a message after the run so far and these further ones."""
@@ -158,6 +172,67 @@ class MessageHistory:
         if sent.step is not None:
             self.consume(sent, now)
 
+    # ---------------------------------------------------------------------------------- compared messages
+
+    def _note_sent(self, sent: SentMessage) -> None:
+        message = sent.message
+        self.sent[message._name].append(sent)
+        for known, index in self._indexes[message._name].items():
+            index[tuple([message._values[at] for at in known])].append(sent)
+
+    def find_sent(self, wanted: WireMessage) -> SentMessage | None:
+        """Return the last message of the run that fits what the program sent."""
+        parts = list(wanted.fields.values())
+        known = tuple([at for at, part in enumerate(parts) if is_exact(part)])
+        indexes = self._indexes[wanted.name]
+        if known not in indexes:
+            indexes[known] = defaultdict(list)
+            for sent in self.sent[wanted.name]:
+                indexes[known][tuple([sent.message._values[at] for at in known])].append(sent)
+        for sent in indexes[known].get(tuple([parts[at] for at in known]), [])[::-1]:
+            if len(known) == len(parts) or matches(sent.message, wanted.pattern):
+                return sent
+        return None
+
+    def confirm(self, index: int, receiver: str, sent: SentMessage) -> None:
+        """Note that the program sent a message during an observation, and insert the steps that send it."""
+        if sent.step is not None:
+            self.consume(sent, sent.time)
+            sent = SentMessage(sent.message, sent.time)
+            self._note_sent(sent)
+        if self._is_for(sent.message, receiver):
+            self._confirmed.setdefault((index, receiver), []).append(sent)
+
+    def list_delivered(self, receiver: str, causes: Sequence[int]) -> Iterator[SentMessage]:
+        """Yield what the program sent to a node in some observations, the newest first."""
+        for cause in reversed(causes):
+            yield from self._confirmed.get((cause, receiver), ())
+
+    def list_causes(self, node: str, index: int) -> tuple[int, ...]:
+        """Return the causes of what a node may have answered during an observation."""
+        return self._moments[index].received if index in self._moments else self._recent[node]
+
+    def list_places(self, index: int) -> list[tuple[Position, Time]]:
+        """Return where steps can be inserted into the observation that was recorded last."""
+        places = [(position, (index, place)) for position, place in self._moments[index].places]
+        if self._stepper.has_environment:
+            places.append((self._history[ENVIRONMENT][-1].after, (index, AFTER)))
+        return places
+
+    def list_past(self, node: str, index: int) -> Iterator[tuple[Position, Time]]:
+        """Yield where steps of a node can be inserted before an observation, the latest first."""
+        for moment in reversed(self._history[node]):
+            if moment.observation < index:
+                yield from ((position, (moment.observation, place)) for position, place in moment.places)
+
+    @contextmanager
+    def looking_for(self, numbers: tuple[int, ...]) -> Iterator[None]:
+        """Interrupt a search by one with other likely arguments."""
+        outer = (self.numbers, self._work)
+        self.begin(numbers)
+        yield
+        self.numbers, self._work = outer
+
     # ----------------------------------------------------------------------------------------- candidates
 
     def within(self, taken: Iterable[Taken], receiver: str) -> Iterator[SentMessage]:
@@ -176,6 +251,7 @@ class MessageHistory:
             moments.sort(key=lambda moment: moment.observation)
         else:
             causes = self._recent[receiver] if causes is None else causes
+            yield from self.list_delivered(receiver, causes)
             moments = [self._moments[cause] for cause in causes if cause in self._moments]
         moments.reverse()
         senders = [moment.after.actor for moment in moments]
@@ -202,6 +278,9 @@ class MessageHistory:
         """Yield what any node sent or could have sent in the past of an observation, the newest first."""
         clock = None if self._clocks is None or self._stepper.has_environment else self._clocks()[now]
         known = {actor: now if clock is None else clock.get(actor, -1) for actor in self._history}
+        if self._confirmed:
+            causes = dict.fromkeys(cause for moment in self._history[receiver] for cause in moment.received)
+            yield from self.list_delivered(receiver, list(causes))
         for sender, index in known.items():
             yield from self._list_posted(sender, receiver, index, AFTER)
         moments = [

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from pyspec.inference.views import View
+from pyspec.inference.views import View, WireMessage
 
 NodeStatus = Literal["down", "up"]
 
@@ -16,7 +16,8 @@ class Observation(NamedTuple):
 
     `view` is the node's state afterwards, or None if it shows none. `kind` matters if it is "crash" or "start".
     `causes` holds the positions of the observations that sent what this one received; None if that is not known.
-    `sent` says whether the node sent anything.
+    `sent` says whether the node sent anything, and `receivers` to whom, if that is known. `messages` has what is
+    compared of it (wire.py). The actions in `barred` cannot have changed the view in this step.
     """
 
     node: str
@@ -24,6 +25,9 @@ class Observation(NamedTuple):
     kind: str = "step"
     causes: tuple[int, ...] | None = ()
     sent: bool = False
+    receivers: tuple[str, ...] = ()
+    messages: tuple[WireMessage, ...] = ()
+    barred: frozenset[str] = frozenset()
 
 
 @dataclass(slots=True)
@@ -45,6 +49,9 @@ class Change:
     unseen: bool = False
     #: After a crash: "down" until the restart, then "up".
     status: NodeStatus | None = None
+    receivers: tuple[str, ...] = ()
+    messages: tuple[WireMessage, ...] = ()
+    barred: frozenset[str] = frozenset()
 
 
 def changes(observations: Sequence[Observation]) -> list[Change]:
@@ -54,7 +61,7 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
     received: dict[str, tuple[int, ...]] = {}
     down: set[str] = set()
     senders = {cause for observation in observations for cause in observation.causes or ()}
-    for index, (node, view, kind, causes, sent) in enumerate(observations):
+    for index, (node, view, kind, causes, sent, receivers, messages, barred) in enumerate(observations):
         if causes:
             received[node] = received.get(node, ()) + causes
         if kind == "crash":
@@ -63,6 +70,9 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
             # The specification stutters. What the node received stays in `received` for its next change.
             continue
         change = Change(index, node, view or (), received.pop(node, ()), bool(causes), sent or index in senders)
+        change.receivers = receivers
+        change.messages = messages
+        change.barred = barred
         if view is None:
             # The node may have changed its disk and sent messages in a step whose end nobody saw.
             later = _next_view(observations, index, across_crashes=kind == "crash")

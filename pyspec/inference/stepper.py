@@ -21,6 +21,7 @@ from pyspec.inference.monotone import never_decreasing
 from pyspec.inference.network import Network
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom, Rec
 from pyspec.model.instances.instance import Instance
@@ -56,6 +57,23 @@ class Rule:
     def has_numbers(self) -> bool:
         """Whether a parameter is an integer."""
         return any(isinstance(param.type, ty.Int | ty.Range) for param in self.action.params)
+
+    @cached_property
+    def copied_parameters(self) -> dict[str, dict[int, str]]:
+        """For each type of message, the positions of the parameters that the action copies into a field of it."""
+        names = [param.name for param in self.action.params]
+        copied: dict[str, dict[int, str]] = {}
+        for node in descendants(self.action):
+            if isinstance(node, core.RecordExpr) and isinstance(node.type, ty.Record) and node.type.message:
+                pairs = zip(node.type.fields, node.fields, strict=True)
+                found = {
+                    names.index(value.name): field
+                    for (field, _), value in pairs
+                    if isinstance(value, core.Local) and value.name in names
+                }
+                earlier = copied.get(node.type.name, found)
+                copied[node.type.name] = {at: field for at, field in found.items() if earlier.get(at) == field}
+        return copied
 
     @property
     def is_crash(self) -> bool:
@@ -281,7 +299,7 @@ class Stepper:
         """Return the steps by an action that receives no tracked message."""
         moves = position.moves.get(rule)
         if moves is None:
-            moves = position.moves[rule] = tuple(self._each_move(position, rule, NO_HINTS))
+            moves = position.moves[rule] = tuple(self.each_move(position, rule, NO_HINTS))
         return moves
 
     def cost(self, position: Position, rule: Rule) -> int:
@@ -328,7 +346,7 @@ class Stepper:
         key = (rule, position.actor, relevant, *[value for name, value in values if name in rule.access.reads])
         moves = self._sends.get(key)
         if moves is None:
-            moves = self._sends[key] = Lazy(self._each_move(position, rule, hints))
+            moves = self._sends[key] = Lazy(self.each_move(position, rule, hints))
         return moves
 
     def fill(self, position: Position) -> list[Move]:
@@ -375,10 +393,11 @@ class Stepper:
             return self.moves(position, rule)
         moves = position.guesses.get((rule, hints))
         if moves is None:
-            moves = position.guesses[rule, hints] = Lazy(self._each_move(position, rule, hints))
+            moves = position.guesses[rule, hints] = Lazy(self.each_move(position, rule, hints))
         return moves
 
-    def _each_move(self, position: Position, rule: Rule, hints: Hints) -> Iterator[Move]:
+    def each_move(self, position: Position, rule: Rule, hints: Hints) -> Iterator[Move]:
+        """Yield the steps by an action that the hints leave, without keeping them."""
         state = self.state(position)
         for args in self.arguments(rule, state, position.actor, hints):
             yield from self._run(position, rule, state, args, None)

@@ -107,6 +107,13 @@ class Target:
                 return True
         return False
 
+    def shows_change(self, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
+        """Return whether a step changed something that the view shows."""
+        values = zip(self.view, self.values(*before), self.values(*after), strict=True)
+        return any(shown.exact and old != new for shown, old, new in values) or (
+            self.distances(*before) != self.distances(*after)
+        )
+
     def is_past(self, own: Values, shared: Values, before_crash: bool) -> bool:
         """Return whether a variable that only grows is above its value in the view, in the state after any crash,
         or a fixed one differs from it."""

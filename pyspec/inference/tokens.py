@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import chain
 
 from pyspec.inference.stepper import Move, Position, Rule, Stepper, Values
+from pyspec.inference.wire import matches
 from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.
@@ -51,7 +52,10 @@ class Edges:
 class Tokens:
     """Numbers messages in the order in which they can first be sent."""
 
-    def __init__(self, stepper: Stepper, effort: int, deadline: float) -> None:
+    def __init__(self, stepper: Stepper, effort: int, deadline: float, barred: frozenset[str]) -> None:
+        """`barred` names the actions that some changes cannot take, and so cannot stand in for others."""
+        self._barred = barred
+        self._fitting: dict[object, tuple[int, int]] = {}
         self._stepper = stepper
         self._network = stepper.network
         self.messages: list[Rec] = []
@@ -118,6 +122,16 @@ class Tokens:
                 self._channels[channel] = self._channels.get(channel, 0) | bit
         return bit
 
+    def find_fitting(self, pattern: object) -> int:
+        """Return the messages that fit what a program sent."""
+        examined, bits = self._fitting.get(pattern, (0, 0))
+        for number in range(examined, len(self.messages)):
+            if matches(self.messages[number], pattern):
+                bits |= 1 << number
+        self.spend((len(self.messages) - examined) // 64)
+        self._fitting[pattern] = (len(self.messages), bits)
+        return bits
+
     def choices(self, usable: int) -> Iterator[tuple[int, int]]:
         """Yield each message worth receiving among some with one effect, and the messages that are gone afterwards."""
         # All have the same effect, so one that is not used up is at least as good as any other.
@@ -159,7 +173,7 @@ class Tokens:
     def _own_edges(self, position: Position) -> Edges:
         stepper = self._stepper
         sends = 0
-        own: dict[Effect, Move] = {}
+        own: dict[tuple[Effect, bool], Move] = {}
         for rule in stepper.changing[position.actor]:
             self.spend(stepper.cost(position, rule))
             for move in stepper.moves(position, rule):
@@ -167,7 +181,7 @@ class Tokens:
                 if move.own is position.own and move.shared is position.shared:
                     sends |= self._all_of(move.sent, position.actor)
                 else:
-                    own.setdefault((move.own, move.shared, move.sent), move)
+                    own.setdefault(((move.own, move.shared, move.sent), rule.action.name in self._barred), move)
         for moves in stepper.sends(position):
             if moves not in self._sends:
                 self._sends[moves] = 0

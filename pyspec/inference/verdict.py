@@ -23,7 +23,8 @@ from pyspec.inference.properties import TooSmall
 from pyspec.inference.rollback import rolled_back
 from pyspec.inference.targets import Target, Witness
 from pyspec.inference.tokens import Tokens
-from pyspec.inference.views import View
+from pyspec.inference.views import Shown, View, WireMessage
+from pyspec.inference.wire import Deliveries
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
 EFFORT = 600_000
@@ -61,6 +62,9 @@ class RunCheck:
         whole: dict[str, set[str]] = {}
         last: dict[str, View] = {}
         for change in self.changes:
+            for message in change.messages:
+                for name, size in message.needs:
+                    self._needs[name] = max(size, self._needs.get(name, 0))
             if not change.view or change.view is last.get(change.node):
                 continue
             last[change.node] = change.view
@@ -70,6 +74,7 @@ class RunCheck:
                 for name, size in shown.needs:
                     self._needs[name] = max(size, self._needs.get(name, 0))
         stepper = self._stepper = models.stepper(self._needs)
+        self._deliveries = Deliveries(stepper, observations)
         inferred = stepper.network.variables | {var.name for var in models.spec.vars if var.kind == "up"}
         #: The variables that some view leaves out, or shows only in part.
         self._hidden = set(stepper.model.attributes).difference(inferred, *whole.values())
@@ -93,7 +98,9 @@ class RunCheck:
         self, part: Sequence[Change], prefix: tuple[Witness, int] | None, eager: bool
     ) -> tuple[Change | None, Greedy]:
         """Run the fast search, and again with other endings of undecided steps for as long as that gets further."""
-        start = functools.partial(Greedy, self._stepper, self._clocks, self._hidden, self._budget.tries, eager)
+        start = functools.partial(
+            Greedy, self._stepper, self._clocks, self._deliveries, self._hidden, self._budget.tries, eager
+        )
         greedy = start({})
         failed = greedy.follow(part, *prefix or ())
         while failed is not None and (endings := greedy.revise(failed)):
@@ -184,8 +191,9 @@ class RunCheck:
         return False
 
     def _search_exhaustively(self, until: int, relaxed: bool) -> Witness | Stuck | None:
-        tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline)
-        search = Exhaustive(self._stepper, self._clocks, self._hidden, relaxed, tokens)
+        barred = frozenset(name for change in self.changes for name in change.barred)
+        tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline, barred)
+        search = Exhaustive(self._stepper, self._clocks, self._deliveries, self._hidden, relaxed, tokens)
         return search.follow(self.changes, until)
 
     # ------------------------------------------------------------------------------------------------ reasons
@@ -198,7 +206,12 @@ class RunCheck:
         )
         last = next((other.view for other in earlier), ())
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
-        lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
+        # The fast search knows which message the step was most probably meant to send.
+        if wrong := (greedy.wrong_message if greedy else None) or stuck.wrong_message:
+            what = f"a message of {change.node}"
+            lines = wrong.describe()
+        else:
+            lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
         gave_up = self._find_exceeded_bound(change) or stuck.gave_up
         if gave_up is None:
@@ -233,7 +246,13 @@ class RunCheck:
         sent_messages = islice(greedy.messages.likely(change.node), MESSAGES) if greedy else ()
         target = Target(stepper, change.node, change.view)
         diagnosis = Diagnosis(stepper, self._models.unguarded(stepper), position, target)
-        return diagnosis.lines([sent.message for sent in sent_messages], change.crash)
+        likely = [sent.message for sent in sent_messages]
+        arrived = [message for message in likely if self._deliveries.may_change(change.node, message, change.index)]
+        lines = diagnosis.lines(arrived, change.crash)
+        lines += diagnosis.describe_undelivered([message for message in likely if message not in arrived])
+        if barred := [rule.action.name for rule in stepper.changing[change.node] if rule.action.name in change.barred]:
+            lines.append(f"only a timer takes {', '.join(barred)}, and no timer began this step")
+        return lines
 
     def _advise(self) -> list[str]:
         showing = {observation.node for observation in self._observations if observation.view}
@@ -246,7 +265,8 @@ class RunCheck:
     def _find_exceeded_bound(self, change: Change) -> str | None:
         """Return which bound of the instance a view exceeds, if any."""
         constants = self._stepper.model.instance.constants
-        for shown in change.view:
+        parts: tuple[Shown | WireMessage, ...] = (*change.view, *change.messages)
+        for shown in parts:
             for name, size in shown.needs:
                 limit = constants.get(name)
                 if isinstance(limit, int) and size > limit and name in self._models.instances.bounds:

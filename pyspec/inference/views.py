@@ -7,7 +7,7 @@ import difflib
 import enum
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.inference.bounds import constants_in, upper_bound
@@ -40,6 +40,16 @@ class Shown:
 View = tuple[Shown, ...]
 
 
+class WireMessage(NamedTuple):
+    """A message that a program sent to a node, as a pattern of the type `name`. `needs` is as in `Shown`."""
+
+    receiver: str
+    name: str
+    pattern: Pattern
+    fields: Mapping[str, Pattern]
+    needs: tuple[tuple[str, int], ...]
+
+
 class _Mismatch(Exception):
     """A Python value that does not fit a type; the message says what was expected."""
 
@@ -59,6 +69,35 @@ class Views:
         self.partly_shown: set[str] = set()
         self._declared = {var.name: var for var in spec.vars}
         self._whole: dict[str, tuple[dict[str, object], View]] = {}
+        self._messages = {info.type.name: info.type for info in spec.messages}
+        self._implemented = {atom.type for atom in nodes.values() if atom is not None}
+
+    def read_message(self, sender: str, receiver: str, shown: object) -> WireMessage | None:
+        """Validate and copy a message; None if its sender has a role that the program lacks. Raises SpecError."""
+        name = shown.get("_") if isinstance(shown, Mapping) else None
+        if not isinstance(shown, Mapping) or not isinstance(name, str) or name not in self._messages:
+            hint = f'return None, or {{"_": TYPE, FIELD: VALUE}} with one of {", ".join(self._messages)}'
+            raise error("E0837", f"{_brief(shown)} is no message of {self._spec.name}", hint=hint)
+        types = dict(self._messages[name].fields)
+        for field in shown.keys() - types.keys() - {"_"}:
+            raise error("E0837", f"{name} has no field {field!r}", hint=f"its fields: {', '.join(types) or 'none'}")
+        self._decoder.needs = {}
+        ends = {"from": self._nodes[sender], "to": self._nodes[receiver]}
+        fields: dict[str, Pattern] = dict.fromkeys(types, ...)
+        for field, of in types.items():
+            is_outside = isinstance(of, ty.Sort) and of.name not in self._implemented
+            if field == "from" and is_outside:
+                return None
+            if field in shown:
+                try:
+                    fields[field] = self._decoder.decode(shown[field], of)
+                except _Mismatch as problem:
+                    raise error("E0837", f"`{field}` in a {name} of {sender}: {problem}") from None
+            elif ends.get(field) is not None and not is_outside:
+                fields[field] = ends[field]
+        parts = tuple(fields.values())
+        pattern = record(name, tuple(fields), parts) if all(map(is_exact, parts)) else Partial("record", parts, name)
+        return WireMessage(receiver, name, pattern, fields, tuple(self._decoder.needs.items()))
 
     def variables(self, node: str) -> dict[str, tuple[core.Var, bool]]:
         """Return the variables that a node may show, by name, and whether each has a value for each node."""

@@ -99,6 +99,7 @@ class Threads:
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
         self.may_stall = True
+        self.overdue_step = -1  #: the last step in which a thread went on after a stall, or after its timeout
         self.met_break: tuple[str, str] | None = None  #: the peer and the event, if a thread has read of a break late
         self.imports = 0  #: in progress; Python's locks for them are shared by all nodes
         self.numbers = count(1)
@@ -308,12 +309,15 @@ class Threads:
         fiber.waits += 1
         fiber.is_waiting = True
         fiber.timed_out = False
+        time = math.inf
         if seconds is not None and seconds < math.inf:
             time = machine.time + seconds / machine.rate
             machine.scheduler.add(
                 time, machine, self._time_out, (fiber, fiber.waits, machine.offset + time * machine.rate)
             )
         self._switch()
+        if machine.time >= time or fiber in self.stalled:
+            self.overdue_step = self.process.step_index
         return not fiber.timed_out
 
     def _time_out(self, timeout: tuple[Fiber, int, float]) -> None:

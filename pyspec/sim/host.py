@@ -83,6 +83,10 @@ def _hand_over(on_message: Callable[[str, Any], object], sender: str, copier: Ca
     return on_message(sender, copier())
 
 
+def _keep(message: object) -> object:
+    return message
+
+
 def _copier(message: object) -> Callable[[], object]:
     """Return a function that makes copies of the message as it is now."""
     if type(message) is str:
@@ -125,7 +129,9 @@ class Host:
         network, target = node.network, node.machines[to]
         link = network.link(node.machine, target)
         copier = _copier(message)
-        causes = network.note_sending(node, target, copier)
+        # Only the node can copy a message of one of its private packages, and it may not outlive this step.
+        is_private = node.private_packages and network.transmissions is not None
+        causes = network.note_sending(node, target, partial(_keep, copier()) if is_private else copier)
         if link.is_cut or not isinstance(target.process, Node):
             if link.is_cut:
                 target.effects["partition"] += 1

@@ -257,6 +257,11 @@ class Simulation:
         process = self._process(self._machine(node))
         return process is not None and ((stalls and bool(process.threads.stalled)) or process.threads.observer_met_lock)
 
+    def has_overdue_thread(self, node: str) -> bool:
+        """Return whether the last step of a node ran a thread that was stalled, or whose timeout had passed."""
+        process = self._process(self._machine(node))
+        return process is not None and process.threads.overdue_step == process.step_index
+
     def at(self, time: float, callback: Callable[[], object]) -> None:
         """Call the callback at a virtual time, outside any node."""
         self._scheduler.add(max(time, self.now), None, call, callback)

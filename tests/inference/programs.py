@@ -11,6 +11,44 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 
 CAPACITIES = {f"capacity {kind}": 1000 for kind in ("seq", "set", "bag", "network")}
+THREE = ["n1", "n2", "n3"]
+ELECTION = """
+protocol election
+const TERMS: int = 2
+type Term = 0..TERMS
+network {network}
+message Ask(term: Term) from Node to Node
+message Vote(term: Term) from Node to Node
+role Node:
+    stable term: Term = 0
+    stable voted: Node? = none
+    asking: bool = false
+    votes: 0..2 = 0
+    action ask(peer in others):
+        when term < TERMS
+        term += 1
+        voted = self
+        asking = true
+        votes = 0
+        send Ask(term) to peer
+    on Ask(t) from peer:
+        if t > term:
+            term = t
+            voted = none
+            asking = false
+        if t == term and voted == none:
+            voted = peer
+            reply Vote(t)
+    on Vote(t):
+        if asking and t == term and votes < 2: votes += 1
+model ci: Node = 2
+"""
+RARE = {"timeout": 0.1, "crash": 0.05, "refused": 0.2, "crash_while_writing": 0.02}
+LIBRARY = {
+    "raft": ({"Server": THREE}, {"Value": ["x"], "PIECES": True}, {"TERMS": 5, "LENGTH": 4, "crashes": 3}),
+    "crdt_counter": ({"Replica": THREE}, {}, {"MAX": 4}),
+    "paxos": ({"Acceptor": THREE}, {"Value": ["x", "y"]}, {"LAST": 4, "crashes": 2}),
+}
 
 
 def python(value):

@@ -1,0 +1,114 @@
+"""The messages that a program really sent, and what they say about the steps of its nodes.
+
+Two rules are part of the definition of the check. Each message that the program sends is one that the specification has
+sent by then. And once a type of message has been seen, only one that reached a node can change that node.
+
+An answer that changes nothing may still be to any message that could have been sent. Real programs answer with more
+than they were asked, as when a follower acknowledges all that it has committed.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+from pyspec.inference.observations import Observation
+from pyspec.inference.patterns import distance, is_exact, text
+from pyspec.inference.stepper import ENVIRONMENT, Stepper, Values
+from pyspec.inference.views import WireMessage
+from pyspec.model.data.values import Rec
+
+
+class Deliveries:
+    """Which of the compared messages have reached each node, and when."""
+
+    def __init__(self, stepper: Stepper, observations: Sequence[Observation]) -> None:
+        self._nodes = {atom: node for node, atom in stepper.nodes.items() if atom is not None}
+        self._first_seen: dict[str, int] = {}
+        self._whole: dict[tuple[str, object], int] = {}
+        self._partial: dict[tuple[str, str], dict[object, int]] = defaultdict(dict)
+        if not any(observation.messages for observation in observations):
+            return
+        for index, observation in enumerate(observations):
+            for message in observation.messages:
+                self._first_seen.setdefault(message.name, index)
+            # A cause names only the sender's step, so all that it sent to this node counts. That allows more runs.
+            for cause in observation.causes or ():
+                for message in observations[cause].messages:
+                    if message.receiver == observation.node:
+                        self._note(message, index)
+
+    def __bool__(self) -> bool:
+        return bool(self._first_seen)
+
+    def _note(self, message: WireMessage, index: int) -> None:
+        if is_exact(message.pattern):
+            self._whole.setdefault((message.receiver, message.pattern), index)
+        else:
+            self._partial[message.receiver, message.name].setdefault(message.pattern, index)
+
+    def may_change(self, actor: str, message: Rec, now: int) -> bool:
+        """Return whether an actor may change its state by handling a message, during an observation."""
+        if self._first_seen.get(message._name, now) >= now or self._whole.get((actor, message), now + 1) <= now:
+            return True
+        # What a node tells itself, or gets from a role that the program lacks, need not cross the network.
+        if actor == ENVIRONMENT or "from" not in message._names or self._nodes.get(message["from"], actor) == actor:  # type: ignore[call-overload]
+            return True
+        arrivals = reversed(self._partial[actor, message._name].items())
+        return any(index <= now and matches(message, pattern) for pattern, index in arrivals)
+
+
+def matches(message: Rec, pattern: Any) -> bool:
+    """Return whether a message of the specification fits what the program sent."""
+    if type(pattern) is Rec:
+        return message == pattern
+    return message._name == pattern.name and not any(map(distance, message._values, pattern.parts))
+
+
+def read_pool(stepper: Stepper, shared: Values, name: str) -> Any:
+    """Return the messages of a type that are kept in the state; nothing for a type that is tracked outside it."""
+    if name in stepper.network.tracked:
+        return ()
+    return shared.items[stepper.shared.index(stepper.network.carriers[name].var)]
+
+
+def is_in_pool(stepper: Stepper, shared: Values, wanted: WireMessage) -> bool:
+    """Return whether the state holds a message that fits."""
+    pool = read_pool(stepper, shared, wanted.name)
+    if is_exact(wanted.pattern):
+        return wanted.pattern in pool
+    return any(matches(message, wanted.pattern) for message in pool)
+
+
+class WrongMessage(NamedTuple):
+    """A message that the specification has not sent, and the most similar one that it allows."""
+
+    sent: WireMessage
+    nearest: Rec | None
+
+    @classmethod
+    def among(cls, sent: WireMessage, *groups: Iterable[Rec]) -> WrongMessage:
+        """Take the nearest message from the first group that has one of the right type and sender."""
+        sender = sent.fields.get("from", ...)
+
+        def rank(message: Rec) -> tuple[int, int]:
+            apart = list(map(distance, message._values, sent.fields.values()))
+            return sum(map(bool, apart)), sum(apart)
+
+        for group in groups:
+            alike = [
+                other for other in group if other._name == sent.name and (sender is ... or other["from"] == sender)
+            ]
+            if alike:
+                return cls(sent, min(alike, key=rank))
+        return cls(sent, None)
+
+    def describe(self) -> list[str]:
+        """Return the two messages, one above the other."""
+        name = self.sent.name
+        fields = ", ".join(f"{field}={text(value)}" for field, value in self.sent.fields.items())
+        allowed = f"no {name} from this node so far"
+        if self.nearest is not None:
+            allowed = f"{name}({', '.join(f'{field}={text(self.nearest[field])}' for field in self.sent.fields)})"
+        return [f"the code sent            {name}({fields})", f"the specification allows {allowed}"]
