@@ -7,11 +7,30 @@ import (
 	"pyspec/replay"
 )
 
+type ask struct {
+	Kind string `json:"_"`
+	Term int
+	From string
+}
+
+type vote struct {
+	Kind     string `json:"_"`
+	Term     int
+	From, To string
+}
+
 func TestRuns(t *testing.T) {
 	replay.Run(t, "testdata/runs", func(t *testing.T, initial replay.Step) replay.Driver {
 		voters := map[string]*Voter{}
+		asks, votes := map[ask]struct{}{}, map[vote]struct{}{}
 		for name, peer := range map[string]string{"Node1": "Node2", "Node2": "Node1"} {
-			send := func(string, Message) {} // the run says which messages arrive
+			send := func(to string, m Message) { // only recorded: the run says which messages arrive
+				if m.Kind == "ask" {
+					asks[ask{"Ask", m.Term, name}] = struct{}{}
+				} else {
+					votes[vote{"Vote", m.Term, name, to}] = struct{}{}
+				}
+			}
 			voters[name] = &Voter{Name: name, Peers: []string{peer}, Send: send, Save: func(int) error { return nil }}
 		}
 		deliver := func(kind string) func(replay.Step) error {
@@ -41,7 +60,7 @@ func TestRuns(t *testing.T) {
 				for name, voter := range voters {
 					views[name] = map[string]any{"term": voter.Term, "votes": voter.Votes}
 				}
-				return map[string]any{"Node": views}
+				return map[string]any{"Node": views, "network.Ask": asks, "network.Vote": votes}
 			},
 		}
 	})

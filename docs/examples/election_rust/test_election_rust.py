@@ -8,3 +8,6 @@ class TestElection:
 
     def view(self, node):
         return node.view
+
+    def view_message(self, sender, receiver, data):
+        return [{"_": kind, "term": term} for kind, term in data.items()]

@@ -41,7 +41,13 @@ func (n *node) Tick() error {
 	return n.advance(nil)
 }
 
-func (n *node) Receive(_ string, message *pb.Message) error { return n.advance(n.Step(message)) }
+// A packet is a message of the library, and what it is in the specification.
+type packet struct {
+	View    map[string]any `json:"view"`
+	Message *pb.Message    `json:"message"`
+}
+
+func (n *node) Receive(_ string, p packet) error { return n.advance(n.Step(p.Message)) }
 
 func (n *node) Request(request pyspec.Request) error { return n.advance(n.Propose(request.Body)) }
 
@@ -69,7 +75,7 @@ func (n *node) advance(err error) error {
 			err = errors.Join(err, n.env.Disk.Sync("wal"))
 		}
 		for _, message := range ready.Messages {
-			n.env.Send(n.env.Nodes[message.GetTo()-1], message)
+			n.env.Send(n.env.Nodes[message.GetTo()-1], packet{n.showMessage(message), message})
 		}
 		n.Advance(ready)
 	}

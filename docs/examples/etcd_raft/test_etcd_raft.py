@@ -13,5 +13,8 @@ class TestEtcdRaft:
     def view(self, node):
         return node.view
 
+    def view_message(self, sender, receiver, data):
+        return data["view"]
+
     def client(self, node, random):
         node.request(random.choice("xy"))

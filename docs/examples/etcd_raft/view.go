@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
@@ -18,8 +19,32 @@ var modes = map[raft.StateType]string{
 }
 
 type entry struct {
-	Term  uint64
-	Value string
+	Term  uint64 `json:"term"`
+	Value string `json:"value"`
+}
+
+func showEntries(entries []*pb.Entry) []entry {
+	shown := []entry{}
+	for _, e := range entries {
+		shown = append(shown, entry{e.GetTerm(), cmp.Or(strings.Trim(string(e.Data), `"`), "noop")}) // the data is a JSON string
+	}
+	return shown
+}
+
+func (n *node) showMessage(m *pb.Message) map[string]any {
+	switch kind, term := m.GetType(), m.GetTerm(); {
+	case kind == pb.MsgVote:
+		return map[string]any{"_": "RequestVote", "term": term, "last": m.GetIndex(), "last_term": m.GetLogTerm()}
+	case kind == pb.MsgVoteResp && !m.GetReject():
+		return map[string]any{"_": "Vote", "term": term}
+	case kind == pb.MsgApp:
+		return map[string]any{"_": "Append", "term": term, "prev": m.GetIndex(), "prev_term": m.GetLogTerm(), "entries": showEntries(m.Entries), "commit": m.GetCommit()}
+	case kind == pb.MsgHeartbeat: // its commit index is one that the receiver is known to have
+		return map[string]any{"_": "Append", "term": term, "prev": m.GetCommit(), "entries": []entry{}, "commit": m.GetCommit()}
+	case kind == pb.MsgAppResp && !m.GetReject() && m.GetIndex() > 0:
+		return map[string]any{"_": "Reply", "term": term, "success": true, "match": m.GetIndex()}
+	}
+	return nil
 }
 
 func (n *node) View() any {
@@ -30,10 +55,6 @@ func (n *node) View() any {
 	}
 	last, _ := n.store.LastIndex()
 	stored, _ := n.store.Entries(1, last+1, math.MaxUint64) // it fails only if the log is empty
-	var log []entry
-	for _, e := range stored {
-		log = append(log, entry{e.GetTerm(), cmp.Or(strings.Trim(string(e.Data), `"`), "noop")}) // the data is a JSON string
-	}
 	// The leader's own match is left out: the specification raises it only when a commit needs it.
 	match := map[string]uint64{}
 	n.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
@@ -46,7 +67,7 @@ func (n *node) View() any {
 		"term":        status.GetTerm(),
 		"voted_for":   vote,
 		"mode":        modes[status.RaftState],
-		"log":         log,
+		"log":         showEntries(stored),
 		"commit":      status.GetCommit(),
 	}
 }

@@ -95,10 +95,11 @@ def test_a_cached_pass_does_not_outlive_its_runs(election: Path, folder: str) ->
     [
         ("election.go", "v.Votes[from]", "v.Votes[v.Name]", r'step \d, on_Vote.*\n.*the code lacks "Node\d"'),
         ("election.go", "m.Term > v.Term", "m.Term >= v.Term", r"on_Ask.* is disabled"),
+        ("election.go", '"vote", v.Term}', '"vote", 0}', r"network.Vote: the code lacks"),
         ("election_test.go", '"on_Vote"', '"on_vote"', r'Actions has no "on_Vote"'),
         ("election_test.go", '"testdata/runs"', '"testdata"', r"testdata has no \*.itf.json files"),
     ],
-    ids=["wrong state", "missing guard", "unmapped action", "no runs"],
+    ids=["wrong state", "missing guard", "wrong message", "unmapped action", "no runs"],
 )
 def test_replay_fails(election: Path, file: str, old: str, new: str, report: str) -> None:
     replace(election / file, old, new)
@@ -171,6 +172,13 @@ def test_a_node_passes_only_if_it_syncs(election: Path) -> None:
     go(election, "build", "-o", "election-node", "./node")
     code, text = refine(election, runs=200)
     assert (code, "power" in text) == (1, True), text
+
+
+def test_a_wrong_message_of_a_node_is_rejected(election: Path) -> None:
+    replace(election / "election.go", '"vote", v.Term}', '"vote", 0}')
+    go(election, "build", "-o", "election-node", "./node")
+    code, text = refine(election, runs=1)
+    assert (code, "the specification allows Vote(term=1" in text) == (1, True), text
 
 
 @pytest.mark.slow  # it downloads the library

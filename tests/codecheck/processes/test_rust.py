@@ -85,10 +85,11 @@ def test_the_crate_is_found_by_the_url_of_its_repository(checkout: Path, tmp_pat
     [
         ("src/lib.rs", "insert(from.into())", "insert(self.name.clone() + &from[..0])", "on_Vote"),
         ("src/lib.rs", "term > self.term", "term >= self.term", "which the specification does not allow"),
+        ("src/lib.rs", "Some(Message::Vote(term))", "Some(Message::Vote(0))", "network.Vote: the code lacks"),
         ("tests/runs.rs", "OnVote", "OnBallot", "on_Vote"),
         ("tests/runs.rs", "testdata/runs", "testdata", "write the runs with"),
     ],
-    ids=["wrong state", "missing guard", "unmapped action", "no runs"],
+    ids=["wrong state", "missing guard", "wrong message", "unmapped action", "no runs"],
 )
 def test_replay_fails(checkout: Path, file: str, old: str, new: str, report: str) -> None:
     with edited(checkout / ELECTION / file, old, new):
