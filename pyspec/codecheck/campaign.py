@@ -24,8 +24,8 @@ def timescales_of(adapter: Adapter) -> tuple[float, ...]:
 def probe(adapter: Adapter) -> tuple[tuple[float, ...], Trial | None]:
     """Returns the time scales, and the run that measured them if it failed before its first fault.
 
-    That run lasts far longer than those of a search, so it may be the only one to meet a late failure. It is made even
-    if the time scale is given, so that the program's lazy imports come before the first run.
+    That run lasts far longer than those of a search, so it may be the only one to meet a late failure. If the time
+    scale is given, a short one takes its place, so that the program's lazy imports come before the first run.
     """
     measuring = Probe(adapter)
     timescales = (adapter.timescale,) if adapter.timescale else measuring.timescales()

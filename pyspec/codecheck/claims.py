@@ -148,6 +148,9 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
         else:
             reason = "not in this schedule" if is_replay else NO_EFFECT.get(fault, "it never took effect")
             yield SkippedClaim(fault, reason, excused)
+    if reach.uninterleaved:
+        claim = f"races between nodes on {name_files(sorted(reach.uninterleaved))}"
+        yield SkippedClaim(claim, "the record locks of `lockf` are not simulated; those of `flock` are", excused=True)
     if reach.has_processes and not adapter.faults.isdisjoint(DISK_FAULTS):
         yield SkippedClaim("files that a process writes outside its folder", "no fault reaches them", excused=True)
     if reach.default_commits and "power_loss" in adapter.faults and "sqlite_rollback" not in adapter.faults:

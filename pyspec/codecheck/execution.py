@@ -29,7 +29,7 @@ from pyspec.codecheck.exceptions import (
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
-from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
+from pyspec.codecheck.schedule import HARMLESS, Event, Schedule, measure_faults
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
@@ -84,6 +84,7 @@ class Run:
         self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
         self.transcript = Transcript()
         self.work = WorkDone()
+        self.fault_lengths: dict[str, float] = {}  # the longest of each action
         self.failure: Failure | None = None
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.outcome: Outcome | None = None
@@ -240,6 +241,7 @@ class Run:
 
     def _finish(self) -> None:
         self._ended, self.on_step = True, None
+        self.fault_lengths = measure_faults((event for _, event in self.applied), self.sim.now)
         is_open = any(is_standard(one) and not is_expected(one, self.adapter.ignore) for one in self.sim.held_errors)
         if self.failure is None and (self.settles or (is_open and self.waits_for_tasks)):
             self._settle()
@@ -269,16 +271,21 @@ class Run:
         began = self.sim.now
         settled = began + SETTLING * self.schedule.timescale
         # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
-        for factor in (10, 100):
+        periods = [(10, settled), (100, settled)]
+        longest = max(self.fault_lengths.values(), default=0)
+        if self.schedule.form >= 4 and began + longest > settled:
+            # Retries that double their delay can wait for as long again as the fault has lasted.
+            periods[1] = (100, settled + 2 * longest)
+        for factor, end in periods:
             self._step_limit += factor * self.adapter.steps
-            self._advance(settled)
+            self._advance(end)
             if self.failure is None and self.sim.now >= settled:
                 self._unread_until = began
                 self._read_held_errors()
             if self.failure is not None or not self.settles:
                 return
             self._assert("finish", self._instance.finish)
-            if self.failure is None or self.sim.now >= settled or self._is_released_form:
+            if self.failure is None or self.sim.now >= periods[-1][1] or self._is_released_form:
                 return
             self.failure = None
             self.judged["finish"] -= 1

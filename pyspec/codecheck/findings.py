@@ -78,6 +78,7 @@ class Findings:
     counterexample: Counterexample | None
     scope: VerdictScope
     fault_counts: dict[str, int]  # how often each of `faults` took effect
+    longest_pause: float = 0.0  # in seconds
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -167,6 +168,7 @@ def findings(
         counterexample=found,
         scope=scope,
         fault_counts=counts,
+        longest_pause=totals.reach.longest_pause,
     )
 
 

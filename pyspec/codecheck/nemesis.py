@@ -61,6 +61,9 @@ class Nemesis:
         self.fault_gap = self.pace * random.choice((0.3, 1, 2) if self.rule_density else (0.3, 0.6, 1))
         self.client_gap = self.scale * self._between(0.15, 2)
         self.requests_left = random.choice((5, 10, 20, 100))  # long logs make the checker slow, and add little
+        if not budget:  # such a run is short, and only requests can show what its one fault has done
+            self.client_gap = min(self.client_gap, self.scale / 2)
+            self.requests_left = max(self.requests_left, 20)
         self.most_faults = random.choice((1, 1, 1, 2, 2, 3))
         # Whether random faults wait for a client call that has an effect: the system then works, and is in mid-request.
         self.after_requests = run.adapter.has("client") and random.random() < 0.6
@@ -74,6 +77,8 @@ class Nemesis:
         self.background: set[int] = set()  # injections that do not count towards `most_faults`
         self.waiting: dict[str, list[Waiting]] = defaultdict(list)
         self.serving = self.nodes[0]  # the last node that broadcast, or at which a client call had an effect
+        self.asleep_until = 0.0  # no client calls or random faults come before this time
+        self.copy_random = Random(f"{seed} copies")
         self.added = self.injections = 0
         # A generator of its own keeps the runs of a program without threads as they are.
         self.thread_random = Random(f"{seed} threads") if "preemption" in self.faults and not start else None
@@ -126,6 +131,9 @@ class Nemesis:
         for name in ("loss", "duplication", "reordering"):
             if name in self.faults and random.random() < 0.3:
                 self._add(0, name, random.choice((0.02, 0.1, 0.3)))
+        if "duplication" in self.faults and self.copy_random.random() < 0.25:
+            self._add(0, "duplication", self.copy_random.choice((0.05, 0.2)))
+            self._add(0, "late_copies", self.scale * self.copy_random.choice((3, 10)))
         for name in ("splitting", "coalescing"):
             if random.random() < 0.15:
                 self._add(0, name, random.choice((0.1, 0.5)))
@@ -141,10 +149,11 @@ class Nemesis:
 
     def _repeat(self, gap: float, action: Callable[[], None]) -> None:
         def again() -> None:
-            action()
+            if self.run.sim.now >= self.asleep_until:
+                action()
             self._repeat(gap, action)
 
-        self.run.sim.at(self.run.sim.now + self.random.expovariate(1 / gap), again)
+        self.run.sim.at(max(self.run.sim.now, self.asleep_until) + self.random.expovariate(1 / gap), again)
 
     def _random_fault(self) -> None:
         now = self.run.sim.now

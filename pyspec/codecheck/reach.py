@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
@@ -25,6 +26,8 @@ class Reach:
     leftovers: set[str] = field(default_factory=set)  # variables of modules and classes that runs have changed
     messages: Counter[str] = field(default_factory=Counter)  # how many of each type were compared
     partial_messages: set[str] = field(default_factory=set)  # the types of which a field was left out
+    longest_pause: float = 0.0
+    uninterleaved: set[str] = field(default_factory=set)  # the names of shared files at which nodes took no turns
     work: WorkDone = field(default_factory=WorkDone)
 
     @classmethod
@@ -37,6 +40,8 @@ class Reach:
         return cls(
             messages=Counter(message.name for message in messages),
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
+            longest_pause=run.fault_lengths.get("pause", 0.0),
+            uninterleaved=set(map(os.path.basename, sim.uninterleaved)),
             effects=sim.effects,
             judged=run.judged,
             viewed=viewed,
@@ -67,4 +72,6 @@ class Reach:
         self.leftovers |= other.leftovers
         self.messages += other.messages
         self.partial_messages |= other.partial_messages
+        self.longest_pause = max(self.longest_pause, other.longest_pause)
+        self.uninterleaved |= other.uninterleaved
         self.work.add(other.work)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -33,6 +33,7 @@ ACTIONS = MappingProxyType(
         "latency": (("positive",), "latency is up to {0:.3g} s"),
         "loss": (("probability",), "{0:.0%} of datagrams are lost"),
         "duplication": (("probability",), "{0:.0%} of datagrams are duplicated"),
+        "late_copies": (("positive",), "a duplicate is late by up to {0:.3g} s"),
         "reordering": (("probability",), "{0:.0%} of datagrams are reordered"),
         "splitting": (("probability",), "{0:.0%} of writes to streams arrive in two pieces"),
         "coalescing": (("probability",), "{0:.0%} of writes to streams arrive with the next"),
@@ -70,6 +71,17 @@ class Event(NamedTuple):
         if kinds[-1] == "writes" and self.arguments[-1] is not None:
             text += " after {1} more file operation" + "s" * (self.arguments[-1] != 1)
         return text.format(*self.arguments)
+
+
+def measure_faults(events: Iterable[Event], until: float) -> dict[str, float]:
+    """Returns how long the longest fault of each lasting action was, in a run that ended at a time."""
+    longest: dict[str, float] = {}
+    ends: dict[object, float] = {}
+    for event in reversed(list(events)):
+        ends[event.action, event.arguments] = event.time
+        if ending := event.ending():
+            longest[event.action] = max(longest.get(event.action, 0), ends.get(ending, until) - event.time)
+    return longest
 
 
 @dataclass(frozen=True)

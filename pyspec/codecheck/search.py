@@ -6,7 +6,7 @@ import functools
 import itertools
 import math
 from collections import Counter, deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 
@@ -21,6 +21,7 @@ from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.shrinking import decided
+from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.tracing import Tracer
 
 #: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
@@ -29,7 +30,8 @@ LAG = 32
 TRACED = 24  # one run in so many records its lines, which takes three times as long
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
-AFTERMATH = 6  # time scales after an aimed crash; the node is down for at most five
+#: Of so many runs, one has a long fault, one a single fault, and one a few. Early on, two more have a single fault.
+CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
 
@@ -44,6 +46,7 @@ class Plan:
     seed: int  # of the new faults
     budget: float = math.inf  # the most new faults
     is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
+    single: tuple[type[SingleFault], int] | None = None  # what injects its only fault, and which turn of that it is
 
 
 @dataclass(frozen=True)
@@ -133,7 +136,12 @@ def attempt(cls: type, plan: Plan) -> Trial:
     adapter = prepared(cls)
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
     run = Run(adapter, plan.schedule, Tracer() if is_traced else None)
-    run.execute(Nemesis(run, plan.seed, plan.start, plan.budget).attach)
+    if plan.single is None:
+        nemesis = Nemesis(run, plan.seed, plan.start, plan.budget)
+    else:
+        kind, turn = plan.single
+        nemesis = kind(run, plan.seed, turn)
+    run.execute(nemesis.attach)
     is_repeated = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
     if is_repeated:
         determinism.require_repeatable(run)
@@ -159,9 +167,10 @@ def search(
     pending: deque[tuple[Plan, Callable[[], Trial]]] = deque()
     suspicions = Suspicions()
     numbers = itertools.count()
+    turns = itertools.count()
     while True:
         while len(pending) < LAG:
-            plan = _plan(next(numbers), random, corpus, timescales)
+            plan = _vary_density(_plan(next(numbers), random, corpus, timescales), turns)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
         trial = result()
@@ -182,6 +191,22 @@ def search(
                 schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
                 pending.appendleft((aimed, start(aimed)))
+
+
+def _vary_density(plan: Plan, turns: Iterator[int]) -> Plan:
+    """Returns the plan, or one with fewer faults in its place. `turns` counts the single faults."""
+    cycle, place = divmod(plan.number, CYCLE)
+    timescale = plan.schedule.timescale
+    fresh = replace(plan, start=0.0, schedule=Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)))
+    # The places alternate, because the time scales do.
+    place ^= cycle % 2
+    if place == 2 or (place in (3, 5) and cycle < EARLY_CYCLES):
+        return replace(fresh, single=(SingleFault, next(turns)))
+    if place == 6:
+        return replace(fresh, single=(LongFault, cycle))
+    if place == 7:
+        return replace(plan, budget=2 + cycle % 3)
+    return plan
 
 
 def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float]) -> Plan:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections import defaultdict
 from dataclasses import replace
 from itertools import permutations
@@ -9,20 +11,24 @@ from statistics import median_high
 
 from pyspec.base.diagnostics import error
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.execution import Run, Signature
 from pyspec.codecheck.schedule import Schedule
+from pyspec.sim import Step, outside
 
 DEFAULT = 1.0  # for a program without timers
 SHORTEST, LONGEST = 1e-3, 3600.0
 MESSAGES = 40  # for each node: after so many deliveries, the fault-free part ends
 SLOWER = 3  # timers that only send get a time scale of their own if they wait so many times longer
 STEPS = 5_000  # the limit of each part
+SECONDS = 0.9  # of CPU time, likewise; loading and starting the program come on top
+WARM_UP = 2  # time scales
 
 
 class Probe:
     """Runs the program without faults, then holds all messages so that its timeouts expire.
 
-    The time scale is not known yet, so it looks at the run, and makes client calls, at growing intervals.
+    The time scale is not known yet, so it looks at the run, and makes client calls, at growing intervals. If the
+    adapter gives one, it only starts the program and lets it run briefly.
     """
 
     def __init__(self, adapter: Adapter) -> None:
@@ -30,7 +36,19 @@ class Probe:
         self.run.settles = False
         self.run.waits_for_tasks = False
         self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout
-        self.run.execute(lambda: self.run.sim.at(SHORTEST, self._without_faults))
+        self._starting = dict.fromkeys(adapter.nodes)
+        self._deadline = math.inf
+        self._is_isolated = False
+        self.run.on_step = self._watch_time
+        first = min(adapter.timescale, LONGEST) / 2 if adapter.timescale else SHORTEST
+        self.run.execute(lambda: self.run.sim.at(first, self._without_faults))
+
+    def _watch_time(self, step: Step, signature: Signature | None) -> None:
+        if step.kind == "start" and self._starting:
+            self._starting.pop(step.node, None)
+            self._deadline = _read_cpu_time() + SECONDS
+        if not self._starting and _read_cpu_time() > self._deadline:
+            self._end_part()
 
     def timescale(self) -> float:
         """Returns how long nodes wait before a timer changes their view; without such timers, two sending periods."""
@@ -49,10 +67,14 @@ class Probe:
 
     def _without_faults(self) -> None:
         run, now = self.run, self.run.sim.now
-        delivered = sum(step.kind == "message" for step in run.steps)
-        started = {step.node for step in run.steps if step.kind == "start"}  # some may have exited since
-        starting = [node for node in run.adapter.nodes if node not in started]
-        if (starting or delivered < MESSAGES * len(run.adapter.nodes)) and len(run.steps) < STEPS and now < LONGEST:
+        if self._is_isolated:
+            return
+        starting = list(self._starting)
+        if run.adapter.timescale:
+            is_enough = now > WARM_UP * run.adapter.timescale
+        else:
+            is_enough = sum(step.kind == "message" for step in run.steps) >= MESSAGES * len(run.adapter.nodes)
+        if (starting or not is_enough) and len(run.steps) < STEPS and now < LONGEST:
             self._call_clients()
             run.sim.at(now * 1.5, self._without_faults)
             return
@@ -60,9 +82,18 @@ class Probe:
             message = f"`start` has not returned for {starting[0]} after {now:.3g} s without faults"
             hint = "run the node's main loop with asyncio.create_task or in a thread, and return the node"
             raise error("E0872", message, run.adapter.place_of("start"), hint)
+        self._end_part()
+
+    def _end_part(self) -> None:
+        run = self.run
+        if self._is_isolated or run.adapter.timescale:
+            run.sim.stop()
+            return
+        self._is_isolated = True
+        self._deadline = _read_cpu_time() + SECONDS
         for link in permutations(run.adapter.nodes, 2):
             run.add(0, "hold", *link)
-        self._isolated(now, len(run.steps), SHORTEST)
+        self._isolated(run.sim.now, len(run.steps), SHORTEST)
 
     def _isolated(self, began: float, steps: int, waited: float) -> None:
         waits = self._waits(began, changing=self.run.adapter.has("view"))
@@ -94,6 +125,11 @@ class Probe:
         for (node, _), found in waits.items():
             longest[node] = max(longest[node], *found[:3])  # later waits may have backed off
         return list(longest.values())
+
+
+def _read_cpu_time() -> float:
+    with outside():
+        return time.process_time()
 
 
 def _rounded(seconds: float) -> float:

@@ -10,7 +10,7 @@ import os
 import posix
 import shutil
 import stat
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -42,11 +42,28 @@ class Times(NamedTuple):
 
 
 @dataclass
+class FileUse:
+    """Which nodes have used a file, and how."""
+
+    nodes: set[str] = field(default_factory=set)
+    is_read: bool = False
+    is_written: bool = False
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether nodes can influence each other through it. They cannot through a log or a configuration."""
+        return len(self.nodes) > 1 and self.is_read and self.is_written
+
+
+@dataclass
 class Elsewhere:
     """The files outside all nodes' disks that the programs of a simulation use."""
 
     written: set[str] = field(default_factory=set)
     read_back: set[str] = field(default_factory=set)  #: these hold state; a file that is only written is a log
+    uses: dict[str, FileUse] = field(default_factory=lambda: defaultdict(FileUse))  #: also of files on the disks
+    lockers: dict[int, tuple[str, os.stat_result]] = field(default_factory=dict)  #: who last called `flock` on each
+    has_record_locks: bool = False  #: a node has called `lockf`, or `fcntl` for the same
 
 
 class File:

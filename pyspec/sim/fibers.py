@@ -79,7 +79,8 @@ class Stalls:
     def __init__(self) -> None:
         self.end = 0.0
         self.next_start = 0.0
-        self.has_threads = False
+        self.has_threads = False  #: nodes that share a file count as threads
+        self.has_shared_files = False
         self.is_unchanged: Callable[[str], bool] | None = None  #: if set, a node stalls only while this holds
 
 
@@ -140,7 +141,8 @@ class Threads:
     @property
     def can_sleep(self) -> bool:
         """Whether a sleep lets something else run. If not, it is cheaper to move the node's clock."""
-        return self.current is not None and (self.is_used or not (self.current is self.main or self.inline_jobs))
+        has_rivals = self.is_used or self.stalls.has_shared_files
+        return self.current is not None and (has_rivals or not (self.current is self.main or self.inline_jobs))
 
     def run_until_idle(self) -> None:
         """Run threads until all of them wait, or the process dies."""
@@ -383,6 +385,13 @@ class Threads:
         """Put the running thread behind the others, or stall it; return whether that let anything else happen."""
         self.me.priority = self.random() - 1
         return self._stall() or self._give_way()
+
+    def stall_for_other_nodes(self) -> None:
+        """Mark an access to a file that other nodes use too."""
+        if not (self.imports or self.process.dead):
+            self.stalls.has_threads = self.stalls.has_shared_files = True
+            if self.random() < 0.5:
+                self._stall()
 
     def _give_way(self) -> bool:
         fiber = self.me

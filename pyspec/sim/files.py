@@ -26,10 +26,12 @@ from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.polling import is_private_pipe
 from pyspec.sim.process import Halt, Process
 from pyspec.sim.readers import add_buffers
+from pyspec.sim.shared_files import SharedFile, note_use, release_shared_files, take_turns
 
 _open = builtins.open
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _SYNCING = os.O_SYNC | os.O_DSYNC
+_RECORD_LOCKS = (fcntl.F_SETLK, fcntl.F_SETLKW, getattr(fcntl, "F_OFD_SETLKW", None))
 _CREATION = {"r": 0, "w": os.O_CREAT | os.O_TRUNC, "a": os.O_CREAT | os.O_APPEND, "x": os.O_CREAT | os.O_EXCL}
 #: the modes of `open` that can write -> the mode of the raw file, and the flags of `os.open`
 _MODES = {
@@ -95,6 +97,8 @@ def resolve(process: Process, path: Any, dir_fd: int | None = None) -> str | Non
 
 def _changing(process: Process, path: Any, dir_fd: int | None = None) -> str | None:
     """Resolve a path that is about to be changed, and count the operation."""
+    if dir_fd is None:
+        take_turns(process, note_use(process, path, reads=False, writes=True))
     name = resolve(process, path, dir_fd)
     if name is not None or process.dead:
         process.before_write()
@@ -121,6 +125,7 @@ def _open_object(
         return pipe if buffering == 0 else add_buffers(pipe, mode, buffering, encoding, errors, newline)
     if not isinstance(file, int):
         if (raw_mode == "r" and opener is None) or invalid or not closefd:
+            take_turns(process, note_use(process, file, reads=True, writes=False))
             if process.disk.elsewhere.written:
                 _note_elsewhere(process, file, flags)
             return _open(file, mode, buffering, encoding, errors, newline, closefd, opener)
@@ -128,14 +133,20 @@ def _open_object(
         number = opener(file, flags | os.O_CLOEXEC) if opener else _open_descriptor(process, file, flags, 0o666)
     descriptor = process.descriptors.get(number)
     is_pipe = descriptor is None and raw_mode in ("w", "a") and process.machine.is_strict and is_private_pipe(number)
-    if (descriptor is None and not is_pipe) or invalid:
+    raw: FileIO
+    if descriptor is None and (path := _find_rewritten(process, file, number, raw_mode)):
+        raw = SharedFile(number, raw_mode)
+        raw.process, raw.name, raw.path = process, file, path
+        process.outer_files.add(raw)
+    elif (descriptor is None and not is_pipe) or invalid:
         if isinstance(file, int):
             return _open(file, mode, buffering, encoding, errors, newline, closefd)
         return _open(file, mode, buffering, encoding, errors, newline, opener=lambda *_: number)
-    raw = _RawFile(number, raw_mode, closefd)
-    raw.process, raw.name = process, file
-    if closefd and descriptor is not None:
-        descriptor.owner = weakref.ref(raw)
+    else:
+        raw = _RawFile(number, raw_mode, closefd)
+        raw.process, raw.name = process, file
+        if closefd and descriptor is not None:
+            descriptor.owner = weakref.ref(raw)
     if buffering == 0:
         return raw
     layer: Any = io.BufferedRandom if "+" in mode else io.BufferedReader if raw_mode == "r" else io.BufferedWriter
@@ -147,9 +158,18 @@ def _open_object(
     return text
 
 
+def _find_rewritten(process: Process, file: Any, number: int, raw_mode: str) -> str | None:
+    """Return the path of a regular file that was opened by name, for more than reading or appending."""
+    if isinstance(file, int) or raw_mode in ("r", "a") or not stat.S_ISREG(posix.fstat(number).st_mode):
+        return None
+    return note_use(process, file, reads=False, writes=False)
+
+
 def _open_descriptor(process: Process, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
     if process.dead and flags & _WRITING:
         raise Halt
+    if dir_fd is None and path != os.devnull:
+        take_turns(process, note_use(process, path, reads=not flags & os.O_WRONLY, writes=bool(flags & _WRITING)))
     name, disk = resolve(process, path, dir_fd), process.disk
     if name is None or process.dead:
         number = posix.open(path, flags, mode, dir_fd=dir_fd)
@@ -285,6 +305,8 @@ def _sync(process: Process, fd: Any) -> None:
 def _control(real: Callable[..., Any], process: Process, fd: Any, command: int, *args: object) -> object:
     if command == fcntl.F_GETFL and (known := process.descriptors.get(fd if isinstance(fd, int) else fd.fileno())):
         return real(fd, command) | known.flags & _SYNCING  # the real file was opened without these
+    if command in _RECORD_LOCKS:
+        process.disk.elsewhere.has_record_locks = True
     if command != getattr(fcntl, "F_FULLFSYNC", None):
         return real(fd, command, *args)
     _sync(process, fd)
@@ -315,6 +337,8 @@ def _rename(
 
 
 def _remove(process: Process, path: Any, *, dir_fd: int | None = None) -> None:
+    if dir_fd is None:  # a file that comes and goes tells something even if nobody opens it to read
+        note_use(process, path, reads=True, writes=True)
     name = _changing(process, path, dir_fd)
     if name is not None:
         process.disk.before_removal(name)
@@ -381,6 +405,7 @@ def close_all(process: Process) -> None:
         with suppress(OSError):
             (partial(posix.close, number) if raw is None else raw.close)()
     process.descriptors.clear()
+    release_shared_files(process)
 
 
 def patches() -> Iterator[Patch]:

@@ -53,7 +53,8 @@ _REFUSED = {
 }
 _TRACING_EVENTS = ("sys.settrace", "sys.setprofile")
 _STORAGE_EVENTS = ("mmap.__new__", "sqlite3.connect")
-_AUDITED = frozenset({*_REFUSED, *_TRACING_EVENTS, *_STORAGE_EVENTS, "open", "sqlite3.connect/handle"})
+_LOCK_EVENTS = ("fcntl.lockf", "os.lockf")
+_AUDITED = frozenset({*_REFUSED, *_TRACING_EVENTS, *_STORAGE_EVENTS, *_LOCK_EVENTS, "open", "sqlite3.connect/handle"})
 
 
 def _audit(event: str, args: tuple[Any, ...]) -> None:
@@ -77,6 +78,8 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
         note_tracing(process, event, sys._getframe(1))
     elif event in _STORAGE_EVENTS:
         _note_writer(process, event, args)
+    elif event in _LOCK_EVENTS:
+        process.disk.elsewhere.has_record_locks = True
     elif event == "sqlite3.connect/handle":
         note_connection(process, args[0])
     elif (target := find_simulated(process, args[0])) is not None:

@@ -17,6 +17,7 @@ from pyspec.sim.fibers import running_threads
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.polling import is_private_pipe, wait_for_events
 from pyspec.sim.process import Process
+from pyspec.sim.shared_files import note_lock
 
 #: The holder of a lock may be another node, or may just close its file, so a thread that waits for one polls.
 _FIRST_RETRY_SECONDS = 0.001
@@ -84,6 +85,7 @@ def _read(real: Callable[..., object], process: Process, fd: int, *args: object)
 
 def _lock_file(process: Process, fd: Any, operation: int, /) -> None:
     threads = running_threads()
+    note_lock(process, fd)
     if threads is None or operation & fcntl.LOCK_NB:
         return _real_flock(fd, operation)
     seconds = _FIRST_RETRY_SECONDS

@@ -121,7 +121,7 @@ class Network:
         )
         if random() < conditions.duplication:
             _count_datagram_fault(link, "duplication", data)
-            self.send(Packet(link.datagrams, deliver, data, causes), random() * latest)
+            self.send(Packet(link.datagrams, deliver, data, causes), random() * (conditions.late_copies or latest))
 
     def release(self, link: Link) -> None:
         """Let the packets that a link holds arrive."""

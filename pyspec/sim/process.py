@@ -12,6 +12,7 @@ from itertools import count
 from random import Random
 from types import FrameType
 from typing import Any, NoReturn
+from weakref import WeakSet
 
 from pyspec.base.code_owners import find_owner
 from pyspec.base.lazy import cached_property
@@ -109,6 +110,8 @@ class Process:
         self.database_owners: dict[
             int, int | None
         ] = {}  #: the id of a connection -> its thread; None if any may use it
+        self.outer_files: WeakSet[Any] = WeakSet()  #: those outside its disk that it may rewrite
+        self.databases: dict[str, None] = {}  #: the paths that SQLite has opened, in order
         self.signal_handlers: dict[int, object] = {}
         self.exception_hook = self.outer_exception_hook = threading.excepthook
         self.fault_with_threads: Unsupported | None = None  #: what it has done that works only without threads

@@ -13,7 +13,8 @@ Origin = Literal["job", "discarded job"]
 #: In version 1 all monotonic clocks have one origin, a power loss resets connections, files carry the real time, and
 #: SQLite is out of reach. An executor job ends within its step, and a wait with a timeout blocks the whole node.
 #: Version 2 allows much that Python or Linux does not: see `Machine.is_strict`.
-MODEL_VERSION = 3
+#: Up to version 3, no node runs between two accesses of another to a file that they share.
+MODEL_VERSION = 4
 
 
 class Step(NamedTuple):
@@ -64,12 +65,14 @@ class Conditions:
     coalescing: float = 0.0  #: probability that a write to a stream joins the previous one, if that is still in flight
     stall: float = 0.01  #: the longest time, in seconds, that an executor job takes or a thread stalls
     preemption: float = 0.0  #: the share of the program's lines before which threads are switched
+    late_copies: float = 0.0  #: if above 0, the longest time in seconds by which a duplicate is late
 
     def __post_init__(self) -> None:
         if not 0 <= self.delay[0] <= self.delay[1] < float("inf"):
             raise ValueError(f"delay must be (least, greatest) in seconds, not {self.delay}")
-        if not 0 <= self.stall < float("inf"):
-            raise ValueError(f"stall must be a time in seconds, not {self.stall}")
+        for name in ("stall", "late_copies"):
+            if not 0 <= getattr(self, name) < float("inf"):
+                raise ValueError(f"{name} must be a time in seconds, not {getattr(self, name)}")
         for name in ("loss", "duplication", "reordering", "splitting", "coalescing", "preemption"):
             if not 0 <= getattr(self, name) <= 1:
                 raise ValueError(f"{name} must be a probability, not {getattr(self, name)}")

@@ -162,7 +162,7 @@ class Simulation:
 
     @property
     def has_threads(self) -> bool:
-        """Whether any node has started a thread."""
+        """Whether any node has started a thread, or takes turns with others at a shared file."""
         return self._run.stalls.has_threads
 
     @property
@@ -182,6 +182,12 @@ class Simulation:
         for machine in self._machines.values():
             files |= {os.path.relpath(path, machine.folder): why for path, why in machine.disk.out_of_reach.items()}
         return files
+
+    @property
+    def uninterleaved(self) -> set[str]:
+        """The files that nodes share without taking turns at each access, because a node uses record locks."""
+        elsewhere = self._elsewhere
+        return {path for path, use in elsewhere.uses.items() if use.is_shared and elsewhere.has_record_locks}
 
     @property
     def default_commits(self) -> set[str]:

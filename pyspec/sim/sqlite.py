@@ -21,6 +21,7 @@ from typing import Any
 from pyspec.sim import sqlite_api as api
 from pyspec.sim.disk import File
 from pyspec.sim.process import CURRENT, Halt, Process
+from pyspec.sim.shared_files import note_use
 
 #: With a rollback journal, SQLite syncs it twice for a commit if `synchronous` is FULL or EXTRA, and once if NORMAL.
 _SYNCS_OF_FULL = 2
@@ -87,6 +88,8 @@ class _Shim:
         existed = posix.access(path, os.F_OK)
         if (code := self._real.open(vfs, name, handle, flags, granted)) != api.OK:
             return int(code)
+        if flags & api.OPEN_DATABASE and (used := note_use(process, path, reads=True, writes=True)):
+            process.databases[used] = None
         if not path.startswith(disk.prefix):
             if flags & api.OPEN_DATABASE and not process.quiet:
                 disk.elsewhere.read_back.add(path)
@@ -159,7 +162,7 @@ class _Shim:
         return size
 
     def _sleep(self, vfs: int, microseconds: int) -> int:
-        time.sleep(microseconds / 1e6)  # waits for a lock, which another thread of the node may hold
+        time.sleep(microseconds / 1e6)  # waits for a lock, which another thread or node may hold
         return microseconds
 
     def _time(self, vfs: int, result: Any) -> int:

@@ -15,9 +15,11 @@ from pyspec.sim.fibers import Threads, running_threads
 from pyspec.sim.locks import in_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.process import Process, outside
+from pyspec.sim.shared_files import take_turns
 from pyspec.sim.threads import real_main_thread
 
 _CHECKED_SPECIAL_METHODS = ("__exit__", "__next__")
+_STATEMENTS = ("execute", "executemany", "executescript")
 _UNCHECKED_METHODS = ("interrupt", "iterdump", "setinputsizes", "setoutputsize")
 
 
@@ -74,6 +76,19 @@ def _call(real: Callable[..., object], threads: Threads, subject: Any, /, *args:
     return threads.call_alone(connection, partial(real, subject, *args, **kwargs))
 
 
+def _execute(real: Callable[..., object], threads: Threads, subject: Any, /, *args: Any, **kwargs: Any) -> object:
+    """Let other nodes use a shared database first. SQLite isolates a transaction, so they would only wait for one."""
+    import sqlite3
+
+    connection = subject
+    if isinstance(subject, sqlite3.Cursor):
+        connection = vars(sqlite3.Cursor)["connection"].__get__(subject)
+    if connection is not None and not connection.in_transaction:
+        for path in list(threads.process.databases):
+            take_turns(threads.process, path)
+    return _call(real, threads, subject, *args, **kwargs)
+
+
 def patches() -> Iterator[Patch]:
     """Yield the patches for connections, cursors and blobs."""
     try:
@@ -84,4 +99,4 @@ def patches() -> Iterator[Patch]:
         for name, method in vars(kind).items():
             is_checked = name in _CHECKED_SPECIAL_METHODS or not (name.startswith("_") or name in _UNCHECKED_METHODS)
             if is_checked and callable(method):
-                yield in_threads(kind, name, partial(_call, method))
+                yield in_threads(kind, name, partial(_execute if name in _STATEMENTS else _call, method))

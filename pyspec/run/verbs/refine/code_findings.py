@@ -96,7 +96,8 @@ class AdapterCheck:
         result = self.findings
         if self.seed is not None:
             scales = " and ".join(f"{scale:g} s" for scale in result.timescales)
-            yield f"  time scale {scales}"
+            seconds = float(f"{result.longest_pause:.3g}")
+            yield f"  time scale {scales}" + (f", longest pause {seconds:g} s" if seconds else "")
         for title, names in (
             ("actions that the code never took", result.never_taken),
             ("goals reached", result.goals),
