@@ -185,3 +185,53 @@ def test_majorities_are_counted_among_the_voters_of_a_node(mapping, log, lacking
         event["conf"][0] = servers[:6]
     result = mapping.validate([write(tmp_path / "log.jsonl", records)], {"Server": servers})
     assert (result.rejection and records[result.rejection.line - 1]["event"]["name"]) == lacking
+
+
+def line_of(name, node, role, term, commit, length, voters="1", old="", **more):
+    state = {"term": term, "vote": "1" if term and node == "1" else "0", "commit": commit}
+    fields = {"name": name, "nid": node, "role": f"State{role}", "log": length, "conf": [list(voters), list(old)]}
+    return {"tag": "trace", "event": {**fields, "state": state, **more}}
+
+
+SNAPSHOT = {"type": "MsgSnap", "term": 1, "from": "1", "to": "2", "entries": 0, "index": 7, "reject": False}
+OWN_REPLY = {"type": "MsgAppResp", "term": 1, "from": "1", "to": "1", "index": 8}
+
+
+def step_down_among(voters):
+    change = line_of("ApplyConfChange", "1", "Leader", 1, 7, 7, prop={"cc": {"newconf": list(voters)}})
+    return [change, line_of("BecomeFollower", "1", "Follower", 1, 7, 7, voters)]
+
+
+def install_snapshot(length):
+    return [
+        line_of("SendAppendEntriesRequest", "1", "Leader", 1, 7, 7, msg=SNAPSHOT),
+        line_of("ReceiveAppendEntriesRequest", "2", "Follower", 0, 3, 3, msg=SNAPSHOT),
+        line_of("Ready", "2", "Follower", 1, length, length),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("rest", "is_right"),
+    [
+        (step_down_among("2"), True),
+        (step_down_among("12"), False),
+        (install_snapshot(7), True),
+        (install_snapshot(6), False),
+        ([line_of("SendAppendEntriesResponse", "1", "Leader", 1, 7, 8, "12", "1", msg=OWN_REPLY)], True),
+        ([line_of("SendAppendEntriesResponse", "1", "Leader", 1, 7, 8, msg=OWN_REPLY)], False),
+        ([line_of("InitState", "3", "Follower", 0, 7, 7, "")], True),
+        ([line_of("InitState", "3", "Follower", 0, 9, 9, "")], False),
+        ([line_of("InitState", "2", "Follower", 0, 7, 7, "")], False),
+    ],
+)
+def test_a_log_that_starts_from_a_snapshot(mapping, rest, is_right, tmp_path):
+    records = [
+        line_of("InitState", "1", "Follower", 0, 7, 7, ""),
+        line_of("InitState", "2", "Follower", 0, 3, 3, ""),
+        line_of("BecomeCandidate", "1", "Candidate", 1, 7, 7),
+        line_of("SendRequestVoteRequest", "1", "Candidate", 1, 7, 7, msg=SNAPSHOT | {"type": "MsgVote"}),
+        line_of("BecomeLeader", "1", "Leader", 1, 7, 7),
+        *rest,
+    ]
+    rejection = checked(mapping, records, tmp_path).rejection
+    assert (rejection and rejection.line) == (None if is_right else len(records))
