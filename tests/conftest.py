@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from pyspec.native.search import build
-from tests import levels, sweeps
+from tests import core_validator, levels, sweeps
 from tests.browser import browser  # noqa: F401  a fixture
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -40,6 +40,7 @@ collect_ignore = ["installed"]
 
 def pytest_configure(config: pytest.Config) -> None:
     """Keep tests out of the user's cache. All processes of a run share a temporary one, so C is compiled once."""
+    core_validator.validate_after_every_pass()
     gc.set_threshold(50_000, 20, 20)  # as the command does
     if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
         # Shells ignore SIGINT in background jobs, and the programs that tests interrupt would inherit that.

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 
 from pyspec.lang import core as c
@@ -213,8 +212,9 @@ def _list_declarations(holder: c.Spec | Lowered) -> tuple[object, ...]:
 def validate(spec: c.Spec) -> None:
     """Raises InvalidCore unless a finished specification keeps the rules."""
     for declared in (spec.vars, spec.consts, spec.functions, spec.actions, spec.properties):
-        for name, count in Counter(node.name for node in declared).items():
-            require(count == 1, "declared twice", name)
+        by_name = {node.name: node for node in declared}
+        for node in declared:  # a protocol and its module may both say `deadlock free`
+            require(by_name[node.name] is node or by_name[node.name] == node, "declared twice", node.name)
     validator = CoreValidator(spec)
     for node in (*_list_declarations(spec), *spec.consts, *spec.models, *spec.flaws):
         validator.check_declaration(node)

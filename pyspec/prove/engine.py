@@ -284,7 +284,7 @@ class _Proof:
         text, labels = self.writer.text(one)
         latest = min(until, self.until)
         near, digests = self.problem.near(one), self.writer.digests(one)
-        return Task(one.name, text, labels, self.options.seconds, attempts, near, latest, digests)
+        return Task(one.name, text, labels, self.options.seconds, attempts, near, latest, digests, one.claimed)
 
     def _solved(self, tasks: list[tuple[Obligation, Task]]) -> list[_Item]:
         """Solves obligations, using cached outcomes where possible."""

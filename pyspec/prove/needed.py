@@ -52,9 +52,8 @@ def _without(lemma: str, spec: core.Spec, prove: Prover, small: Prover | None, o
     limits = replace(options, first_only=True, use_cache=True)
     if small is not None and started < until:
         result = small(less, replace(limits, max_seconds=min(SMALL, until - started)))
-        if refuted := tuple(
-            name for name in _with_outcome(result, ("refuted",)) if name != "evaluation"
-        ):  # range errors are specific to the model
+        claims = (prop for prop in result.properties if prop.kind != "defined")  # range errors depend on the model
+        if refuted := tuple(prop.name for prop in claims if prop.fate == "refuted"):
             return Need(lemma, True, refuted[:1], seconds=result.seconds)
     left = until - cpu_time()
     if left <= 0:

@@ -101,9 +101,9 @@ def test_quorum_systems_are_all_sets_that_are_large_enough(kind: str, managers: 
 def test_a_named_element_breaks_symmetry() -> None:
     decl = core.ConstDecl("first", RM, None)
     spec = with_const(decl, core.Setting("const", "first", lit(RM, Atom("RM", 0, "RM1"))))
-    spec = dataclasses.replace(
-        spec, properties=(core.Property("invariant", "q", core.SetLit(ty.Set(RM), (core.Const(RM, "first"),))),)
-    )
+    named = core.Const(RM, "first")
+    claim = core.Op(ty.Bool(), "set.in", (named, core.SetLit(ty.Set(RM), (named,))))
+    spec = dataclasses.replace(spec, properties=(core.Property("invariant", "q", claim),))
     instance = instantiate(spec)
     assert instance.symmetric == () and "distinguishes its elements" in instance.notes[0]
     assert show(instance.constants["first"]) == "RM1"
@@ -132,7 +132,7 @@ def test_capacities_by_name_and_by_default() -> None:
 
 
 def test_budgets_fold_and_assumptions_are_checked() -> None:
-    budget = core.ConstDecl("budget.crashes", INT, lit(INT, -1))
+    budget = core.ConstDecl("budget.crashes", INT, lit(INT, -1), is_budget=True)
     assert instantiate(with_const(budget)).constants["budget.crashes"] == -1
     assert (
         instantiate(with_const(budget, core.Setting("budget", "crashes", lit(INT, 2)))).constants["budget.crashes"] == 2

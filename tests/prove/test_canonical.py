@@ -58,7 +58,7 @@ def solver_input(spec):
     proof.problem.leave_out_unsupported()
     for one in [*proof.problem.all(), *proof.problem.following()]:
         task = proof._task(one, ())
-        given = Hypotheses(task.labels, (), task.near, task.text)
+        given = Hypotheses(task.labels, (), task.near, task.text, task.optional)
         yield given.anonymous(range(len(task.labels))), [selection.choose(given) for selection in SELECTIONS]
 
 

@@ -89,7 +89,7 @@ class _Comparison:
 
 def _names_actions(spec: core.Spec) -> bool:
     """Whether fairness or a `taken(...)` depends on which action takes a step."""
-    return bool(fairness_of(spec)) or any(function.name.startswith("taken ") for function in spec.functions)
+    return bool(fairness_of(spec)) or any(function.taken for function in spec.functions)
 
 
 def _list_steps(machine: Machine, runners: Iterable[Runner], state: State) -> Iterator[_Step]:

@@ -16,17 +16,11 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.clocks import URGENT, build_urgency
 from pyspec.lang.desugar.completes import Completion
 
-#: Desugaring names such a function `taken ACTION(PARAMETERS)`. Its last parameters are the next values of the
-#: variables, and the one that stands for a handler's node ends with `_RECEIVER`.
-_TAKEN = "taken "
-_NEXT = "..next"
-_RECEIVER = "..0"
-
 
 def with_own_steps(original: c.Spec, mutant: c.Spec) -> c.Spec:
     """The mutant, with a new `taken` function for each action that the mutation affects."""
     mutant = _with_own_urgency(mutant)
-    forms = [function for function in mutant.functions if function.name.startswith(_TAKEN)]
+    forms = [function for function in mutant.functions if function.taken]
     if not forms:
         return mutant
     changed = changed_actions(original, mutant)
@@ -34,7 +28,7 @@ def with_own_steps(original: c.Spec, mutant: c.Spec) -> c.Spec:
     completion = Completion(Unfolder(list(mutant.functions)), {var.name: var.type for var in mutant.vars})
     rebuilt = {}
     for form in forms:
-        action = actions.get(form.name.removeprefix(_TAKEN).partition("(")[0])
+        action = actions.get(form.taken)
         if action is not None:
             rebuilt[form.name] = spell_binders(replace(form, body=_taken(form, action, completion)))
     return replace(mutant, functions=tuple(rebuilt.get(function.name, function) for function in mutant.functions))
@@ -55,7 +49,8 @@ def _taken(form: c.Function, action: c.Action, completion: Completion) -> c.Expr
     """Whether the next values differ from the current ones, and the action can produce them."""
     span = form.span
     given = {name: c.Local(kind, name, span=span) for name, kind in form.params}
-    after = {name.removesuffix(_NEXT): value for name, value in given.items() if name.endswith(_NEXT)}
+    following = list(given)[len(given) - len(completion.types) :]
+    after = {var: given.pop(name) for var, name in zip(completion.types, following, strict=True)}
     differ = (c.Op(BOOL, "ne", (c.StateVar(new.type, var, span=span), new), span=span) for var, new in after.items())
     changes = c.Op(BOOL, "or", (c.Lit(BOOL, False, span=span), *differ), span=span)
     return c.Op(BOOL, "and", (changes, completion.leads_to(_statements(action, given), after, span)), span=span)
@@ -70,9 +65,9 @@ def _statements(action: c.Action, given: dict[str, c.Local]) -> c.Block:
         else c.Any(param.name, param.domain, None, span=span)
         for param in action.params
     ]
-    for stmt in action.body:
-        block.append(stmt)
-        if isinstance(stmt, c.Let) and stmt.name + _RECEIVER in given:
-            node = c.Local(stmt.value.type, stmt.name, span=span)
-            block.append(c.When(c.Op(BOOL, "eq", (node, given[stmt.name + _RECEIVER]), span=span), span=span))
-    return tuple(block)
+    # An argument that is no parameter is the node of a handler, which is the receiver of its message.
+    for name in given.keys() - {param.name for param in action.params}:
+        message = c.Local(action.params[-1].type, action.params[-1].name, span=span)
+        receiver = c.Field(given[name].type, message, "to", span=span)
+        block.append(c.When(c.Op(BOOL, "eq", (receiver, given[name]), span=span), span=span))
+    return (*block, *action.body)

@@ -43,7 +43,7 @@ def list_unwritten_steps(spec: core.Spec, lines: Sequence[core.ScenarioLine]) ->
 
 def is_forging(action: core.Action) -> bool:
     """Whether an action is a fault `forge_M`."""
-    return action.kind == "fault" and action.name.endswith(f"forge_{action.message}")
+    return action.fault == "forge"
 
 
 def add_unwritten_steps(

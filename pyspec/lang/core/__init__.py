@@ -86,6 +86,8 @@ from pyspec.lang.core.statements import (
 )
 from pyspec.lang.core.types import Record, Type, Union
 
+FaultKind = Literal["crash", "restart", "pause", "resume", "lose", "duplicate", "disconnect", "forge", "stay_silent"]
+
 
 @tree_node
 class Var:
@@ -143,10 +145,8 @@ class Action:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     #: "tick", "elapse", "timeout", or "expiry" for the timeout of a timer without a handler. No engine reads it.
     timing: str | None = field(default=None, compare=False, repr=False, kw_only=True)
-    #: Which fault of a node or a connection it is. Its name does not tell, since that may begin with the role's.
-    fault: Literal["crash", "restart", "disconnect"] | None = field(
-        default=None, compare=False, repr=False, kw_only=True
-    )
+    #: Which fault it is. Its name does not tell, since that may begin with the role's or end with a number.
+    fault: FaultKind | None = field(default=None, compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
         given: object = self.restarts
@@ -172,6 +172,8 @@ class Function:
     in_constants: bool = field(default=False, repr=False)
     cycle: tuple[str, ...] = field(default=(), repr=False)
     max_depth: int = field(default=0, repr=False)
+    #: The action, if it stands for `taken` of one. Its last parameters are the next values of all variables.
+    taken: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
 #: Kinds of safety properties over steps. Their bodies may use Prime.
@@ -297,6 +299,7 @@ class ConstDecl:
     quorum: str | None = None
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    is_budget: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

@@ -22,6 +22,8 @@ def declared_name(action: c.Action) -> str:
     """The name of an action without its role or a number: `time_out`, `on_Ping`."""
     if action.kind == "handler" and action.message is not None:
         return f"on_{action.message}"
+    if action.fault is not None and action.role is not None:
+        return action.fault
     return action.name.removeprefix(f"{action.role}.") if action.role is not None else action.name
 
 

@@ -21,7 +21,7 @@ def check_ghosts(spec: c.Spec) -> None:
     found: list[Diagnostic] = []
     for action in spec.actions:
         # its guard uses `terminal`, which may read ghosts
-        if action.kind == "fault" and action.name.endswith("stay_silent"):
+        if action.fault == "stay_silent":
             continue
         tainted: set[str] = set()
         for node in descendants(action.body):

@@ -13,6 +13,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
+from pyspec.lang.core.distinct import refuse_equal_names
 from pyspec.lang.core.forging_costs import ForgingCause
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
@@ -120,6 +121,7 @@ def _run_phases(linked: Linked, needed: frozenset[ForgingCause] | None = None) -
     out.raise_if_errors()
     spec = with_fairness(_assemble_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
     spec = replace(spec, scenarios=scenarios)
+    refuse_equal_names(spec)
     check_ghosts(spec)
     if linked.imported_models:
         spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
@@ -208,7 +210,7 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     _adopt_functions(tuple(part for prop in properties for part in (prop.body, prop.second)), below, out)
     out.names.types |= names.types
     for name, const in names.consts.items():
-        if not name.startswith("budget."):
+        if not const.is_budget:
             out.names.consts.setdefault(name, const)
 
 

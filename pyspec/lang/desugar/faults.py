@@ -13,6 +13,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.initial import in_order
 from pyspec.lang.desugar.lower import Lowered, op
@@ -34,7 +35,7 @@ def budget(name: str, out: Lowered, span: Span) -> str:
     """Declare the constant and the variable of a budget once."""
     full = f"budget.{name}"
     if full not in out.names.consts:
-        out.names.consts[full] = c.ConstDecl(full, INT, _int(-1, span), span=span)
+        out.names.consts[full] = c.ConstDecl(full, INT, _int(-1, span), span=span, is_budget=True)
         kind = t.Range(0, op("max2", INT, span, c.Const(INT, full, span=span), _int(0, span)))
         out.vars.append(c.Var(full, kind, kind.hi if isinstance(kind.hi, c.Expr) else None, kind="budget", span=span))
     return full
@@ -168,7 +169,7 @@ def _fault(
 ) -> c.Action:
     name: str = fault
     if role is not None and any(a.name == name for a in out.actions):
-        name = f"{role.name}.{name}"
+        name = name_apart(f"{role.name}.{name}", {a.name for a in out.actions})
     return c.Action(name, params, body, "fault", role.name if role else None, span=span, fault=fault)
 
 
@@ -188,7 +189,7 @@ def _pool_fault(kind: Literal["lose", "duplicate"], message: Message, out: Lower
         single = op("eq", BOOL, span, op("bag.count", INT, span, held, msg), _int(1, span))
         body.append(c.When(op("implies", BOOL, span, unlimited, single), span=span))
     body.append(c.Assign(message.var, (), op(word, t.Bag(record), span, held, copy), span=span))
-    action = c.Action(f"{kind}_{record.name}", params, tuple(body), "fault", None, record.name, span=span)
+    action = c.Action(f"{kind}_{record.name}", params, tuple(body), "fault", None, record.name, span=span, fault=kind)
     out.actions.append(action)
 
 
@@ -218,7 +219,7 @@ def _channel_faults(var: c.Var, messages: list[Message], out: Lowered, span: Spa
         rest = op("seq.slice", queue_type, span, queue, _int(1, span), op("seq.len", INT, span, queue))
         guards = (*optional("losses", out, span), some, *_head_is_lossy(queue, messages, span))
         body = (*guards, c.Assign(var.name, (c.IndexStep(key),), rest, span=span))
-        out.actions.append(c.Action(f"lose_{short}", params, body, "fault", span=span))
+        out.actions.append(c.Action(f"lose_{short}", params, body, "fault", span=span, fault="lose"))
     empty = c.SeqLit(queue_type, (), span=span)
     cut: list[c.Stmt] = [c.Assign(var.name, (c.IndexStep(key),), empty, span=span)]
     back = next(
@@ -300,7 +301,7 @@ def _byzantine_var(role: Role, out: Lowered, span: Span) -> c.Var:
     full = f"budget.{role.name}.byzantine"
     common = "budget.byzantine"
     for name in (full, common):
-        out.names.consts.setdefault(name, c.ConstDecl(name, INT, _int(-1, span), span=span))
+        out.names.consts.setdefault(name, c.ConstDecl(name, INT, _int(-1, span), span=span, is_budget=True))
     wanted = c.IfExpr(
         INT, _is_given(full, span), c.Const(INT, full, span=span), c.Const(INT, common, span=span), span=span
     )

@@ -66,7 +66,9 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     payload = tuple(parts[name] for name, _ in message.payload)
     body = (c.When(free, span=span, purpose="new"), store(message, payload, parts["from"], parts.get("to"), span))
     params = (c.Param("msg", record, forged(message, senders, Env(out.names), span)),)
-    return c.Action(fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span)
+    return c.Action(
+        fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span, fault="forge"
+    )
 
 
 def is_forge_step(message: Message, out: Lowered) -> c.Expr:

@@ -48,7 +48,8 @@ def _visible_names(a: Abstract, below: Names, own: Names) -> Names:
     """The names visible in a mapping: all of this protocol's, and the abstract protocol's under its alias."""
 
     def more(table: dict[str, T], other: dict[str, T]) -> dict[str, T]:
-        return table | {name: of for name, of in other.items() if name.startswith(f"{a.alias}.")}
+        # A role may be called like the abstract protocol. Its fields keep their meaning.
+        return {name: of for name, of in other.items() if name.startswith(f"{a.alias}.")} | table
 
     return dataclasses.replace(
         own,

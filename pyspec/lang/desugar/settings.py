@@ -87,12 +87,12 @@ def _type_value(d: s.SettingDecl, names: Names) -> c.Setting:
             return c.Setting("size", d.name, elements=given, span=d.span)
         return c.Setting("size", d.name, check(d.value, constant_env(names, "a size"), INT, "the size"), span=d.span)
     const = names.consts.get(d.name)
-    if const is not None and not d.name.startswith("budget."):
+    if const is not None and not const.is_budget:
         env = constant_env(names, "a constant")
         return c.Setting("const", d.name, check(d.value, env, _expected_type(const.type), "the constant"), span=d.span)
     if d.name.split(".")[-1] in BUDGETS:
         return _type_budget(d, names)
-    known = [*names.sorts, *(n for n in names.consts if not n.startswith("budget.")), *BUDGETS]
+    known = [*names.sorts, *(decl.name for decl in names.consts.values() if not decl.is_budget), *BUDGETS]
     raise error(
         "E0503",
         f"a model cannot set `{d.name}`",
@@ -148,8 +148,7 @@ def _type_view(d: s.SettingDecl, names: Names) -> c.Setting:
 def _type_capacity(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     fields = [f for r in names.roles.values() for f in r.fields]
-    pools = [v for v in names.vars if v.startswith("network.")]
-    known = ["network", "seq", "bag", "set", "recursion", *names.vars, *fields, *pools]
+    known = ["network", "seq", "bag", "set", "recursion", *names.vars, *fields]
     if d.name not in known:
         raise error("E0506", f"there is no collection `{d.name}` to set a capacity for", d.span, closest(d.name, known))
     value = check(d.value, constant_env(names, "a capacity"), INT, "the capacity")

@@ -331,7 +331,7 @@ class _Silence:
             replace(a, body=(replace(body[0], span=a.span), *a.body)) if a.name in aided else a
             for a in (*out.actions, *forging)
         ]
-        out.actions.append(c.Action(fault_name("stay_silent", out), (), body, "fault", span=span))
+        out.actions.append(c.Action(fault_name("stay_silent", out), (), body, "fault", span=span, fault="stay_silent"))
         out.vars.append(c.Var(SILENT, BOOL, FALSE, span=span))
         out.properties[:] = [_exempt_silence(p, silent) for p in out.properties]
 

@@ -34,7 +34,8 @@ def expand_taken(out: Lowered) -> None:
         }
         params, body = over_arguments(sig, action, out.names, partial(_arrives, completion, following, action.span))
         params += tuple((local.name, local.type) for local in following.values())
-        out.functions.append(c.Function(name, params, BOOL, body, f"Whether {sig.name} is taken.", span=action.span))
+        doc = f"Whether {sig.name} is taken."
+        out.functions.append(c.Function(name, params, BOOL, body, doc, span=action.span, taken=action.name))
     out.properties[:] = [
         replace(p, body=replace_taken(p.body, out), second=replace_taken(p.second, out)) for p in out.properties
     ]

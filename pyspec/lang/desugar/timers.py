@@ -163,6 +163,7 @@ def _add_pause(role: Role, out: Lowered, span: Span) -> None:
     pause = (allowed, *spend, *node_guards(role, env, span), stop)
     is_paused = c.When(role_field(env, var, node, span), span=span, purpose="paused")
     resume = (allowed, is_paused, replace(stop, value=c.Lit(BOOL, False, span=span)))
-    for name, body, fair in (("pause", pause, None), ("resume", resume, "weak")):
+    faults: dict[c.FaultKind, tuple[c.Block, str | None]] = {"pause": (pause, None), "resume": (resume, "weak")}
+    for name, (body, fair) in faults.items():
         unique = choose_name(name, role, out, span)
-        out.actions.append(c.Action(unique, params, body, "fault", role.name, fair=fair, span=span))
+        out.actions.append(c.Action(unique, params, body, "fault", role.name, fair=fair, span=span, fault=name))

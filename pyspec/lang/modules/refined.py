@@ -83,6 +83,7 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     """Prepare the declarations of a refined protocol."""
     alias = path.stem
     _refuse_repeated(d.mapping)
+    _refuse_shared_prefix(d, alias, other, concrete)
     types = _named(other, _TYPES)
     constants = _named(other, _CONSTANTS)
     here = closed(concrete)
@@ -102,6 +103,18 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     settings = frozenset(line.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for line in x.settings)
     decls = (Refined(span=d.span), *moved)
     return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, uses_majority(other))
+
+
+def _refuse_shared_prefix(d: s.RefinesDecl, alias: str, other: Decls, concrete: Decls) -> None:
+    """The abstract protocol's declarations are known by the prefix `alias.`, so none of this one's may pass for one."""
+    clashes = sorted(name for name in _declared(concrete) if name.startswith(f"{alias}."))
+    for role in concrete:
+        if isinstance(role, s.RoleDecl) and role.name == alias:
+            shared = _named(role.items, (s.DefDecl,)) & _named(other, (s.DefDecl,))
+            clashes += [f"{alias}.{name}" for name in sorted(shared)]
+    if clashes:
+        message = f"`{clashes[0]}` of this protocol looks like a declaration of the protocol {alias}"
+        raise error("E0201", message, d.span, "give the role or the import another name")
 
 
 def uses_majority(decls: Decls) -> bool:

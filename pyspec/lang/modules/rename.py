@@ -150,7 +150,7 @@ def closed(decls: Decls) -> Renaming:
     known = vocabulary(decls)
     uses = known.uses(lambda name: name)
     uses |= {name: TopLevel(name) for name in known.first}
-    return Renaming(uses=uses, cases=frozenset(case for case in known.cases.values() if "." in case))
+    return Renaming(uses=uses, cases=frozenset(case for case in known.cases.values() if "." in case), pins=True)
 
 
 def side_by_side(parts: list[Decls]) -> list[Decls]:

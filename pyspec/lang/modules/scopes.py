@@ -150,6 +150,7 @@ class Renaming:
     actions: Mapping[str, str] = field(default_factory=dict)
     action_names: frozenset[str] = frozenset()  # of all actions; they tell the two meanings of `taken` apart
     namespaces: Mapping[Namespace, Mapping[str, str]] = field(default_factory=dict)  # each replaces `declared` there
+    pins: bool = False  # the expression goes into another file, so its free names are marked `is_outer`
 
     def full_name(self, namespace: Namespace, name: str) -> str:
         """The new name of a top-level declaration."""
@@ -228,7 +229,7 @@ class Renaming:
             given = dotted(self.given[name])
             if given is None:
                 raise error("E0116", f"`{name}` is used as a role or sort: give a name for it", self.given[name].span)
-            return dataclasses.replace(x, name=given) if isinstance(x, s.Name) else given
+            return dataclasses.replace(x, name=given, is_outer=True) if isinstance(x, s.Name) else given
         return _named(x, self.types if name in self.types else self.declared)
 
     def _written_type(self, e: s.Expr, here: Local) -> s.Expr:
@@ -236,7 +237,7 @@ class Renaming:
         if isinstance(e, s.Name):
             if self.unknown is not None and e.name not in {*self.uses, *self.given}:
                 self.unknown(e)
-            return self.given.get(e.name) or self._type(e, here)
+            return self.given.get(e.name) or self._pin(self._type(e, here), e)
         if isinstance(e, s.TupleDisplay):
             return dataclasses.replace(e, items=tuple(self._written_type(item, here) for item in e.items))
         return self._visit(e, here)  # type: ignore[no-any-return]
@@ -277,9 +278,14 @@ class Renaming:
     # ------------------------------------------------------------------------------------------- special nodes
 
     def _name(self, e: s.Name, here: Local) -> s.Expr:
-        if e.name in here:
+        if e.name in here and not e.is_outer:
             return e
-        return self._use(e, e.name) or e
+        return self._pin(self._use(e, e.name) or e, e)
+
+    def _pin(self, new: s.Expr, old: s.Name) -> s.Expr:
+        if isinstance(new, s.Name) and (self.pins or old.is_outer):
+            return dataclasses.replace(new, is_outer=True)
+        return new
 
     def _use(self, e: s.Expr, name: str) -> s.Expr | None:
         if name in self.given:
@@ -353,11 +359,11 @@ class Renaming:
         """A function, type, case or message, but never a variable or a member of an enum."""
         if not isinstance(e, s.Name):
             return self._visit(e, here)  # type: ignore[no-any-return]
-        if e.name in here or f"{e.name}()" in here:
+        if not e.is_outer and (e.name in here or f"{e.name}()" in here):
             return e
         if self.unknown is not None and e.name not in {*self.uses, *self.given}:
             self.unknown(e)
-        return self._type(e, here)  # type: ignore[no-any-return]
+        return self._pin(self._type(e, here), e)
 
     def _compare(self, e: s.Compare, here: Local) -> s.Expr:
         """Rename a comparison. The operand after `is` is a union case."""
@@ -443,7 +449,7 @@ def dotted(e: s.Expr) -> str | None:
 def _as_name(e: s.Expr) -> s.Expr:
     """Turn a resolved top-level reference back into a plain name, as needed before a dot."""
     name = dotted(e) if isinstance(e, TopLevel) else None
-    return e if name is None else s.Name(name, span=e.span)
+    return e if name is None else s.Name(name, span=e.span, is_outer=True)
 
 
 _CHANGES: Final[Mapping[str, Callable[[Renaming, Any, Local], Any]]] = {

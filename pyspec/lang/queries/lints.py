@@ -219,7 +219,7 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
 def _unused(spec: c.Spec) -> Iterator[Diagnostic]:
     consts, calls = _used_names(spec)
     for d in spec.consts:
-        generated = d.name.startswith("budget.") or " " in d.name  # a budget, or the argument of a module
+        generated = d.is_budget or " " in d.name  # a budget, or the argument of a module
         if not generated and d.name not in consts:
             yield _warn("W0704", f"nothing uses constant `{d.name}`", d.span)
     for flaw in spec.flaws:

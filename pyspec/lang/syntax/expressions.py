@@ -25,6 +25,8 @@ class Expr(Node):
 @tree_node
 class Name(Expr):
     name: str
+    #: Whether it was written at the top level of another file, so that no local name or item of a role hides it.
+    is_outer: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

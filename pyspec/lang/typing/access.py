@@ -27,7 +27,7 @@ from pyspec.lang.typing.updates import field_types, holders, with_field
 def qualified(e: s.Expr, env: Env) -> str | None:
     """`a.b.c` as a dotted name, if it is one that a module alias introduced (`cb.delivered`, `Phase.working`)."""
     if isinstance(e, s.Name):
-        return None if e.name in env.locals else e.name
+        return None if e.name in env.locals and not e.is_outer else e.name
     if isinstance(e, s.Attr):
         inner = qualified(e.item, env)
         return f"{inner}.{e.name}" if inner else None
@@ -207,7 +207,8 @@ def _call(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
 
 def _call_name(name: str, e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     table = env.names
-    if env.role and name in env.role.functions:
+    is_outer = isinstance(e.func, s.Name) and e.func.is_outer
+    if env.role and name in env.role.functions and not is_outer:
         assert env.self_expr is not None
         return call_function(env.role.functions[name], e, env, (env.self_expr,))
     if name in table.functions:

@@ -92,7 +92,8 @@ def _key(key: s.Expr, item: c.Local, env: Env) -> c.Expr:
     inner.locals[item.name] = (of, item)
     fields = field_types(of) if isinstance(of, t.Record | t.Union) else {}
     field, sort = s.Attr(element, short(name), span=key.span), of.name if isinstance(of, t.Sort) else ""
-    made: s.Expr = s.CallExpr(s.Name(name, span=key.span), (element,), span=key.span)
+    function = key if isinstance(key, s.Name) else s.Name(name, span=key.span)
+    made: s.Expr = s.CallExpr(function, (element,), span=key.span)
     if field.name in fields or field.name in env.names.fields_of(sort):
         made = field
     elif env.names.method(sort, field.name):

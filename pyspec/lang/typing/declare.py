@@ -16,6 +16,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, same, value_type
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.builtins import BUILTINS
+from pyspec.lang.typing.clashes import refuse_clashes
 from pyspec.lang.typing.import_graph import ImportGraph
 from pyspec.lang.typing.infer import check, domain, element_type
 from pyspec.lang.typing.names import FunctionSig, Message, Names, Role, short
@@ -350,6 +351,7 @@ def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic], imports: ImportG
                 _collect(job, found)
         if table is PASSES[0]:
             _players(names)
+    _collect(partial(refuse_clashes, names), found)
     return names
 
 

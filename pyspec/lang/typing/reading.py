@@ -14,10 +14,10 @@ from pyspec.lang.typing.names import Env, Message
 
 def _name(e: s.Name, env: Env, want: Want) -> c.Expr:
     name, table = e.name, env.names
-    if name in env.locals:
+    if name in env.locals and not e.is_outer:
         found = env.locals[name][1]
         return infer(found.init, env, want) if isinstance(found, Start) else found
-    if env.role and name in env.role.fields:
+    if env.role and name in env.role.fields and not e.is_outer:
         return role_field(env, env.role.fields[name], self_of(env, e.span), e.span)
     if name in table.elements and table.elements[name] == value_of(want) and table.place_of(e) is None:
         return c.Lit(table.elements[name], name, span=e.span)  # a model's own element shadows an imported name

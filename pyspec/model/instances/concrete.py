@@ -91,7 +91,7 @@ class Concretizer:
             hint = f"write `{decl.name} = ...` in the model, or give -c {decl.name}=VALUE"
             raise error("E0702", f"the model gives no value to const {decl.name}", decl.span, hint)
         value = self.constant(decl.default)
-        return value if decl.name.startswith("budget.") else self._require_member(value, kind, decl.name, decl.span)
+        return value if decl.is_budget else self._require_member(value, kind, decl.name, decl.span)
 
     def _require_member(self, value: Value, kind: ty.Type, name: str, span: Span) -> Value:
         if not member(value, kind):

@@ -49,7 +49,7 @@ class Given:
         for name in (decl.name, short):
             if name in self.overrides:
                 return self.overrides[name]
-        kind = "budget" if decl.name.startswith("budget.") else "const"
+        kind = "budget" if decl.is_budget else "const"
         return self._settings.get((kind, short)) or self._settings.get((kind, decl.name))
 
     def size(self, sort: str) -> core.Setting | Override | None:
@@ -110,14 +110,14 @@ class Given:
     # -------------------------------------------------------------------------------------------- names
 
     def _known(self) -> dict[str, set[str]]:
-        consts = {decl.name for decl in self.spec.consts}
-        budgets = {name.removeprefix("budget.") for name in consts if name.startswith("budget.")}
+        consts = self.spec.consts
+        budgets = {decl.name.removeprefix("budget.") for decl in consts if decl.is_budget}
         variables = {var.name for var in self.spec.vars}
         short = {name.rsplit(".", 1)[-1] for name in variables}
         capacities = variables | short | {"network", "seq", "bag", "set", "recursion"}
         return {
             "size": set(self.spec.sorts),
-            "const": {name for name in consts if not name.startswith("budget.")},
+            "const": {decl.name for decl in consts if not decl.is_budget},
             "budget": budgets,
             "capacity": capacities,
         }

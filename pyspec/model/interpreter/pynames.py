@@ -17,7 +17,6 @@ from pyspec.model.data.operators import Names
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.distinct import refuse_equal_names
 
 #: The names that every generated module defines or imports.
 TAKEN = {"rt", "ty", "Rec", "Map", "Bag", "State", "state", "after", "dataclass", "initial", "Atom", "annotations"}
@@ -44,7 +43,6 @@ class Naming:
         self._locals: dict[str, str] = {}
         self._used = set(TAKEN) | set(keyword.kwlist) | set(dir(builtins))
         spec = instance.spec
-        refuse_equal_names(spec)
         for kind in constructed_types(spec):
             assert isinstance(kind, ty.Enum | ty.Sort | ty.Record | ty.Union)
             self._claim("type", kind.name)

@@ -205,7 +205,7 @@ def _of_fault(action: core.Action, shown: Shown) -> str:
         fields = dict(zip(message._names, message._values, strict=True))
         route = "".join(f" {word} {show(fields[word])}" for word in ("from", "to") if word in fields)
         return f"{bare(message)}{route} {_VERBS[verb]}"
-    if action.name.endswith("stay_silent"):
+    if action.fault == "stay_silent":
         return "the Byzantine nodes stay silent from here on"
     if verb in ("crash", "restart") and shown:
         return f"{show(shown[0][1])} {verb}{'es' if verb == 'crash' else 's'}"

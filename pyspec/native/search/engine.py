@@ -25,7 +25,6 @@ from pyspec.check.temporal.prefixes import with_prefixes
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.variants import combine
-from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.model import Generated
 from pyspec.native.data.domains import CannotEmit
@@ -88,7 +87,6 @@ def check(
     be written (E0907), nothing to resume (E0908), a folder in use (E0909).
     """
     asked = replace(options, **changes)
-    refuse_equal_names(instance.spec)
     refuse_impossible(instance, asked)
     if asked.ranks is not None:  # ranks agree among themselves when to stop; one must not leave the others waiting
         with uninterrupted():

@@ -68,7 +68,8 @@ def _goal_lemmas(asked: list[core.Property]) -> dict[str, core.Expr]:
 
 def _why_unreliable(result: CheckResult, steps: list[core.Property]) -> str | None:
     """Why the result of a reduced search may not be that of the full search."""
-    if any(p.name.endswith(STUTTERS) and p.trace for p in result.properties):
+    lemmas = {p.name + STUTTERS for p in steps}
+    if any(p.name in lemmas and p.trace for p in result.properties):
         return "a step property forbids stuttering steps"
     if any(p.kind in LIVENESS and p.verdict == "unknown" for p in result.properties):
         return "liveness is violated, or depends on which steps are fair in a cycle"

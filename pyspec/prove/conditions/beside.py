@@ -26,7 +26,17 @@ class SideSolver:
         text, labels = self._writer.text(obligation)
         near = self.problem.near(obligation)
         digests = self._writer.digests(obligation)
-        task = Task(obligation.name, text, labels, self.options.seconds, self.attempts, near, self.until, digests)
+        task = Task(
+            obligation.name,
+            text,
+            labels,
+            self.options.seconds,
+            self.attempts,
+            near,
+            self.until,
+            digests,
+            obligation.claimed,
+        )
         outcome = store.load(task) if self.options.use_cache else None
         if outcome is None:
             (outcome,) = solve_all([task], 1, store.store)

@@ -217,7 +217,7 @@ class _Visitor:
                 by = EXISTS if _FRESH in name_of(node.decl().name()) else name_of(node.decl().name())
                 self._arcs({sort_name(sort) for sort in varied if not _is_finite(sort)}, node.sort(), by)
             name, _, of = name_of(node.decl().name()).partition(":")
-            if name in ("index", "at") and node.num_args() == 1:
+            if of and name in ("index", "at") and node.num_args() == 1:
                 self.found.positions.add(of)
         elif kind in _ARITHMETIC and not all(map(z3.is_int_value, node.children())):
             names = sorted(_symbols(node))
@@ -339,11 +339,13 @@ def _places(spec: core.Spec, obligation: Obligation, axioms: Mapping[str, str]) 
     functions = {f"{f.name}()": Place(f"def {f.name}", f.span.line) for f in spec.functions}
 
     def place(label: str) -> Place:
+        if label in fixed:
+            return fixed[label]
         if label.startswith(ASSUMED):
             return Place(f"the assumption that {label.removeprefix(ASSUMED)}")
         if label.startswith(DEFINITION):
             return functions[label.removeprefix(DEFINITION).rstrip("'")]
-        return fixed[label] if label in fixed else props[property_of(label)]
+        return props[property_of(label)]
 
     return place
 

@@ -38,6 +38,8 @@ class Hypotheses:
     formulas: Sequence[Any]
     near: Sequence[str]
     text: str
+    #: The labels of the hypotheses that an attempt may leave out: invariants, lemmas and step properties.
+    optional: frozenset[str] = frozenset()
 
     @cached_property
     def named(self) -> list[frozenset[str]]:
@@ -62,9 +64,7 @@ class Hypotheses:
     @cached_property
     def _meanings(self) -> Mapping[str, frozenset[str]]:
         pairs = zip(self.labels, self.named, strict=True)
-        return {
-            label.removeprefix(DEFINITION).rstrip("'"): names for label, names in pairs if label.startswith(DEFINITION)
-        }
+        return {label.removeprefix(DEFINITION).rstrip("'"): names for label, names in pairs if is_definition(label)}
 
     @cached_property
     def called(self) -> list[str]:
@@ -153,7 +153,9 @@ class Selection:
         return [
             at
             for at, label in enumerate(given.labels)
-            if (self._takes(given, at, toss) and label in near if is_optional(label) else self._means(given, label))
+            if (
+                self._takes(given, at, toss) and label in near if label in given.optional else self._means(given, label)
+            )
         ]
 
     def _takes(self, given: Hypotheses, at: int, toss: random.Random) -> bool:
@@ -165,7 +167,7 @@ class Selection:
     def _means(self, given: Hypotheses, label: str) -> bool:
         if is_costly(label):
             return self.costly
-        if not label.startswith(DEFINITION) or self.meanings == "all":
+        if not is_definition(label) or self.meanings == "all":
             return True
         called = (name for at, name in enumerate(given.called) if at != self.folded)
         return self.meanings == "goal" and label.removeprefix(DEFINITION).rstrip("'") in called
@@ -177,14 +179,14 @@ def property_of(label: str) -> str:
     return name if dot and number.isdigit() else label
 
 
+def is_definition(label: str) -> bool:
+    """Whether a hypothesis defines a function. The parentheses tell it from one about a variable `definition`."""
+    return label.startswith(DEFINITION) and "()" in label
+
+
 def is_costly(label: str) -> bool:
     """Whether a hypothesis is an axiom that slows down most proofs."""
     return label.startswith(f"axiom {COSTLY} ")
-
-
-def is_optional(label: str) -> bool:
-    """Whether a hypothesis is an invariant, lemma or step property. All other labels contain a space."""
-    return " " not in label
 
 
 def promises(formula: Any, positive: bool) -> bool:

@@ -20,7 +20,6 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.types import Type
 from pyspec.lang.core.walk import descendants, descendants_through_calls, variables_read
 from pyspec.model.instances.instance import check_flaws
-from pyspec.model.interpreter.distinct import refuse_equal_names
 from pyspec.prove.conditions.parts import (
     ASSUMED,
     EVALUATION,
@@ -61,7 +60,6 @@ class Obligations:
         self, spec: core.Spec, *, finite: bool = False, flaws: tuple[str, ...] = (), decodable: bool = False
     ) -> None:
         check_flaws(spec, flaws)
-        refuse_equal_names(spec)
         self.spec = spec
         self._decodable = decodable
         self.encoder = Encoder(spec, finite=finite, flaws=flaws)

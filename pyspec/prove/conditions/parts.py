@@ -76,6 +76,11 @@ class Obligation:
             return f"{what} {_WITHOUT_A_STEP[self.kind]}"
         return f"{what} initially" if self.action is None else f"{what} after {self.action}"
 
+    @property
+    def claimed(self) -> frozenset[str]:
+        """The labels of the hypotheses that need a proof."""
+        return frozenset(label for label, _ in self.hypotheses) - self.granted
+
     def without(self, labels: Container[str]) -> Obligation:
         """The same goal without these hypotheses."""
         return dataclasses.replace(

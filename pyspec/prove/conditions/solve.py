@@ -20,7 +20,7 @@ import z3
 
 from pyspec.base.processes import worker_pool
 from pyspec.prove.conditions import cvc5_solver, limits
-from pyspec.prove.conditions.hypotheses import DEFINITION, Hypotheses, Selection, flattened
+from pyspec.prove.conditions.hypotheses import Hypotheses, Selection, flattened, is_definition
 from pyspec.prove.conditions.limits import SLACK as SLACK
 from pyspec.prove.conditions.limits import WORK as WORK
 from pyspec.prove.conditions.limits import cpu_time
@@ -152,8 +152,8 @@ PATIENT = (
 
 @dataclass(frozen=True)
 class Task:
-    """An obligation as text, with the labels of its assertions. `near` is as in `Hypotheses`. `digests` identify the
-    assertions in the cache."""
+    """An obligation as text, with the labels of its assertions. `near` and `optional` are as in `Hypotheses`.
+    `digests` identify the assertions in the cache."""
 
     name: str
     text: str
@@ -163,6 +163,7 @@ class Task:
     near: tuple[str, ...] = ()
     until: float = math.inf  # a deadline in `cpu_time`
     digests: tuple[str, ...] = ()
+    optional: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -192,7 +193,7 @@ def solve(task: Task) -> Outcome:
     started = cpu_time()
     if started > task.until:
         return Outcome("unknown", 0.0)
-    given = Hypotheses(task.labels, (), task.near, task.text)
+    given = Hypotheses(task.labels, (), task.near, task.text, task.optional)
     for attempt in task.attempts:
         if cpu_time() > task.until:
             break
@@ -228,7 +229,7 @@ def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: 
     formulas = list(z3.parse_smt2_string(head + "".join(f"(assert {text})" for text in texts), ctx=context))
     for at, (number, text) in enumerate(zip(numbers, texts, strict=True)):
         quantified = "(forall" in text or "(exists" in text
-        if attempt.clauses and quantified and not given.labels[number].startswith(DEFINITION):
+        if attempt.clauses and quantified and not is_definition(given.labels[number]):
             formulas[at] = clausal(formulas[at], attempt.triggers)
         elif attempt.uses.flat:
             formulas[at] = flattened(formulas[at])

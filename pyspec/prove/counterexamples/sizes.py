@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -26,7 +25,7 @@ FEW = 2
 WIDE, NARROW = 16, ("seq",)
 #: The budgets that are 0 by default, with the names of their actions. A proof covers these faults, so an instance must
 #: allow one of each.
-_FAULTS = {"crashes": r".*crash", "pauses": r".*pause", "disconnects": r"disconnect(_.*)?"}
+_FAULTS = {"crashes": "crash", "pauses": "pause", "disconnects": "disconnect"}
 
 
 @dataclass(frozen=True)
@@ -53,8 +52,8 @@ def starting(spec: core.Spec, flaws: tuple[str, ...], least: int = 3) -> Sizes |
     if base is None:
         return None
     sizes = [(sort, len(base.sort(sort).elements or ())) for sort in spec.sorts]
-    faults = [action.name for action in spec.actions if action.kind == "fault"]
-    budgets = [(budget, 1) for budget, fault in _FAULTS.items() if any(re.fullmatch(fault, name) for name in faults)]
+    faults = {action.fault for action in spec.actions}
+    budgets = [(budget, 1) for budget, fault in _FAULTS.items() if fault in faults]
     own = Sizes((*sizes, *_constants(spec, base), *budgets))
     wanted = Sizes(tuple((n, max(least, v) if n in spec.sorts else v) for n, v in own.values))
     return fitted(spec, wanted, own, flaws)

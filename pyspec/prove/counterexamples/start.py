@@ -58,9 +58,7 @@ class Question:
     def __init__(self, problem: Obligations, given: Given) -> None:
         self.problem, u = problem, problem.encoder.u
         scalars = (one for one in problem.spec.consts if isinstance(one.type, ty.Int | ty.Range | ty.Bool))
-        self._constants = {
-            one: problem.encoder.const(one.name) for one in scalars if not one.name.startswith("budget.")
-        }
+        self._constants = {one: problem.encoder.const(one.name) for one in scalars if not one.is_budget}
         axioms = [(f"axiom {name}", axiom.formula) for name, axiom in u.axioms.items()]
         self._given = [*problem.encoder.opaque.definitions(), *axioms, *given]
         self._solver = z3.SimpleSolver(ctx=u.ctx)

@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.typeops import BOOL, value_type
 
 #: An abstract action with more combinations of witnesses than this keeps its `exists`.
@@ -21,8 +22,11 @@ WAYS = 12
 def witnessed(body: core.Expr, action: core.Action) -> core.Expr | None:
     """The body of a refinement with witnesses substituted; None if there is nothing to substitute."""
     known = [term for param in action.params for term in _terms(core.Local(value_type(param.type), param.name))]
+    body = renew_binders(body)
     stronger = _substitute(body, known)
-    return None if stronger == body else stronger
+    if stronger == body:
+        return None
+    return spell_binders(stronger, {param.name: param.name for param in action.params})
 
 
 def _terms(expr: core.Expr) -> list[core.Expr]:

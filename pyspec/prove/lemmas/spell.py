@@ -39,8 +39,8 @@ def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
     """Restricts each message pool in an expression to correct senders. In the core a pool holds the messages that were
     sent, but in a specification `network` also holds everything that a Byzantine node could forge."""
     byzantine = {var.type: core.StateVar(var.type, var.name) for var in spec.vars if var.kind == "byzantine"}
-    faults = {action.name.rpartition(".")[2] for action in spec.actions if action.kind == "fault"}
-    implicit = (message for message in spec.messages if f"forge_{message.type.name}" not in faults)
+    by_steps = {action.message for action in spec.actions if action.fault == "forge"}
+    implicit = (message for message in spec.messages if message.type.name not in by_steps)
     fields = ((message.var, dict(message.type.fields)) for message in implicit)
     senders = {pool: ty.Set(types["from"]) for pool, types in fields if "from" in types}
     forgeable = {pool: byzantine[of] for pool, of in senders.items() if of in byzantine}

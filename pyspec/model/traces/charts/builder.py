@@ -151,7 +151,7 @@ class ChartBuilder:
     def _forger(self, action: core.Action, step: Step) -> str | None:
         """The Byzantine node that sends a message in this step, if the step forges one."""
         message = message_of(list(step.args))
-        forges = action.kind == "fault" and action.name.rpartition(".")[2].startswith("forge_")
+        forges = action.fault == "forge"
         return show(message["from"]) if forges and message is not None else None
 
     def _text(self, action: core.Action, step: Step, arrives: bool) -> str:

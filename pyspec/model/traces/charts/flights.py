@@ -56,7 +56,7 @@ class Flights:
         """The messages that a step receives, reads or loses, each with the step that sent it."""
         message = self._incoming(action, step, before)
         if action.kind == "fault":
-            lost = message is not None and action.name.rpartition(".")[2].startswith("lose")
+            lost = message is not None and action.fault == "lose"
             return [(message, self._take(message, True), "lost")] if message is not None and lost else []
         found: list[tuple[Message, Sent | None, str]] = []
         if message is not None:

@@ -1,4 +1,4 @@
-"""Generated code and results refer to variables, actions and properties by name, so those names must differ."""
+"""Passes, generated code and results refer to variables, actions and properties by name, so those names must differ."""
 
 from __future__ import annotations
 
@@ -18,6 +18,6 @@ def refuse_equal_names(spec: core.Spec) -> None:
     for kind, declared in kinds.items():
         first = {one.name: one for one in reversed(declared)}
         for one in declared:
-            if first[one.name] != one:
+            if first[one.name] is not one and first[one.name] != one:
                 message = f"`{one.name}` is also the name of a built-in {kind} of this specification"
                 raise error("E0202", message, first[one.name].span, "choose another name")
