@@ -9,6 +9,7 @@ from typing import Any
 
 from tests.metamorphic import capacities, generated_tests, preludes, relations, rewrites, scenarios, tla_subjects
 from tests.metamorphic.questions import NotCompared, Question, Rewrite, Session
+from tests.metamorphic.renaming import reuse_names
 from tests.metamorphic.subjects import Subject, render
 
 BOTH, PYSPEC, TLA = ("pyspec", "tla"), ("pyspec",), ("tla",)
@@ -131,6 +132,7 @@ CHANGES = (
     _rewrite(rewrites.reorder),
     _rewrite(rewrites.rename_actions),
     _rewrite(rewrites.rename_state),
+    _rewrite(reuse_names),
     _rewrite(rewrites.add_dead_action),
     _rewrite(rewrites.widen_range),
     _rewrite(rewrites.add_field),

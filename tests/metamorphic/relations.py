@@ -24,6 +24,7 @@ from tests.metamorphic.questions import (
     Session,
     require_agreement,
 )
+from tests.metamorphic.renaming import reuse_names
 from tests.metamorphic.rewrites import rename_state, shadow_imported_names
 from tests.metamorphic.subjects import ANCHOR, Claim, Subject, render
 
@@ -256,7 +257,7 @@ def diff_rewritten(session: Session, question: Question) -> None:
 def diff_mutant(session: Session, question: Question) -> None:
     """`diff` does not exit 0 for a mutant that reaches other states, also if that is rewritten too."""
     # Without properties, only the comparison of runs can notice the mutant.
-    if {rename_state, shadow_imported_names} & set(question.rewrites):
+    if {rename_state, reuse_names, shadow_imported_names} & set(question.rewrites):
         raise NotCompared("a renamed variable is in one version only, and is not compared")
     subject = session.subject.keep_claims(set())
     mutant = mutate_behaviour(subject, session.random)
