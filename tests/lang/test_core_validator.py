@@ -1,11 +1,11 @@
 """The validator rejects broken cores, and binders keep their identity until they are spelled."""
 
-from dataclasses import replace
+from dataclasses import fields, is_dataclass, replace
 
 import pytest
 
 from pyspec.lang import core as c
-from pyspec.lang import load_text
+from pyspec.lang import load_spec, load_text
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.typeops import BOOL, INT
@@ -67,6 +67,19 @@ def test_a_use_keeps_its_binder_below_another_of_the_same_spelling():
     assert spell_binders(of_inner) == for_all("x", for_all("x_2", c.Local(BOOL, "x_2")))
     assert renew_binders(of_outer) in {of_outer}
     assert renew_binders(of_outer) != of_inner
+
+
+def test_no_field_of_a_finished_specification_keeps_a_binder(root):
+    folder = root / "tests/metamorphic/scoped"
+    todo = [load_spec(path) for path in (folder / "rounds.pspec", folder / "certificates.pspec")]
+    assert any(spec.clocks for spec in todo)
+    while todo:
+        part = todo.pop()
+        assert not isinstance(part, c.Binder)
+        if isinstance(part, tuple):
+            todo += part
+        elif is_dataclass(part):
+            todo += [getattr(part, field.name) for field in fields(part) if field.name not in ("span", "written")]
 
 
 def test_narrowing_recognizes_an_expression_that_binds_a_name():

@@ -37,7 +37,7 @@ DECLARATIONS = (core.Any, core.Let, core.Gen, core.Param)
 _NODES = frozenset({
     *core.Expr.__subclasses__(), *core.Stmt.__subclasses__(), core.Gen, core.IndexStep, core.Param, core.Var,
     core.Action, core.Function, core.Property, core.ConstDecl, core.Flaw, core.Model, core.Setting, core.Refines,
-    core.StepPattern, StepArgument,
+    core.StepPattern, StepArgument, core.Clocks, core.Counting, core.DelayBound,
 }) - {core.Lit, core.Const, core.StateVar, core.Domain}  # fmt: skip
 #: The new name of each name in scope.
 _Scope = Mapping[str, str]

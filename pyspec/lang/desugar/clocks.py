@@ -99,7 +99,7 @@ def describe_clocks(out: Lowered) -> c.Clocks | None:
         delays.append(c.DelayBound(messages, delay.bound, delay.condition, delay.ages.name))
     counting = []
     for role, var in _list_counted(out):
-        node = c.Local(role.sort, "node..0")
+        node = c.Local(role.sort, c.Binder("node..0"))
         guards = list_counting_guards(var, role, node, out.names, var.span)
         counting.append(c.Counting(var.name, node, _join("and", guards, var.span)))
     return c.Clocks(out.ticking, *out.rates, tuple(delays), tuple(counting))
@@ -112,20 +112,21 @@ def add_tick(out: Lowered) -> None:
     slow, fast = out.rates
     span = slow.span
     rates: dict[t.Sort, c.Expr] = {}
+    each = c.Binder("node..0")  # one for all timers, since those of a sort share their entry of `rates`
     choices: list[c.Stmt] = []
     updates: list[c.Stmt] = []
     changes: list[c.Expr] = []
     # Ages first: the condition of a bound may read a timer.
     for number, delay in enumerate(out.delays):
-        older = c.Local(delay.ages.type, f"older..{number}", span=span)
+        older = c.Local(delay.ages.type, c.Binder(f"older..{number}"), span=span)
         choices.append(c.Let(older.name, build_older(delay, out), span=span))
         updates.append(c.Assign(delay.ages.name, (), older, span=span))
         changes.append(op("ne", BOOL, span, build_older(delay, out), delay.ages))
     for role, var in _list_counted(out):
-        node = c.Local(role.sort, "node..0", span=span)
+        node = c.Local(role.sort, each, span=span)
         if slow != fast and role.sort not in rates:
             every = t.Map(role.sort, t.Range(slow, fast))
-            chosen = c.Local(value_type(every), f"rate_{role.sort.name.replace('.', '_')}", span=span)
+            chosen = c.Local(value_type(every), c.Binder(f"rate_{role.sort.name.replace('.', '_')}"), span=span)
             choices.append(c.Any(chosen.name, c.Domain(t.Set(chosen.type), every, span=span), None, span=span))
             rates[role.sort] = op("map.at", INT, span, chosen, node)
         update, change = _count_down(var, role, node, rates.get(role.sort, slow), out.names, span)
@@ -145,8 +146,9 @@ def _count_down(var: c.Var, role: Role, node: c.Local, rate: c.Expr, names: Name
     timer = op("map.at", value_type(var.type.value), span, c.StateVar(value_type(var.type), var.name, span=span), node)
     maps = [(node.name, var.type)]
     if isinstance(var.type.value, t.Map):
-        maps.append(("key..0", var.type.value))
-        timer = op("map.at", TIME, span, timer, c.Local(value_type(var.type.value.key), "key..0", span=span))
+        key = c.Binder("key..0")
+        maps.append((key, var.type.value))
+        timer = op("map.at", TIME, span, timer, c.Local(value_type(var.type.value.key), key, span=span))
     remaining = read_remaining(timer, span)
     guards = list_counting_guards(var, role, node, names, span)
     less = op("some", TIME, span, op("max2", INT, span, op("sub", INT, span, remaining, rate), _ZERO))

@@ -27,8 +27,8 @@ from pyspec.lang.typing.written_types import constant_env
 _AGES = t.Seq(INT)
 _ONE = c.Lit(INT, 1)
 #: No user can write these names, so they capture nothing.
-_KEY = "key..0"
-_ITEM = "item..0"
+_KEY = c.Binder("key..0")
+_ITEM = c.Binder("item..0")
 
 
 def declare_delay(d: s.DelayDecl, out: Lowered) -> c.Expr:

@@ -50,7 +50,7 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
     record = message.record
     senders = byzantine_nodes(message.sender, out.names, span)
     assert senders is not None
-    msg = c.Local(record, "msg", span=span)
+    msg = c.Local(record, c.Binder("msg"), span=span)
     parts = {name: c.Field(value_type(kind), msg, name, span=span) for name, kind in record.fields}
     if message.network == "fifo":
         queue, _ = channel_at(message, parts["from"], parts["to"], span)
@@ -65,7 +65,7 @@ def forge_action(message: Message, out: Lowered) -> c.Action:
             free = op("lt", BOOL, span, op("bag.count", INT, span, pool, msg), c.Lit(INT, 2, span=span))
     payload = tuple(parts[name] for name, _ in message.payload)
     body = (c.When(free, span=span, purpose="new"), store(message, payload, parts["from"], parts.get("to"), span))
-    params = (c.Param("msg", record, forged(message, senders, Env(out.names), span)),)
+    params = (c.Param(msg.name, record, forged(message, senders, Env(out.names), span)),)
     return c.Action(
         fault_name(f"forge_{record.name}", out), params, body, "fault", None, record.name, span=span, fault="forge"
     )
@@ -81,8 +81,7 @@ def is_forge_step(message: Message, out: Lowered) -> c.Expr:
     added = op(f"{message.network}.diff", before.type, span, c.Prime(before.type, before, span=span), before)
     if message.network == "bag":
         added = op("bag.support", t.Set(record), span, added)
-    # No user can write this name, so the test may stand inside any formula.
-    msg = c.Local(record, "msg..0", span=span)
+    msg = c.Local(record, c.Binder("msg..0"), span=span)
     is_forged = op("set.in", BOOL, span, c.Field(message.sender, msg, "from", span=span), senders)
     return c.Quant(BOOL, "exists", msg.name, added, is_forged, span=span)
 

@@ -29,7 +29,7 @@ def spell_spec(spec: c.Spec) -> c.Spec:
     closed = {name: getattr(spec, name) for name in _CLOSED}
     closed.update({name: tuple(map(spell_binders, nodes)) for name, nodes in closed.items()})
     scenarios = tuple(_spell_scenario(scenario, scopes) for scenario in spec.scenarios)
-    spec = replace(spec, actions=tuple(actions), scenarios=scenarios, **closed)
+    spec = replace(spec, actions=tuple(actions), scenarios=scenarios, clocks=spell_binders(spec.clocks), **closed)
     if isinstance(spec, FairSpec):
         return replace(spec, fairness=tuple(_spell_fairness(fairness, scopes) for fairness in spec.fairness))
     return spec
