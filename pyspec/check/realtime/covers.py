@@ -21,6 +21,7 @@ from pyspec.check.realtime.cells import (
 from pyspec.check.realtime.gaps import TickGaps, group_by_clock
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.clocks import build_urgency
@@ -136,7 +137,7 @@ def build_fine_cover(spec: core.Spec, gaps: TickGaps) -> tuple[core.Spec, core.E
     actions += [counter.build_drop(forgetting) for counter in counters.values()]
     actions += [_build_round(spec, [counters[var.name] for var in group]) for group in groups]
     added = (var for counter in counters.values() for var in counter.vars)
-    return replace(spec, vars=(*spec.vars, *added), actions=tuple(actions)), is_settled
+    return replace(spec, vars=(*spec.vars, *added), actions=tuple(map(spell_binders, actions))), is_settled
 
 
 def _build_round(spec: core.Spec, counters: Sequence[_UnitCounter]) -> core.Action:
