@@ -73,6 +73,12 @@ def test_a_pass_lists_its_rates_and_delays(write):
     assert "delay of Ping <= 3" in assumed
 
 
+def test_a_comparison_says_that_it_is_about_ticks(tmp_path, write):
+    old = write(TAKEOVER.format(grant=3, probe=3, rates="1..2", claim=CLAIMS[0])).rename(tmp_path / "old.pspec")
+    new = write(TAKEOVER.format(grant=3, probe=3, rates="1..2", claim=CLAIMS[0]).replace("rounds < 4", "rounds != 4"))
+    assert "the runs between ticks" in [omission.claim for omission in run.diff(old, new).skipped]
+
+
 def test_timers_on_one_clock_keep_their_order(write):
     path = write("""clocks tick at 1..2
 role Caller:

@@ -101,7 +101,11 @@ def _list_untranslated(path: str, side: str) -> Iterator[SkippedClaim]:
 def _list_uncovered(definitions: DefinitionComparison) -> Iterator[SkippedClaim]:
     """What differs or may differ between the versions, and is never a part of a comparison."""
     from pyspec.check.claims import list_unimported
+    from pyspec.check.realtime.gaps import find_gaps, is_timed
 
+    specs = (definitions.old.instance.spec, definitions.new.instance.spec)
+    if any(is_timed(spec) and find_gaps(spec, ()).loses_runs for spec in specs):
+        yield SkippedClaim("the runs between ticks", "runs are compared tick by tick", excused=True)
     yield from dict.fromkeys((*list_unimported(definitions.old.spec), *list_unimported(definitions.new.spec)))
     for scenario in definitions.new.spec.scenarios:
         reason = "only the text of a scenario is compared: `pyspec check` decides it"
