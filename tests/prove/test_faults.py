@@ -58,7 +58,7 @@ def test_counterexamples_are_found_where_assumptions_settle_how_many_there_are(s
     assert {prop.name: prop.fate for prop in result.properties}["never"] == "refuted"
 
 
-def test_a_disconnect_that_no_model_allows_is_shown() -> None:
+def test_disconnects_count_if_some_model_allows_them() -> None:
     text = """protocol pinging
 network fifo
 message Ping from Node to Node
@@ -73,4 +73,7 @@ invariant arrives: all a, b in Node: a != b and a.sent implies b.heard or len(ne
 model ci: Node = 2
 """
     result = prove(load_text(text), options=Options(seconds=20, threads=1))
+    assert result.verdict == "proved"
+    assert any(line.startswith("no spontaneous disconnects") for line in result.axioms)
+    result = prove(load_text(f"{text}model rough from ci: disconnects <= 1\n"), options=Options(seconds=20, threads=1))
     assert result.verdict == "refuted" and "disconnect" in str(result)

@@ -8,7 +8,6 @@ protocols count.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import replace
 
 from pyspec.lang import core
@@ -25,15 +24,10 @@ def never_crash(spec: core.Spec) -> tuple[str, ...]:
 
 
 def never_disconnect(spec: core.Spec) -> bool:
-    """Whether every model has `disconnects <= 0`, and no flaw, scenario or imported model allows more."""
-
-    def budgets(settings: Iterable[core.Setting]) -> set[object]:
-        named = (setting for setting in settings if (setting.kind, setting.name) == ("budget", "disconnects"))
-        return {getattr(setting.value, "value", None) for setting in named}
-
-    models = spec.models or spec.imported_models
-    never = bool(models) and all(budgets(model.settings) == {0} for model in models)
-    return never and budgets(all_settings(spec)) == {0}
+    """Whether there are connections, and no model, flaw, scenario or imported model lets one break."""
+    named = (setting for setting in all_settings(spec) if (setting.kind, setting.name) == ("budget", "disconnects"))
+    budgets = {getattr(setting.value, "value", None) for setting in named}
+    return budgets <= {0} and any(action.fault == "disconnect" for action in spec.actions)
 
 
 def excluded_faults(spec: core.Spec) -> tuple[str, ...]:
@@ -42,7 +36,7 @@ def excluded_faults(spec: core.Spec) -> tuple[str, ...]:
     if never := never_crash(spec):
         lines.append(f"no crashes of {', '.join(never)}: the specification never mentions any")
     if never_disconnect(spec):
-        lines.append("no spontaneous disconnects: every model has `disconnects <= 0`")
+        lines.append("no spontaneous disconnects: no model has a budget for them")
     return tuple(lines)
 
 
