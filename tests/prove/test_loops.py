@@ -18,8 +18,11 @@ network set
 var mark: map[Node, 0..1] = {k: 0 for k in Node}
 var link: map[(Node, Node), bool] = {(a, b): false for a, b in Node}
 var chosen: set[Node] = {}
+var grid: map[Node, map[Node, bool]] = {a: {b: false for b in Node} for a in Node}
+var peers: map[Node, set[Node]] = {a: {} for a in Node}
 var total: 0..9 = 0
 """
+TOGGLE = "\n    if b in peers[a]: peers[a] -= {b}\n    else: peers[a] += {b}"
 QUICK = Options(seconds=3, cti_seconds=5, threads=1)
 
 
@@ -48,6 +51,12 @@ def verdict(body: str, invariant: str) -> str:
         ("for b in chosen:\n    if b != a: send Hello(b)", "all m in network.Hello: m.to_whom in chosen", "proved"),
         ("for b in Node: link[a, b] = true", "all b, c, d in Node: link[b, c] implies link[b, d]", "proved"),
         ("for b in Node: link[b, a] = true", "all b, c, d in Node: link[b, c] implies link[b, d]", "refuted"),
+        ("for b in Node: grid[a][b] = not grid[a][b]", "all b, c, d in Node: grid[b][c] == grid[b][d]", "proved"),
+        ("for b in Node: grid[a][b] = not grid[a][b]", "all b, c, d in Node: grid[c][b] == grid[d][b]", "refuted"),
+        ("for b in chosen: peers[a] += {a, b}", "all b in Node: peers[b] <= chosen | {b}", "proved"),
+        ("for b in chosen: peers[a] += {a, b}", "all b in Node: peers[b] <= chosen", "refuted"),
+        (f"for b in Node:{TOGGLE}", "all b in Node: peers[b] == {} or peers[b] == Node", "proved"),
+        (f"for b in chosen:{TOGGLE}", "all b in Node: peers[b] == {} or peers[b] == Node", "refuted"),
     ],
 )
 def test_iterations_at_once(body: str, invariant: str, expected: str) -> None:
@@ -61,7 +70,12 @@ def test_iterations_at_once(body: str, invariant: str, expected: str) -> None:
         "for b in Node: mark[a] = 1",
         "for b in Node: mark[b] = mark[a]",
         "for b in Node: chosen = {b}",
-        "for b in Node:\n    if b not in chosen: chosen += {b}",
+        "for b in Node:\n    if a not in chosen: chosen += {b}",
+        "for b in Node:\n    if b not in chosen: chosen += {a}",
+        "for b in Node: grid[a][b] = not grid[b][a]",
+        "for b in Node:\n    grid[a][b] = true\n    grid[b][a] = false",
+        "for b in Node: peers[a] = peers[b] | {b}",
+        "for b in Node:\n    peers[a] += {a}\n    peers[a] -= {b}",
         "for b in Node: link[a, a] = true",
     ],
 )

@@ -1,8 +1,7 @@
 """Encodes `for` over a symbolic set as simultaneous iterations, provided that they are independent.
 
-Every variable that the body writes must be either a map in which an iteration accesses only the cells keyed by its
-element, or a set that iterations only add to. Then order does not matter, and the post-state is given by running the
-body for one element: the element in a key, or some element of the set.
+`loop_writes.py` decides that. Then order does not matter, and the post-state is given by running the body for one
+element: the element in a key, or some element of the set.
 """
 
 from __future__ import annotations
@@ -14,24 +13,22 @@ from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.model.instances.bounds import item_type
 from pyspec.prove.encoding.appends import as_one_append
 from pyspec.prove.encoding.encode import Encoder
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies
+from pyspec.prove.encoding.loop_writes import HINT as HINT
+from pyspec.prove.encoding.loop_writes import LoopWrite, classify_writes
 from pyspec.prove.encoding.structure import choice, literal_set
-from pyspec.prove.encoding.unsupported import unsupported
 from pyspec.prove.encoding.values import MapVal, SeqVal, SetVal, Val
 
 if TYPE_CHECKING:
     from pyspec.prove.encoding.execute import Run
 
 Block = Callable[..., list["Run"]]
-#: How the body writes each variable: the element's index in a tuple key, "key" if it is the whole key, or "added".
-Writes = Mapping[str, int | str]
+Writes = Mapping[str, LoopWrite]
 #: The local name for the condition that an iteration takes place.
 HERE = "(here)"
-HINT = "write one assignment with a comprehension (`m = {k: ... for k in K}`), or one step for each element"
 
 
 def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
@@ -51,7 +48,7 @@ def loop(e: Encoder, s: core.For, run: Run, block: Block) -> list[Run]:
     if e.finite:
         values = e.elements(s.domain, run.env, "a `for` loop")
         return _unroll(e, s, run, [(value, domain.contains(value)) for value in values], block)
-    return [_run_at_once(e, s, run, domain, _writes(e, s), block)]
+    return [_run_at_once(e, s, run, domain, classify_writes(s, e.spec, e.functions), block)]
 
 
 def _unroll(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], block: Block) -> list[Run]:
@@ -71,7 +68,7 @@ def _unroll(e: Encoder, s: core.For, run: Run, items: list[tuple[Val, Truth]], b
 def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writes, block: Block) -> Run:
     # An iteration that starts from an empty set ends with just what it adds. It cannot tell, since it may not read the
     # set.
-    blank = {name: literal_set(e.u, run.state[name].item, ()) for name, how in writes.items() if how == "added"}
+    blank = {name: _emptied(e, run.state[name]) for name, write in writes.items() if write.how == "added"}
 
     def iteration(x: Val) -> Run:
         runs = block(
@@ -85,10 +82,8 @@ def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writ
     # The iterations' conditions are dropped. The body has no guards, so these are only capacities, and more steps are
     # safe.
     state = dict(run.state)
-    for name, how in writes.items():
-        after = partial(_value_after, iteration, name)
-        made = _added(e, run.state[name], domain, after) if how == "added" else None
-        state[name] = made or _cells(e, run.state[name], domain, how, after)
+    for name, write in writes.items():
+        state[name] = _combine(e, run.state[name], domain, write, partial(_value_after, iteration, name))
 
     def safe(x: Val) -> Truth:
         return conj(implies(check.guard, check.cond) for check in iteration(x).checks)
@@ -98,6 +93,24 @@ def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writ
 
 def _value_after(iteration: Callable[[Val], Run], name: str, x: Val) -> Val:
     return iteration(x).state[name]
+
+
+def _emptied(e: Encoder, old: Val) -> Val:
+    if isinstance(old, MapVal):
+        return MapVal(old.key, lambda key: _emptied(e, old.at(key)))
+    return literal_set(e.u, old.item, ())
+
+
+def _combine(e: Encoder, old: Val, domain: SetVal, write: LoopWrite, after: Callable[[Val], Val]) -> Val:
+    """The value after all iterations, given that `after` each one alone."""
+    if write.depth:
+        below = LoopWrite(write.depth - 1, write.how)
+        return MapVal(old.key, lambda key: _combine(e, old.at(key), domain, below, lambda x: after(x).at(key)))
+    if write.how == "added":
+        return _added(e, old, domain, after)
+    if write.how == "member":
+        return e.u.predicate(old.item, lambda x: choice(e.u, domain.contains(x), after(x).contains(x), old.contains(x)))
+    return _cells(e, old, domain, write.how, after)
 
 
 def _cells(e: Encoder, old: MapVal, domain: SetVal, at: int | str, after: Callable[[Val], MapVal]) -> MapVal:
@@ -117,63 +130,3 @@ def _added(e: Encoder, old: SetVal, domain: SetVal, more: Callable[[Val], SetVal
         return (conj if kind == "all" else disj)((old.each(kind, body), added))
 
     return SetVal(old.item, contains, each, e.u.picker(old.item, contains))
-
-
-# ---------------------------------------------------------------------------------------------------- what is written
-
-
-def _writes(e: Encoder, s: core.For) -> Writes:
-    """How the body writes each variable. Raises SpecError if iterations may depend on each other."""
-    writes: dict[str, int | str] = {}
-    allowed: set[int] = set()
-    assigned = [node for statement in s.body for node in descendants(statement) if isinstance(node, core.Assign)]
-    for node in (node for statement in s.body for node in descendants(statement)):
-        # A guard or a choice would let one iteration decide about the whole step.
-        if isinstance(node, core.When | core.Any | core.Either | core.For | core.Assert):
-            raise unsupported(f"`{type(node).__name__.lower()}` in a `for` loop", node.span, HINT)
-    for node in assigned:
-        of = next(var.type for var in e.spec.vars if var.name == node.var)
-        how = None if isinstance(of, ty.Seq) else _classify_write(s.var, node, allowed)
-        if how is None or writes.setdefault(node.var, how) != how:
-            raise unsupported(f"a `for` loop whose iterations share {node.var}", node.span, HINT)
-    _require_own_reads(e, s, writes, allowed)
-    return writes
-
-
-def _classify_write(var: str, node: core.Assign, allowed: set[int]) -> int | str | None:
-    if node.path and isinstance(node.path[0], core.IndexStep):
-        # Different elements give different keys, so no two iterations meet in a cell.
-        return _place(var, node.path[0].key)
-    value = node.value
-    if not node.path and isinstance(value, core.Op) and value.op == "set.union":
-        first = value.args[0]
-        if isinstance(first, core.StateVar) and first.name == node.var:
-            allowed.add(id(first))
-            return "added"
-    return None
-
-
-def _place(var: str, key: core.Expr) -> int | str | None:
-    """The position of the loop variable in a key (see `Writes`); None if it is not there."""
-    if isinstance(key, core.Local) and key.name == var:
-        return "key"
-    if isinstance(key, core.TupleExpr):
-        for at, part in enumerate(key.items):
-            if isinstance(part, core.Local) and part.name == var:
-                return at
-    return None
-
-
-def _require_own_reads(e: Encoder, s: core.For, written: Writes, allowed: set[int]) -> None:
-    """Raises SpecError if the body reads a written variable outside the iteration's own cells."""
-    for node in (node for statement in s.body for node in descendants(statement)):
-        if isinstance(node, core.Op) and node.op == "map.at" and isinstance(node.args[0], core.StateVar):
-            how = written.get(node.args[0].name)
-            if how not in (None, "added") and _place(s.var, node.args[1]) == how:
-                allowed.add(id(node.args[0]))
-    for node in (node for statement in s.body for node in descendants(statement)):
-        if isinstance(node, core.StateVar) and node.name in written and id(node) not in allowed:
-            raise unsupported(f"a `for` loop whose iterations read all of {node.name}", node.span, HINT)
-        # Which cells a function reads is not analyzed, so it may read none of a written variable.
-        if isinstance(node, core.Call) and variables_read(e.functions[node.name].body, e.functions) & set(written):
-            raise unsupported(f"a call of {node.name} in a `for` loop that writes what it reads", node.span, HINT)
