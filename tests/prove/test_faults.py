@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from pyspec.lang import load_text
+from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.counterexamples import sizes
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.result import ProofResult
 
@@ -77,3 +79,15 @@ model ci: Node = 2
     assert any(line.startswith("no spontaneous disconnects") for line in result.axioms)
     result = prove(load_text(f"{text}model rough from ci: disconnects <= 1\n"), options=Options(seconds=20, threads=1))
     assert result.verdict == "refuted" and "disconnect" in str(result)
+
+
+@pytest.mark.parametrize(("nodes", "faulty"), [(1, 0), (3, 0), (4, 1), (7, 1)])
+def test_a_smaller_instance_keeps_less_than_a_third_byzantine(nodes, faulty):
+    spec = load_text("""protocol p
+quorum Quorum of Node: byzantine
+byzantine role Node:
+    awake: bool = false
+model ci: Node = 4, byzantine = 1
+""")
+    made = sizes.instance(spec, sizes.Sizes((("Node", nodes),)), ())
+    assert {len(state.values()["Node.byzantine"]) for state in Machine(made).initial()} == {faulty}

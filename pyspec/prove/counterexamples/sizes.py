@@ -14,6 +14,7 @@ from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.free import freed, names, opened
+from pyspec.prove.encoding.constants import byzantine_quorums
 
 #: No sort is made larger than this in the search for a counterexample.
 LARGEST = 4
@@ -91,9 +92,23 @@ def _instance(spec: core.Spec, overrides: dict[str, int], flaws: tuple[str, ...]
     wide = {f"capacity {s.name}": WIDE for s in model.settings if s.kind == "capacity" and s.name not in NARROW}
     model, unnamed = _resized(model, overrides)
     try:
-        return instantiate(spec, _with_few_integers(spec, model), {**wide, **unnamed}, flaws)
+        return _instantiate_covered(spec, _with_few_integers(spec, model), {**wide, **unnamed}, flaws)
     except SpecError:
         return None
+
+
+def _instantiate_covered(
+    spec: core.Spec, model: core.Model, overrides: dict[str, int], flaws: tuple[str, ...]
+) -> Instance:
+    """An instance with no more Byzantine nodes than a proof assumes. Raises SpecError."""
+    made = instantiate(spec, model, overrides, flaws)
+    fewer = {}
+    for var, decl in byzantine_quorums(spec):
+        most = (len(made.sort(decl.quorum_of or "").elements or ()) - 1) // 3
+        budgets = (made.constants[f"budget.{name}"] for name in (var.name, "byzantine"))
+        if next((budget for budget in budgets if isinstance(budget, int) and budget >= 0), 0) > most >= 0:
+            fewer[var.name] = most
+    return instantiate(spec, model, overrides | fewer, flaws) if fewer else made
 
 
 def resized(spec: core.Spec, model: core.Model, values: dict[str, int], flaws: tuple[str, ...]) -> Instance | None:
@@ -101,7 +116,7 @@ def resized(spec: core.Spec, model: core.Model, values: dict[str, int], flaws: t
     model, unnamed = _resized(model, values)
     for block in (model, _with_few_integers(spec, model)):
         with suppress(SpecError):
-            return instantiate(spec, block, unnamed, flaws)
+            return _instantiate_covered(spec, block, unnamed, flaws)
     return None
 
 
