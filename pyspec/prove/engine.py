@@ -27,6 +27,7 @@ from pyspec.prove.conditions.faults import excluded_faults, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.options import Options
+from pyspec.prove.conditions.parts import EVALUATION
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
@@ -137,6 +138,7 @@ class _Proof:
         if instance is None and any(prop.premises for prop in spec.properties):
             self.quick = (*GUIDED, *self.quick)
         self.attempts: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
+        self.lacks_lemmas = instance is None and not any(prop.kind == "lemma" for prop in spec.properties)
         self.finder = Finder(spec, flaws, instance, options.cti_seconds)
 
     def run(self) -> ProofResult:
@@ -168,7 +170,11 @@ class _Proof:
         following = self._following(deriving, self._unknown(tasks))
         follow = {item.result.part for item in following}
         left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
+        if self.lacks_lemmas:
+            left = [(one, replace(task, attempts=self.quick[:1])) for one, task in left]
         self.items = [*following, *self._solved(left), *self.items]
+        if self.lacks_lemmas:
+            self._glance()
         self._refine()
         if self.instance is None:
             self._in_turns()
@@ -190,6 +196,14 @@ class _Proof:
         defined = (one for one in results if one.kind == "defined")
         safe = all(one.status == "proved" and one.rests_on <= inductive for one in defined)
         return safe and bool(results) and self.complete and not self.problem.unsupported
+
+    def _glance(self) -> None:
+        """Without lemmas, what is not proved at once is seldom inductive, and a small instance shows that sooner."""
+        unproved = [item.obligation for item in self._as_written() if item.open]
+        if cti := self.finder.glance(unproved, 2 * GLANCE, self.until):
+            self.ctis[cti.target.prop] = cti
+        if not self._enough():
+            self._again(self.quick[1:])
 
     def _in_turns(self) -> None:
         """Alternates proof attempts and counterexample searches, with increasing limits."""
@@ -216,7 +230,11 @@ class _Proof:
             self._derive()
 
     def _enough(self) -> bool:
-        return self.options.first_only and bool(self.ctis)
+        if self.options.first_only or not self.ctis:
+            return bool(self.ctis)
+        # Whether evaluation succeeds is not worth a long wait before the first lemma is written.
+        left = (item.result for item in self.items if item.open and item.result.prop not in self.ctis)
+        return self.lacks_lemmas and all((one.prop, one.status) == (EVALUATION, "unknown") for one in left)
 
     @property
     def setting(self) -> str:

@@ -47,6 +47,14 @@ class Finder:
             return self._of_targets(targets, until, quick=True)
         return None
 
+    def glance(self, failed: Sequence[Obligation], seconds: float, latest: float) -> Cti | None:
+        """A counterexample for any of these obligations. Each instance gets them all before a larger one is built."""
+        targets = list(dict.fromkeys(Target.of(one) for one in failed if one.kind == "step"))
+        until = min(cpu_time() + min(seconds, self.seconds), latest)
+        with self._stopping_at(latest):
+            return first_of(self.spec, targets, self.flaws, until, self._places) if targets else None
+        return None
+
     def among(self, failed: Sequence[Obligation], quick: bool, latest: float) -> Cti | None:
         """A counterexample for the first of these obligations that has one. `quick` tries only a few instances."""
         until = min(cpu_time() + self.seconds, latest)
