@@ -152,6 +152,11 @@ class Obligations:
             ):
                 with suppress(SpecError):  # without an encoding, assume nothing
                     hypotheses.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
+        byzantine = {var.name for var in self.spec.vars if var.kind == "byzantine"}
+        conditions = (part for condition in self.spec.init_where for part in conjuncts(condition))
+        for number, condition in enumerate(conditions, 1):
+            if self.reads(condition) & byzantine and not self.reads(condition) & self._written:
+                hypotheses.append(self._hypothesis(f"init where {number}", partial(self._truth_before, condition)))
         return hypotheses
 
     def _uses_unrelated_size(self, expr: core.Expr) -> bool:

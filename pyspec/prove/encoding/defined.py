@@ -19,6 +19,7 @@ from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.walk import children, descendants
 from pyspec.model.instances.bounds import item_type, narrowed
 from pyspec.prove.encoding import order
+from pyspec.prove.encoding.counting import match_sum
 from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
 from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.kinds import require_same_keys
@@ -184,7 +185,10 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
 
 
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Truth:
-    steps = (implies(here, defined(e, expr.body, scope)) for here, scope in iterations(e, expr, env)[0])
+    if not e.finite and (addend := match_sum(expr)):
+        steps = [e.value(expr.domain, env).each("all", lambda x: defined(e, addend, env.bind(expr.var, x)))]
+    else:
+        steps = [implies(here, defined(e, expr.body, scope)) for here, scope in iterations(e, expr, env)[0]]
     return conj((defined(e, expr.init, env), defined(e, expr.domain, env), *steps))
 
 

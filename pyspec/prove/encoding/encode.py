@@ -14,6 +14,7 @@ from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed
 from pyspec.prove.encoding import constants, halves
+from pyspec.prove.encoding.counting import encode_sum, match_sum
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
@@ -119,8 +120,8 @@ class Encoder:
 
 _HINTS = {
     "a filtered sequence": "keep the sequence in a variable, or use a set",
-    "the size of a set": "compare it with a small number (`len(S) <= 1`), use `majority(S)` or a quorum system, "
-    "or count in a ghost variable",
+    "the size of a set": "count elements of a sort, such as the senders in `len({m.from for m in network.Vote})`, "
+    "compare it with a small number (`len(S) <= 1`), or count in a ghost variable",
     "a fold": "keep the result in a variable or a ghost variable, or use quantifiers",
     "a sum": "keep it in a ghost variable",
     "a `for` loop over a sequence": "write one assignment with a comprehension, or one step for each item",
@@ -329,6 +330,12 @@ def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth,
     return scopes, acc
 
 
+def _fold(e: Encoder, expr: core.Fold, env: Env) -> Val:
+    if not e.finite and (addend := match_sum(expr)):
+        return encode_sum(e, expr, addend, env)
+    return iterations(e, expr, env)[1]
+
+
 def _call(e: Encoder, expr: core.Call, env: Env) -> Val:
     function = e.functions[expr.name]
     inner = called(e, function, expr.args, env)
@@ -446,7 +453,7 @@ EXPRESSIONS: dict[type, Callable[..., Val]] = {
     core.SeqComp: _seq_comp,
     core.MapComp: _map_comp,
     core.Choose: _choose,
-    core.Fold: lambda e, expr, env: iterations(e, expr, env)[1],
+    core.Fold: _fold,
     core.Domain: _domain,
     core.RecordExpr: _record,
     core.CaseExpr: _case,

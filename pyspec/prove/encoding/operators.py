@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import expressions
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
+from pyspec.prove.encoding.counting import encode_size, encode_threshold, find_sort
 from pyspec.prove.encoding.halves import more_than_half, subset
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
 from pyspec.prove.encoding.structure import (
@@ -70,15 +72,22 @@ MOST = 4
 
 
 def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
-    """Encodes a comparison of a set's size with a small number using quantifiers; None for other expressions."""
-    if (half := more_than_half(e, expr, env)) is not None:
-        return half
+    """Encodes a comparison of a set's size using quantifiers; None for other expressions."""
+    for encode in (more_than_half, _compare_with_few, encode_threshold):
+        if (comparison := encode(e, expr, env)) is not None:
+            return comparison
+    return None
+
+
+def _compare_with_few(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     left = expr.args[0]
     right = expr.args[1]
     op = expr.op
     if isinstance(right, core.Op) and right.op == "set.size":
         left, right, op = right, left, _TURNED[op]
     if not (isinstance(left, core.Op) and left.op == "set.size"):
+        return None
+    if not e.finite and any(isinstance(part, core.Op) and part.op == "set.size" for part in expressions(right)):
         return None
     bound = e.value(right, env)
     if not isinstance(bound, int) or bound > MOST or (e.finite and not isinstance(left.args[0].type, ty.Set)):
@@ -144,8 +153,10 @@ def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
         if whole.of.name in e.u.counted:
             return order.size(order.with_positions(e.u, whole.of), whole.of)
         if not e.finite:
-            # The solver does not learn how this number relates to the elements, which can only lose a proof.
+            # Unless sets of the sort are counted, the solver does not learn how this number relates to the elements.
             return order.some_size(e.u, whole.of)
+    if not e.finite and (sort := find_sort(whole)):
+        return encode_size(e, whole, sort, env)
     items = e.value(expr.args[0], env)
     total = 0
     for x in e.elements(expr.args[0], env, "the size of a set"):

@@ -1,0 +1,132 @@
+"""Protocols that count are proved for any size, and their variants with a wrong threshold are not."""
+
+import pytest
+
+from pyspec import run
+
+pytestmark = pytest.mark.solver
+
+READ_WRITE = """const R: int = 2
+const W: int = 2
+assume overlap: R + W > len(Store)
+sort Store
+var written, asked: set[Store] = {}
+var seen, done: bool = false
+action write(s: Store): written += {s}
+action finish:
+    when len(written) >= W
+    done = true
+action read(s: Store):
+    when done
+    asked += {s}
+    if s in written: seen = true
+invariant fresh: done and R <= len(asked) implies seen
+lemma stored: done implies len(written) >= W
+lemma waits: asked != {} implies done
+lemma missed: done and not seen implies len(written - asked) >= W
+model ci: Store = 3
+"""
+ECHO = """const F: int = 1
+assume size: len(Node) > 3 * F
+init where len(byzantine(Node)) <= F
+sort Value
+message Echo(v: Value) from Node
+byzantine role Node:
+    echoed, taken: Value? = none
+    action echo(v: Value):
+        when echoed == none
+        echoed = v
+        send Echo(v)
+    action take(v: Value):
+        when len({m.from for m in network.Echo where m.v == v}) >= len(Node) - F
+        taken = v
+def backers(v: Value): {n in Node where n in byzantine(Node) or n.echoed == v}
+def honest(v: Value): count(n in correct(Node) where n.echoed == v)
+invariant agreed: all a, b in correct(Node): a.taken != none and b.taken != none implies a.taken == b.taken
+invariant valid: all a in correct(Node), v in Value: a.taken == v implies honest(v) > F
+lemma sent: all m in network.Echo: m.from in backers(m.v)
+lemma backed: all a in correct(Node), v in Value: a.taken == v implies len(backers(v)) >= len(Node) - F
+model ci: Node = 4, Value = 2, byzantine = 1
+"""
+BARRIER = """sort Worker
+var arrived: set[Worker] = {}
+var tally: int = 0
+action arrive(w: Worker):
+    when w not in arrived
+    arrived += {w}
+    tally += 1
+action leave(w in arrived):
+    arrived -= {w}
+    tally -= 1
+invariant all_there: tally == len(Worker) implies arrived == Worker
+lemma counted: tally == len(arrived)
+model ci: Worker = 2
+"""
+SEMAPHORE = """const K: int = 2
+assume some: K >= 0
+var free: int = K
+role Task:
+    holds: bool = false
+    action take:
+        when free > 0 and not holds
+        free -= 1
+        holds = true
+    action give:
+        when holds
+        free += 1
+        holds = false
+invariant few: count(t in Task where t.holds) <= K
+lemma kept: free >= 0 and free + count(t in Task where t.holds) == K
+model ci: Task = 3
+"""
+LEDGER = """var minted: int = 0
+role Account:
+    balance: int = 0
+    action mint:
+        when minted < 3
+        minted += 1
+        balance += 1
+    action pay(other: Account):
+        when balance > 0
+        balance -= 1
+        other.balance += 1
+invariant conserved: sum(a.balance for a in Account) == minted
+invariant bounded: all a in Account: 0 <= a.balance and a.balance <= minted
+model ci: Account = 2
+"""
+FAST = """sort Node
+var first, second, slow: set[Node] = {}
+action join(n: Node):
+    either: first += {n}
+    or: second += {n}
+    or: slow += {n}
+def is_fast(s: set[Node]): 4 * len(s) >= 3 * len(Node)
+invariant meet: is_fast(first) and is_fast(second) and majority(slow) implies first & second & slow != {}
+model ci: Node = 3
+"""
+CASES = {
+    "read_write": (READ_WRITE, "R <= len(asked)", "R - 1 <= len(asked)"),
+    "echo": (ECHO, ">= len(Node) - F", ">= len(Node) - F - 1"),
+    "barrier": (BARRIER, "when w not in arrived", "when tally < 5"),
+    "semaphore": (SEMAPHORE, "t.holds) <= K", "t.holds) < K"),
+    "ledger": (LEDGER, "other.balance += 1", "other.balance = 1"),
+    "fast": (FAST, "4 * len(s) >= 3", "3 * len(s) >= 2"),
+}
+
+
+def prove(folder, text):
+    (folder / "p.pspec").write_text(f"protocol p\n{text}")
+    return run.prove(folder / "p.pspec", search=False, threads=1, max_seconds=40)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_it_is_proved(tmp_path, name):
+    result = prove(tmp_path, CASES[name][0])
+    assert result.exit_code == 0, result.text
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
+    text, right, wrong = CASES[name]
+    result = prove(tmp_path, text.replace(right, wrong))
+    assert result.exit_code == 1, result.text
