@@ -233,7 +233,8 @@ class _Proof:
         if self.options.first_only or not self.ctis:
             return bool(self.ctis)
         # Whether evaluation succeeds is not worth a long wait before the first lemma is written.
-        left = (item.result for item in self.items if item.open and item.result.prop not in self.ctis)
+        unsettled = (item.result for item in self.items if item.open or item.result.kind == "follows")
+        left = (result for result in unsettled if result.prop not in self.ctis)
         return self.lacks_lemmas and all((one.prop, one.status) == (EVALUATION, "unknown") for one in left)
 
     @property

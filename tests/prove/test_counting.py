@@ -125,7 +125,7 @@ def test_it_is_proved(tmp_path, name):
     assert result.exit_code == 0, result.text
 
 
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name == "echo")) for name in CASES])
 def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
     text, right, wrong = CASES[name]
     result = prove(tmp_path, text.replace(right, wrong))
