@@ -1,6 +1,6 @@
 """States that a defined quorum system intersects, as a law of a specification without variables.
 
-The encoding cannot count the elements of a set. So a definition by size, such as `len(s) >= 2 * F + 1`, gets a law
+A definition by size, such as `len(s) >= 2 * F + 1`, gets a law
 about numbers: any two sizes that it allows add up to more than the size of the sort. Two such sets share an element.
 """
 

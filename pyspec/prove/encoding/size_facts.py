@@ -37,15 +37,15 @@ class SetSizes:
             is_whole = implies(size(p) >= total, neg(self._has_element([], [p])))
             return conj((size(p) >= 0, size(p) <= total, is_whole, same(size(p) > 0, self._has_element([p], []))))
 
-        def has_ends() -> Truth:
-            return conj(self._u.quantify("exists", self._sets, lambda p, n=n: size(p) == n) for n in (0, total))
+        def has_size(count: Term) -> Truth:
+            return self._u.quantify("exists", self._sets, lambda p: size(p) == count)
 
         def is_majority(p: SetVal) -> Truth:
             system = self._u.load(ty.Set(self._sets), f"majority of {self._sort.name}")
             return same(system.contains(p), 2 * size(p) > total)
 
         self._assume("bounds", 1, is_bounded)
-        self._assume("ends", 0, has_ends)
+        self._assume("ends", 0, lambda: conj(map(has_size, (0, total))))
         self._assume("majority", 1, is_majority)
         self._assume("excess", 2, lambda p, q: self._overlap([p], [q]))
         self._assume("overlap", 2, lambda p, q: self._overlap([p, q], []))
