@@ -110,3 +110,8 @@ def test_a_guard_filters_votes_or_the_error_says_why_not(tmp_path: Path, guards:
         assert result.ok, result.text
     else:
         assert obstacle in result.reports[0]["errors"][0]["hint"]
+
+
+def test_a_handler_without_a_guard_on_each_vote_is_named(tmp_path: Path) -> None:
+    text = PROOFS.replace("19", "3").replace("GUARDS", "when done or all s in shares: s.slot == slot")
+    assert "`Proof` (line 8) is read without a guard on each vote" in check(tmp_path, text).text

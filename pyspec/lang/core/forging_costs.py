@@ -10,7 +10,7 @@ from pyspec.base.source import Span
 StepsReason = Literal[
     "queue", "absence", "truth", "falsity", "enabled", "history", "failure", "fairness", "delay", "named"
 ]
-UnfilteredReason = Literal["failure", "late", "dependent"]
+UnfilteredReason = Literal["failure", "late", "dependent", "unguarded"]
 
 
 @dataclass(frozen=True)

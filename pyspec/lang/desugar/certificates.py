@@ -108,6 +108,9 @@ class CertificateRestrictor:
             # The guards may read all parameters, so only the domain of the last can use them.
             last = node.params[-1]
             restricted = replace(last, domain=self._restrict(last.name, last.domain, node.body))
+            forged = _find_forged(last.domain)
+            if forged and restricted == last and any(find_subsets(gen.domain) for gen in forged.gens):
+                self._note(forged, "unguarded", forged.span)
             return replace(node, params=(*node.params[:-1], restricted))
         if isinstance(node, c.Quant) and node.kind == "exists":
             return replace(node, domain=self._restrict(node.var, node.domain, (c.When(node.body),)))

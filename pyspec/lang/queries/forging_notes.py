@@ -35,6 +35,7 @@ _STEPS: dict[StepsReason, tuple[str, str]] = {
 _CERTIFICATES = {
     "failure": ("may fail", "test within the `all` that it has a value, or move it to a later guard"),
     "late": ("comes before the guard on the votes", "move that guard to the start"),
+    "unguarded": ("is read without a guard on each vote", "begin with `when all m in VOTES: CONDITION`"),
     "dependent": ("reads more than one vote", "compare each vote only with the message's unsigned fields"),
 }
 
@@ -66,7 +67,7 @@ def explain_unfiltered(spec: c.Spec, certificate: UnfilteredCertificate) -> tupl
     """Why a guard does not filter the votes of a forged certificate, and the rewrite."""
     effect, rewrite = _CERTIFICATES[certificate.reason]
     obstacle = _quote(spec, certificate.span)
-    return f"a guard does not filter the votes in a forged {certificate.message}, since {obstacle} {effect}", rewrite
+    return f"the votes in a forged {certificate.message} are not filtered, since {obstacle} {effect}", rewrite
 
 
 def _explain_steps(spec: c.Spec, cause: ForgingCause) -> tuple[str, str]:

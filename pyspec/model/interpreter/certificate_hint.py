@@ -15,7 +15,7 @@ from pyspec.model.data.operators import MAX_SUBSETS_OF
 def advise_on_certificate(spec: core.Spec, span: Span) -> str | None:
     """The hint for too many subsets at a place; None unless they are the values of a field of a forged message."""
     for certificate in spec.unfiltered:
-        if certificate.read == span:
+        if certificate.read == span and certificate.reason != "unguarded":
             return "; ".join(explain_unfiltered(spec, certificate))
     for owner in (*spec.actions, *spec.functions, *spec.properties):
         for node in descendants(owner):
