@@ -58,6 +58,7 @@ SWEEPS = {
     "forged_messages": Sweep(range(6), 50),  # 0.48
     "whole_language": Sweep(range(6), 300),  # 0.9
     "whole_language_native": Sweep(range(5, 6), 24),  # 2
+    "guards": Sweep(range(2), 100),  # 0.5
     "tla_expressions": Sweep(range(8), 400),  # 0.15
     "mutated_text": Sweep(range(100), 1500),  # 0.028
     "imports": Sweep(range(60), 1000),  # 0.008

@@ -67,7 +67,8 @@ class FeatureProtocol(RandomProtocol):
     # -------------------------------------------------------------------------------------------- declarations
 
     def _choose_networks(self, byzantine: bool) -> dict[str, str]:
-        return {"A": "set" if "signatures" in self.features else self.rng.choice(NETWORKS)}
+        is_plain = "signatures" in self.features or "failures" in self.features
+        return {"A": "set" if is_plain else self.rng.choice(NETWORKS)}
 
     def _head(self) -> list[str]:
         rng = self.rng
@@ -108,6 +109,10 @@ class FeatureProtocol(RandomProtocol):
             body = [(["let k = 0"], lambda run: [run]), *guards, self._effect()]
             self._declare("timeout_t", "on timeout t", body)
             self.p.timer.handler = [meaning for _, meaning in body]
+        if self._uses("failures", 0.6):  # in one action only, since any failure that is found excuses the others
+            probe = self._skipping_guard()
+            self._declare("probe", "action probe(k: 0..1)", [probe])
+            self.p.actions.append(Action("probe", None, [probe[1]]))
         if self.p.certificate:
             self._add_certificates()
         super()._fair_together()
@@ -154,8 +159,6 @@ class FeatureProtocol(RandomProtocol):
             low = self.rng.choice([-self.width, 1 - self.width, 0])
             high = self.rng.choice([0, self.width - 1, self.width])
             return [f"when wide in {low}..{high}"], lambda run: [run] * (low <= run.state.wide[run.node] <= high)
-        if self._uses("failures", 0.5):
-            return self._skipping_guard()
         return super()._guard()
 
     def _compare(self, subject: str) -> tuple[str, Callable[[int], bool]]:
@@ -186,7 +189,7 @@ class FeatureProtocol(RandomProtocol):
         if self.rng.random() < 0.5:
             guard, passes = self._compare("x")
             before.append(([f"when {guard}"], lambda run: [run] * passes(_read_x(run))))
-            if self.rng.random() < 0.5:
+            if self.rng.random() < 0.7:
                 before.append(super()._effect())
         awaited, has_come, _ = self._condition(True)
         partial, is_true = self._partial("x", is_guarded=not before)
