@@ -142,7 +142,7 @@ def lower_constants(
             continue
         before = {var.name: cardinality(var.type) for var in instance.spec.vars}
         is_smaller = all(cardinality(var.type) <= before.get(var.name, 0) for var in smaller.spec.vars)
-        if is_smaller and keeps_attack(spec, instance, smaller, settings):
+        if is_smaller and keeps_attack(spec, instance, smaller, settings, name):
             lowered[name] = value
         if len(lowered) == MAX_SETTINGS:
             break

@@ -30,8 +30,14 @@ def count_least_nodes(instance: Instance, sort: str) -> int:
     return 3 * sum(traitors.get(role.name, 0) for role in instance.spec.roles if role.sort == sort) + 1
 
 
-def keeps_attack(spec: core.Spec, instance: Instance, smaller: Instance, settings: Mapping[str, Override]) -> bool:
-    """Whether a smaller model still has Byzantine nodes, few enough of them, and no goal known to be out of reach."""
+def keeps_attack(
+    spec: core.Spec, instance: Instance, smaller: Instance, settings: Mapping[str, Override], lowered: str
+) -> bool:
+    """Whether a smaller model still has Byzantine nodes, few enough of them, and its goals.
+
+    Fewer nodes still form quorums, so a `lowered` sort passes unless a goal is shown to be lost. Fewer rounds are
+    often too few, so for a constant each goal must be reached.
+    """
     from pyspec.check import search
 
     attacked = [role for role, count in count_traitors(instance).items() if count]
@@ -48,4 +54,7 @@ def keeps_attack(spec: core.Spec, instance: Instance, smaller: Instance, setting
         return True
     for_goals = instantiate(narrow_forging(spec, instance.model, goals), instance.model.name, settings, instance.flaws)
     result = search.check(for_goals, only=goals, max_states=GOAL_STATES, max_seconds=GOAL_SECONDS)
-    return all(prop.verdict != "violated" for prop in result.properties)
+    verdicts = {prop.verdict for prop in result.properties}
+    if lowered in spec.sorts:
+        return "violated" not in verdicts
+    return verdicts == {"holds"}
