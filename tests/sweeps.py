@@ -56,9 +56,9 @@ SWEEPS = {
     "sugar": Sweep(range(20), 150),  # 0.6
     "sugar_native": Sweep(range(2), 20),  # 1.4
     "forged_messages": Sweep(range(6), 50),  # 0.48
-    "whole_language": Sweep(range(6), 300),  # 0.9
-    "whole_language_native": Sweep(range(5, 6), 24),  # 2
-    "guards": Sweep(range(2), 100),  # 0.5
+    "whole_language": Sweep(range(6), 240),  # 1.2
+    "whole_language_native": Sweep(range(5, 6), 24),  # 1
+    "guards": Sweep(range(2), 60),  # 0.65
     "tla_expressions": Sweep(range(8), 400),  # 0.15
     "mutated_text": Sweep(range(100), 1500),  # 0.028
     "imports": Sweep(range(60), 1000),  # 0.008

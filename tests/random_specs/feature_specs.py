@@ -24,6 +24,7 @@ FEATURES = ("timers", "signatures", "failures", "procedures", "pauses", "wide")
 RELATIONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, "!=": operator.ne, "==": operator.eq}
 #: Around the sizes at which an engine stores or enumerates a range in another way.
 WIDTHS = (127, 300, 70_000, 2**31, 2**40)
+_CITING = "lemma citing from claim0: true"
 Predicate = tuple[str, Callable[[State], bool]]
 
 
@@ -59,10 +60,16 @@ class FeatureProtocol(RandomProtocol):
 
     def text(self) -> str:
         lines = [f"{kind} {name}: {text}" for name, (kind, (text, _)) in self.claims.items()]
-        lines.append("lemma citing from claim0: true")
+        lines.append(_CITING)
         for name, story in self.scenarios.items():
             lines += [f"scenario {name}:", *(f"    {text}" for text, _ in story)]
         return super().text() + "\n".join([*lines, ""])
+
+    def text_with_one_claim(self) -> str:
+        """The text without the other claims and the scenarios, any of which may have messages forged by steps."""
+        kind, (formula, _) = self.claims["claim0"]
+        model = super().text().partition("model ci:")[2]
+        return "\n".join([*self.lines, f"{kind} claim0: {formula}", _CITING, f"model ci:{model}"])
 
     # -------------------------------------------------------------------------------------------- declarations
 

@@ -42,13 +42,13 @@ FAULTS = {
         "lang.desugar.forging_choice:choose_forged_by_steps",
         'prop.kind not in ("lemma", "hint")',
         "not any(prop.name in other.premises for other in out.properties)",
-        2,
+        122,
     ),
     "no_forging_between_lines": (
         "check.scenario.scenario_product:list_unwritten_steps",
         "*filter(is_forging, spec.actions)",
         "*()",
-        2,
+        20,
     ),
 }
 

@@ -39,6 +39,8 @@ def generate(seed: int) -> tuple[FeatureProtocol, Semantics]:
 def compare_claims(made: FeatureProtocol, whole: Semantics, spec: core.Spec, check=search.check) -> None:
     """Each claim is searched alone, so that no other has its messages forged by steps."""
     for name, (kind, (_, formula)) in {**made.claims, "citing": ("lemma", ("true", lambda state: True))}.items():
+        if all(prop.name != name for prop in spec.properties):
+            continue
         values = whole.evaluate_everywhere(formula)
         is_goal = kind == "reachable"
         # A search may end at the first state that decides the claim, or at the first error.
@@ -56,6 +58,7 @@ def compare(seed: int) -> None:
     made, whole = generate(seed)
     spec = load_text(made.text())
     compare_claims(made, whole, spec)
+    compare_claims(made, whole, load_text(made.text_with_one_claim()))
     if whole.fails:
         return
     for scenario in spec.scenarios:
