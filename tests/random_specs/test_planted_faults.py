@@ -22,7 +22,7 @@ FAULTS = {
         "lang.typing.forgeries:_Forger._list_sent",
         "_list_carriers(signed, self._names)",
         "[signed]",
-        7,
+        31,
     ),
     "filter_after_effect": (
         "lang.desugar.certificates:CertificateRestrictor._list_guards",
