@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import core, load
+from pyspec.model.instances.instance import instantiate
 from pyspec.prove import engine
 from pyspec.prove.capacities import discharge_capacities
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.realtime import confirm_proof
-from pyspec.prove.suggest import Suggestions
+from pyspec.prove.suggest import GRACE, Explore, Suggestions
 
 
 def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
@@ -40,6 +44,33 @@ def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engi
     reason = f"still unproved with the lemmas as printed: {unproved}"
     kept = tuple(one for one in lemmas if one.name not in unproved_names)
     return replace(found, status="partial" if kept else "nothing", lemmas=kept, proof=proof, reason=reason)
+
+
+def drop_doubtful(source: Source, spec: core.Spec, found: Suggestions, explore: Explore, seconds: float) -> Suggestions:
+    """Keeps those lemmas of a failed search that are proved for any size, or hold in all states of all models."""
+    pasted = _load_with_lemmas(source, spec, found.lemmas)
+    if found.status == "inductive" or not found.lemmas or pasted is None:
+        return found
+    until = cpu_time() + seconds
+    names = {lemma.name for lemma in found.lemmas}
+    claims = tuple(prop for prop in pasted.properties if prop.name in names or prop.kind == "assume")
+    alone = replace(pasted, properties=claims, refines=())
+    limits = engine.Options(seconds=1.0, cti_seconds=0.0, max_seconds=seconds / 3, threads=1)
+    proofs = engine.prove(alone, (), limits).properties
+    certain = {prop.name for prop in proofs if prop.fate == "proved"}
+    with suppress(OutOfTime, SpecError), cpu_limit(until + GRACE):
+        certain |= _check_in_models(alone, names - certain, explore, until)
+    kept = tuple(lemma for lemma in found.lemmas if lemma.name in certain)
+    return replace(found, lemmas=kept, status="partial" if kept else "nothing")
+
+
+def _check_in_models(spec: core.Spec, names: set[str], explore: Explore, until: float) -> set[str]:
+    """Those of the named properties that hold in a complete search of each model."""
+    for model in spec.models or (None,):
+        if names:
+            result = explore(instantiate(spec, model), until - cpu_time())
+            names = names & {prop.name for prop in result.properties if prop.verdict == "holds"}
+    return names
 
 
 def _load_with_lemmas(source: Source, spec: core.Spec, lemmas: Iterable[core.Property]) -> core.Spec | None:

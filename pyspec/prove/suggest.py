@@ -110,11 +110,18 @@ def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, t
     else:
         shares = [0.5 if len(plan) > 1 else 1.0, 1.0, 1.0]
         found = _in_turn(spec, explore, options, report, list(zip(plan, shares)))
-    if found.status != "inductive" and not found.left:
-        until = cpu_time() + min(LAST_SECONDS, LAST_SHARE * options.seconds)
+    return replace(add_counterexample(spec, found, options.seconds), seconds=cpu_time() - began)
+
+
+def add_counterexample(spec: core.Spec, found: Suggestions, budget: float) -> Suggestions:
+    """Gives a failed search a counterexample to induction with its lemmas, if a share of the budget finds one."""
+    names = {prop.name for prop in (*spec.properties, *found.lemmas)}
+    if found.status != "inductive" and not any(cti.target.prop in names for cti in found.left):
+        found = replace(found, left=())
+        until = cpu_time() + min(LAST_SECONDS, LAST_SHARE * budget)
         with suppress(OutOfTime), cpu_limit(until + GRACE):
-            found = replace(found, left=_counterexample(spec, found.lemmas, until))
-    return replace(found, seconds=cpu_time() - began)
+            found = replace(found, left=_counterexample(without_crashes(spec), found.lemmas, until))
+    return found
 
 
 def _silent(line: str) -> None:
@@ -474,7 +481,8 @@ class _Search:
         )
         self.proof = engine.prove(whole, (), limits)
         open_ = [prop for prop in self.proof.properties if prop.fate != "proved"]
-        return [prop.name for prop in open_ if prop.kind != "step" or prop.fate != "unsupported"]
+        added = {prop.name for prop in given}
+        return [prop.name for prop in open_ if prop.fate != "unsupported" or prop.name in added]
 
 
 __all__ = ["Options", "Suggestions", "suggest"]

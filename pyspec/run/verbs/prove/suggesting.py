@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
@@ -41,7 +42,7 @@ SUGGESTED_FOR = ("invariant", "lemma", "step", "initially")
 #: The message for each status of the search.
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
-    "partial": "partial: these lemmas hold in the explored states and help, but do not make the invariants inductive",
+    "partial": "partial: these lemmas hold in the models and help, but do not make the invariants inductive",
     "nothing": "nothing: no candidate lemma has passed the checks so far",
     "false": "false: there is a counterexample, so no lemma can help",
 }
@@ -49,13 +50,10 @@ ENDS = {
 
 def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> SuggestionReport:
     """Searches for lemmas and returns the report."""
-    from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
-    from pyspec.prove.engine import Options as ProofOptions
     from pyspec.prove.lemmas.samples import has_many_starts
     from pyspec.prove.lemmas.spell import lemma_line
-    from pyspec.prove.pasted import confirmed
-    from pyspec.prove.suggest import Options, suggest
+    from pyspec.prove.suggest import Suggestions
     from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
     began = cpu_time()
@@ -76,14 +74,25 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
         "skipped": [],
     }
     searchable = not has_many_starts(spec)
-    if searchable and (violation := _find_violation(spec, asked, max_seconds)) is not None:
+    try:
+        unencoded = _list_unencoded(spec)
+    except SpecError:
+        if searchable and (violation := _find_violation(spec, asked, FIRST_SECONDS)) is not None:
+            return _of_violation(report, spec, violation, cpu_time() - began)
+        raise
+    reasons = [f"{name} has no encoding: {why}" for name, why in unencoded.items()]
+    for reason in reasons:
+        on_progress(reason)
+    goals = {prop.name for prop in spec.properties if prop.kind in SUGGESTED_FOR}
+    hopeless = bool(goals) and goals <= unencoded.keys()
+    seconds = FIRST_SECONDS if hopeless else SEARCH_SHARE * max_seconds
+    if searchable and (violation := _find_violation(spec, asked, seconds)) is not None:
         return _of_violation(report, spec, violation, cpu_time() - began)
-    proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
-    left = max(1.0, max_seconds - (cpu_time() - began))
-    found = suggest(spec, _explore, Options(left, proof), on_progress)
-    left = max(max_seconds - (cpu_time() - began), CONFIRM_SHARE * max_seconds + 1)
-    found = confirmed(read(path), spec, found, replace(proof, max_seconds=left))
-    if searchable and found.status != "inductive":
+    found = Suggestions("nothing", (), None, (), 0, 0.0)
+    if not hopeless:
+        found = _search(path, spec, asked, began + max_seconds, on_progress)
+    found = replace(found, reason="; ".join(filter(None, (found.reason, *reasons))))
+    if searchable and not hopeless and found.status != "inductive":
         until = min(max(began + max_seconds, cpu_time() + SEARCH_SHARE * max_seconds), cpu_time() + LAST_SECONDS)
         if (violation := search_small_sizes(spec, asked.flaws, until)) is not None:
             return _of_violation(report, spec, violation, cpu_time() - began)
@@ -104,15 +113,51 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     return with_scope(report | {"axioms": list(scope.assumed)}, scope)
 
 
-def _find_violation(spec: core.Spec, asked: Asked, max_seconds: float) -> Violation | None:
+def _list_unencoded(spec: core.Spec) -> dict[str, str]:
+    """The properties that the prover cannot encode, with the reasons. Raises SpecError if it cannot encode the rest."""
+    from pyspec.prove.conditions.faults import without_crashes
+    from pyspec.prove.conditions.obligations import Obligations
+
+    claims = tuple(prop for prop in spec.properties if prop.kind not in ("refines", "law"))
+    problem = Obligations(without_crashes(replace(spec, properties=claims)))
+    reasons = problem.leave_out_unsupported()
+    if problem.parts:
+        problem.start()
+    for action in problem.spec.actions:
+        list(problem.runs(action))
+    return {name: diagnostic.message for name, diagnostic in reasons.items()}
+
+
+def _search(path: str, spec: core.Spec, asked: Asked, until: float, on_progress: Callable[[str], None]) -> Suggestions:
+    """Searches for lemmas, and checks them as they will be printed."""
+    from pyspec.lang.modules.link import read
+    from pyspec.prove.conditions.limits import cpu_time
+    from pyspec.prove.engine import Options as ProofOptions
+    from pyspec.prove.pasted import confirmed, drop_doubtful
+    from pyspec.prove.suggest import Options, add_counterexample, suggest
+
+    source = read(path)
+    proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
+    budget = max(1.0, until - cpu_time())
+    found = suggest(spec, _explore, Options(budget, proof), on_progress)
+    until = max(until, cpu_time() + CONFIRM_SHARE * budget + 1)
+    checked = confirmed(source, spec, found, replace(proof, max_seconds=until - cpu_time()))
+    seconds = min(EXPLORE_SECONDS, max(FIRST_SECONDS, until - cpu_time()))
+    checked = drop_doubtful(source, spec, checked, _explore, seconds)
+    if checked.lemmas == found.lemmas:
+        return checked
+    return add_counterexample(spec, checked, budget)
+
+
+def _find_violation(spec: core.Spec, asked: Asked, seconds: float) -> Violation | None:
     """Searches the model, and then briefly other small sizes."""
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.run.verbs.prove.small_sizes import Violation, search_small_sizes
 
-    searched = search_model(spec, asked, SEARCH_SHARE * max_seconds)
+    searched = search_model(spec, asked, seconds)
     if searched is not None and violated(searched):
         return Violation(searched, f"model {searched.model}")
-    return search_small_sizes(spec, asked.flaws, cpu_time() + min(FIRST_SECONDS, SEARCH_SHARE * max_seconds))
+    return search_small_sizes(spec, asked.flaws, cpu_time() + min(FIRST_SECONDS, seconds))
 
 
 def _of_violation(report: SuggestionReport, spec: core.Spec, violation: Violation, seconds: float) -> SuggestionReport:
