@@ -8,7 +8,7 @@ from dataclasses import replace
 from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver
 from pyspec.check.beyond import ended_at_violation
-from pyspec.check.claims import BUDGETS, EVALUATION, NOT_CLAIMS
+from pyspec.check.claims import BUDGETS, EVALUATION, NOT_CLAIMS, claims_of
 from pyspec.check.options import SearchOptions
 from pyspec.check.realtime.cells import read_variable
 from pyspec.check.realtime.covers import build_coarse_cover, build_fine_cover, build_punctual
@@ -36,13 +36,14 @@ def confirm_search(searched: SearchedInstance, options: SearchOptions, engines: 
     if not is_timed(instance.spec) or result.guided or result.bitstate:
         return result
     reads = TimeReads(instance.spec)
-    held = {prop.name for prop in result.properties if prop.verdict == "holds" and prop.kind != "law"}
-    claims = [prop for prop in instance.spec.properties if prop.name in held and prop.kind not in NOT_CLAIMS]
+    universal = _list_true_of_all_runs(result)
+    reached = _list_reached(result)
+    claims = [claim for claim in claims_of(instance.spec) if claim.name in universal | reached]
     skipped = list(dict.fromkeys((*result.untimely, *reads.list_tick_bound(claims))))
     claims = [claim for claim in claims if not reads.is_about_ticks(claim)]
     searcher = _CoverSearcher(searched, options, engines)
-    doubts = searcher.confirm_always([claim for claim in claims if claim.kind != "reachable"])
-    doubts |= searcher.confirm_goals([claim for claim in claims if claim.kind == "reachable"])
+    doubts = searcher.confirm_always([claim for claim in claims if claim.name in universal])
+    doubts |= searcher.confirm_goals([claim for claim in claims if claim.name in reached])
     properties = tuple(
         replace(prop, verdict="unknown", evidence=doubts[prop.name], trace=None) if prop.name in doubts else prop
         for prop in result.properties
@@ -51,9 +52,25 @@ def confirm_search(searched: SearchedInstance, options: SearchOptions, engines: 
         skipped.append(SkippedClaim(f"{EVALUATION} in continuous time", doubts[EVALUATION]))
     verdict = result.verdict
     if doubts or not all(omission.excused for omission in skipped):
-        verdict = overall([verdict, "unknown"], failed=False, stopped=False)
+        verdict = overall(
+            [*(prop.verdict for prop in properties), "unknown"], bool(result.error), bool(result.stopped_by)
+        )
     notes = tuple(dict.fromkeys((*result.notes, *searcher.notes, *_doubt_counterexample(searched))))
     return replace(result, verdict=verdict, properties=properties, notes=notes, untimely=tuple(skipped))
+
+
+def _list_true_of_all_runs(result: CheckResult) -> set[str]:
+    """The claims that hold, and the goals that are out of reach."""
+    claims = (prop for prop in result.properties if prop.kind != "law")
+    return {prop.name for prop in claims if prop.verdict == ("violated" if prop.kind == "reachable" else "holds")}
+
+
+def _has_seen_all(result: CheckResult) -> bool:
+    return not (result.error or result.stopped_by or result.partial or ended_at_violation(result))
+
+
+def _list_reached(result: CheckResult) -> set[str]:
+    return {prop.name for prop in result.properties if (prop.kind, prop.verdict) == ("reachable", "holds")}
 
 
 def _doubt_counterexample(searched: SearchedInstance) -> Iterator[str]:
@@ -118,11 +135,11 @@ class _CoverSearcher:
         if not gaps.loses_runs:
             return {}
         names = [claim.name for claim in claims]
-        if self._first.verdict == "holds" and not self._first.partial:
+        if _has_seen_all(self._first):
             names.append(EVALUATION)
         for build in list_covers(self._instance, claims):
             names = self._search(build, names)
-        return dict.fromkeys(names, self._explain("true on ticks, but may fail in continuous time", gaps))
+        return dict.fromkeys(names, self._explain("decided on ticks, but not in continuous time", gaps))
 
     def confirm_goals(self, goals: Sequence[core.Property]) -> dict[str, str]:
         """Decides claims that some run exists."""
@@ -147,8 +164,8 @@ class _CoverSearcher:
         result = driver.search(variant, options, self._engines).result
         self._options = self._options.deduct(result.seconds)
         self._stopped_by = result.stopped_by
-        held = {prop.name for prop in result.properties if prop.verdict == "holds"}
-        if not (result.error or result.stopped_by or result.partial or ended_at_violation(result)):
+        held = _list_reached(result) if build is build_punctual else _list_true_of_all_runs(result)
+        if _has_seen_all(result):
             held.add(EVALUATION)
         if held.issuperset(names) and build is not build_punctual:
             self.notes.append(f"a search of {result.distinct:,} states covered the runs between ticks")

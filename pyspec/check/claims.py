@@ -298,7 +298,11 @@ def list_untried_values(instance: Instance, searched: Container[str] | None = No
         (spec.vars, spec.init_where, spec.actions, properties, instance.limits), functions
     )
     tried: list[tuple[Span, ty.Type | None]] = [(span, of) for span, of in instance.truncated if of is None]
-    tried += [(node.span, node.of) for node in nodes if isinstance(node, core.Domain)]
+    for node in nodes:
+        if isinstance(node, core.Domain):
+            tried.append((node.span, node.of))
+        elif isinstance(node, core.Expr) and isinstance(node.type, ty.Map):  # a comprehension may have been folded
+            tried.append((node.span, node.type.key))
     tried += [(prop.span, of) for prop in properties for _, of in prop.params]
     for line, kind in dict.fromkeys(
         (key[0].line, instance.truncated[key]) for key in tried if key in instance.truncated

@@ -59,6 +59,36 @@ def test_a_repeated_timer_keeps_what_its_clock_gained(write, claim):
     assert check(write(TAKEOVER.format(grant=3, probe=3, rates="1..2", claim=claim))).exit_code == 0
 
 
+@pytest.mark.parametrize(("grant", "exit_code"), [(7, 3), (3, 0)])
+def test_a_goal_is_out_of_reach_only_if_it_is_so_between_ticks(write, grant, exit_code):
+    text = TAKEOVER.format(grant=grant, probe=3, rates="1..2", claim="reachable hasty: exists k in Keeper: k.early")
+    assert check(write(f"{text.rstrip()}    expect violated hasty\n")).exit_code == exit_code
+
+
+def test_a_scenario_that_only_ticks_cannot_run_is_undecided(write):
+    claim = CLAIMS[-1].replace(" is impossible", "")
+    assert check(write(TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim))).exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("claim", "exit_code"),
+    [
+        ("c.egg.remaining' < c.egg.remaining implies c.tea.remaining' == 0", 3),
+        ("c.egg.remaining' <= c.egg.remaining", 0),
+    ],
+)
+def test_timers_do_not_count_down_in_one_step(write, claim, exit_code):
+    path = write(f"""clocks tick
+role Cook:
+    timer egg: 1 = 1
+    timer tea: 1
+    action pour: set tea
+step claimed: all c in Cook: {claim}
+model ci: Cook = 1
+""")
+    assert (check(path).exit_code, run.prove(path).exit_code) == (exit_code, exit_code)
+
+
 def test_a_view_does_not_hide_the_time_between_ticks(write):
     claim = "invariant safe: all k in Keeper, h in Holder: k.rounds < 4 or h.grant.remaining < 1 * k.rounds - 3"
     view = ", view ({(k.rounds, k.probe) for k in Keeper}, {h.grant for h in Holder})\n"

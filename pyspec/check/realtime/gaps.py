@@ -113,7 +113,7 @@ def _list_readers(spec: core.Spec, claims: Sequence[core.Property], is_unit_rate
     for claim in claims:
         is_liveness = claim.kind in core.LIVENESS
         harmless = Detail.REMAINING if is_unit_rate else Detail.DUE
-        if reads.of_property(claim) > (Detail.RUNNING if is_liveness else harmless):
+        if reads.of_property(claim) > (Detail.RUNNING if is_liveness else harmless) or reads.sees_time_pass(claim):
             yield f"{claim.name} reads a remaining time between two ticks"
     # Rounding can make a timer due that is really set again just before.
     strong = {member.action for fairness in fairness_of(spec) if fairness.strong for member in fairness.members}

@@ -8,7 +8,7 @@ from enum import IntEnum
 from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
-from pyspec.lang.core.walk import children, functions_called
+from pyspec.lang.core.walk import children, descendants_through_calls, functions_called
 from pyspec.lang.desugar.clocks import TIME_GOES_ON, URGENT
 from pyspec.lang.desugar.enabled import TAKEN
 
@@ -44,6 +44,14 @@ class TimeReads:
     def of_property(self, prop: core.Property) -> Detail:
         """The most that a property and the user's assumptions for it read."""
         return self.find_most(list_formulas(prop))[0]
+
+    def sees_time_pass(self, prop: core.Property) -> bool:
+        """Whether a property reads a remaining time after a step, and so can tell which timers counted down in it."""
+        nodes = list(descendants_through_calls(prop.body, self._functions))
+        calls = (node for node in nodes if isinstance(node, core.Call) and node.name.startswith(TAKEN))
+        handed = {id(argument) for call in calls for argument in call.args if _is_next_variable(argument)}
+        later = tuple(node for node in nodes if isinstance(node, core.Prime) and id(node) not in handed)
+        return min(self.of_property(prop), self.find_most(later)[0]) > Detail.RUNNING
 
     def is_about_ticks(self, prop: core.Property) -> bool:
         """Whether a property has no meaning without ticks. A lemma or a mapping may compute with the stored numbers."""

@@ -26,11 +26,15 @@ def check_only_when_settled(cover: core.Spec, is_settled: core.Expr) -> core.Spe
     was_settled = core.Local(BOOL, "settled..0")
 
     def restate(prop: core.Property) -> core.Property:
+        if reads.sees_time_pass(prop):  # a timer counts down just when it is not ready
+            return prop
         if prop.kind in ("invariant", "lemma") and reads.of_property(prop) == Detail.RUNNING:
             stays_true = build_test("implies", prop.body, core.Prime(BOOL, prop.body))
             prop = replace(prop, kind="step", body=stays_true)
         if prop.kind in ("invariant", "lemma", *core.STEP_KINDS):
             return replace(prop, body=build_test("implies", is_settled, prop.body))
+        if prop.kind == "reachable":
+            return replace(prop, body=build_test("and", is_settled, prop.body))
         return prop
 
     def guard_assertion(stmt: core.Stmt) -> Iterator[core.Stmt]:

@@ -24,6 +24,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import DECLARATIONS
 from pyspec.lang.core.calls import cycles
 from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import locals_in
 from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.membership import belongs, included
@@ -271,6 +272,8 @@ class Concretizer:
             return core.StateVar(kind, expr.name, span=expr.span)
         if isinstance(expr, core.Domain):
             self.note_truncation(expr.of, expr.span)
+        if isinstance(expr, core.MapComp) and isinstance(expr.type, ty.Map) and expr.var in locals_in(expr.body):
+            self.note_truncation(expr.type.key, expr.span)
         if isinstance(expr, core.Op) and expr.op in ("set.in", "set.subset") and isinstance(expr.args[1], core.Domain):
             whole = dataclasses.replace(self.node(expr.args[1]), of=self._type_as_written(expr.args[1].of))
             return simplify(dataclasses.replace(expr, args=(self.expr(expr.args[0]), whole)))

@@ -126,8 +126,8 @@ def _list_violated(trace: Trace) -> Iterator[str]:
 
 def _decide(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, search: GoalSearch) -> ScenarioRun:
     run = run_scenario(spec, scenario, claim.flaws, search)
-    is_as_claimed = run.outcome == ("possible" if claim.possible else "impossible")
-    return confirm_run(run, spec, scenario, claim.flaws, search) if is_as_claimed else run
+    is_counterexample = run.outcome == "possible" and not claim.possible
+    return run if is_counterexample else confirm_run(run, spec, scenario, claim.flaws, search)
 
 
 def add_scenarios(report: Report, request: Request, spec: core.Spec, search: GoalSearch) -> Report:
