@@ -81,7 +81,7 @@ def _doubt_counterexample(searched: SearchedInstance) -> Iterator[str]:
 
 def list_covers(instance: Instance, claims: Sequence[core.Property]) -> Iterator[Callable[[core.Spec], core.Spec]]:
     """What builds each cover in which a search can decide these claims, the smallest first."""
-    gaps = find_gaps(instance.spec, claims)
+    gaps = find_gaps(instance.spec, claims, instance.limits)
 
     def build_coarse(spec: core.Spec, early: Sequence[str] = gaps.early) -> core.Spec:
         return assume_ticks_go_on(build_coarse_cover(spec, early))
@@ -131,11 +131,12 @@ class _CoverSearcher:
 
     def confirm_always(self, claims: Sequence[core.Property]) -> dict[str, str]:
         """Decides claims about all runs."""
-        gaps = find_gaps(self._instance.spec, claims)
+        gaps = find_gaps(self._instance.spec, claims, self._instance.limits)
         if not gaps.loses_runs:
             return {}
         names = [claim.name for claim in claims]
-        if _has_seen_all(self._first):
+        went_on = (self._options.keep_going or self._first.beyond) and not (self._first.error or self._first.stopped_by)
+        if went_on or _has_seen_all(self._first):
             names.append(EVALUATION)
         for build in list_covers(self._instance, claims):
             names = self._search(build, names)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from pyspec.base.scope import SkippedClaim
+from pyspec.check.realtime.any_unit import allows_any_unit, build_any_unit
 from pyspec.check.realtime.covers import build_coarse_cover, build_fine_cover
 from pyspec.check.realtime.gaps import find_gaps, is_timed, list_time_assumptions
 from pyspec.check.realtime.reads import TimeReads
@@ -37,15 +38,18 @@ def confirm_proof(
     gaps = find_gaps(timed, claims)
     if gaps.loses_runs and (instance is not None or not is_free_of_scale(spec, claims)):
         cover = build_fine_cover(spec, gaps)[0] if gaps.reader else build_coarse_cover(spec, gaps.early)
-        second = prove(cover)
+        covers = [build_any_unit(spec), cover] if instance is None and allows_any_unit(spec, claims) else [cover]
+        for second in map(prove, covers):
+            if second.verdict in _PASSES:
+                break
         if second.verdict in _PASSES:
             proof = _add_obligations(proof, second)
         else:
             proved = {prop.name for prop in second.properties if prop.fate == "proved"}
             fates = (prop if prop.name in proved else replace(prop, fate="undecided") for prop in proof.properties)
             proof = replace(proof, properties=tuple(fates))
-            advice = "or make them all constants of type int, and prove it for any size"
-            skipped.append(SkippedClaim("the runs between ticks", f"{gaps.explain()}; {advice}"))
+            advice = "prove it for any size" if instance else 'see "Proofs and refinement" in docs/timers.md'
+            skipped.append(SkippedClaim("the runs between ticks", gaps.explain(advice)))
     if not all(omission.excused for omission in skipped):
         proof = replace(proof, verdict="undecided")
     return replace(proof, skipped=(*proof.skipped, *skipped))

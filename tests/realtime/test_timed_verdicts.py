@@ -89,6 +89,31 @@ model ci: Cook = 1
     assert (check(path).exit_code, run.prove(path).exit_code) == (exit_code, exit_code)
 
 
+def test_a_local_called_duration_is_not_the_choice_of_a_range(write):
+    again = """either: set probe to 6..6
+        or:
+            let duration = PROBE - 1
+            set probe to duration
+        if rounds == 4: cancel probe
+        if rounds < 4: pass"""
+    text = TAKEOVER.format(grant=10, probe=6, rates="1..2", claim=CLAIMS[0]).replace("if rounds < 4: set probe", again)
+    text = text.replace("probe: PROBE = PROBE", "probe: PROBE = 4")
+    assert check(write(text)).exit_code == 3
+
+
+def test_an_assertion_is_confirmed_beyond_an_expected_violation(write):
+    claim = "action audit(k: Keeper): assert not k.early\ninvariant idle: all k in Keeper: k.rounds == 0"
+    text = TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim)
+    assert check(write(f"{text.rstrip()}    expect violated idle\n")).exit_code == 3
+
+
+def test_finer_ticks_do_not_change_the_initial_states(write):
+    claim = """var excused: bool in {true, false}
+init where excused == (all h in Holder: h.grant.remaining > GRANT)
+invariant safe: all k in Keeper: excused or not k.early"""
+    assert check(write(TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim))).exit_code == 3
+
+
 def test_a_view_does_not_hide_the_time_between_ticks(write):
     claim = "invariant safe: all k in Keeper, h in Holder: k.rounds < 4 or h.grant.remaining < 1 * k.rounds - 3"
     view = ", view ({(k.rounds, k.probe) for k in Keeper}, {h.grant for h in Holder})\n"
@@ -231,6 +256,7 @@ TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 an
         ("", 2, 3, f"{AHEAD} + 1", 3),
         (f"{TIMES}2 * GRANT <= WAIT", "GRANT", "WAIT", f"{AHEAD} + 1", 0),
         (f"{TIMES}2 * GRANT <= WAIT + 1", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
+        (f"{TIMES}2 * GRANT - WAIT + -1 <= 0", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
         (f"{TIMES}2 * GRANT <= WAIT", "GRANT", "(WAIT - 1)", f"{AHEAD} + 1", 3),
         ("const GRANT: 2..2 = 2\nconst WAIT: 3..4 = 4", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
     ],
@@ -238,6 +264,35 @@ TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 an
 def test_a_proof_does_not_gain_from_rounding(write, constants, grant, wait, lemma, exit_code):
     path = write(RACE.format(constants=constants, rates="1..2", grant=grant, wait=wait, lemma=lemma))
     assert run.prove(path).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("rates", "left", "exit_code"), [("1", 0, 0), ("1", 1, 0), ("1..2", 0, 3)])
+def test_a_proof_with_plain_numbers_may_guard_on_the_time_left(write, rates, left, exit_code):
+    lemma = (
+        f"{AHEAD} + 1" if rates != "1" else "h.grant.remaining > 0 implies h.grant.remaining + 1 <= k.wait.remaining"
+    )
+    use = f"action use(h: Holder, k: Keeper):\n    when h.grant.remaining > {left}\n"
+    use += f"    assert k.wait.remaining > {2 * left}"
+    assert (
+        run.prove(write(RACE.format(constants=use, rates=rates, grant=2, wait=3, lemma=lemma))).exit_code == exit_code
+    )
+
+
+def test_a_limit_that_reads_the_time_left_is_searched_between_ticks(write):
+    path = write("""clocks tick
+role Cook:
+    done: bool = false
+    timer egg: 1 = 1
+    timer tea: 1
+    action pour: set tea
+    action serve:
+        when not egg.running and not tea.running
+        done = true
+invariant busy: all c in Cook: not c.done
+def is_apart(c: Cook): not c.egg.running or c.egg.remaining + c.tea.remaining > 0
+model ci: Cook = 1, limit all c in Cook: is_apart(c)
+""")
+    assert check(path).exit_code == 3
 
 
 def test_a_proof_for_one_model_does_not_gain_from_rounding(write):

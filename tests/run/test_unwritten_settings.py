@@ -45,6 +45,7 @@ invariant typed: {test}
     "declaration",
     [
         "action load(items: Batch): size = len(items)",
+        "action load(n: 0..len(Batch) - 1): size = n",
         "action load: size = max(values({items: len(items) for items in Batch}))",
         "record Parcel(items: Batch)\naction load(parcel: Parcel): size = len(parcel.items)",
         "const SIZES: set[0..20] = {len(items) for items in Batch}\naction load(n in SIZES): size = n",

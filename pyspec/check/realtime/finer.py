@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import fields, is_dataclass, replace
 from typing import Any
 
@@ -19,19 +19,24 @@ from pyspec.model.instances.instance import Instance
 
 
 def allows_finer_ticks(instance: Instance, claims: Sequence[core.Property]) -> bool:
-    """Whether nothing can tell the unit of time. `taken` can, since it has a copy of its action's durations."""
+    """Whether nothing can tell the unit of time."""
     spec = instance.spec
     reads = TimeReads(spec)
-    observers = (*map(list_formulas, claims), instance.limits, instance.view)
-    called = functions_called(observers, {function.name: function for function in spec.functions})
+    observers = (*map(list_formulas, claims), instance.limits, instance.view, spec.init_where)
     detail = max(reads.of_actions()[0], reads.find_most(observers)[0])
-    return detail <= Detail.DUE and not any(name.startswith(TAKEN) for name in called)
+    return detail <= Detail.DUE and not has_taken(spec, observers)
 
 
-def build_finer(spec: core.Spec) -> core.Spec:
-    """The same protocol with FAST ticks for each one, so that FAST divides every duration."""
+def has_taken(spec: core.Spec, formulas: object) -> bool:
+    """Whether some formulas use `taken`, which has a copy of its action's durations."""
+    called = functions_called(formulas, {function.name: function for function in spec.functions})
+    return any(name.startswith(TAKEN) for name in called)
+
+
+def build_finer(spec: core.Spec, factor: core.Expr | None = None) -> core.Spec:
+    """The same protocol with `factor` ticks for each one: by default FAST, which then divides every duration."""
     assert spec.clocks is not None
-    factor = spec.clocks.fast
+    factor = factor or spec.clocks.fast
     timers = {var.name: var for var in spec.vars if var.timing == "timer"}
 
     def stretch_variable(var: core.Var) -> core.Var:
@@ -55,7 +60,8 @@ def build_finer(spec: core.Spec) -> core.Spec:
     return replace(spec, **stretched)
 
 
-def _multiply(value: core.Expr | int, factor: core.Expr) -> core.Expr:
+def multiply(value: core.Expr | int, factor: core.Expr) -> core.Expr:
+    """The product."""
     return core.Op(INT, "mul", (core.Lit(INT, value) if isinstance(value, int) else value, factor))
 
 
@@ -64,7 +70,7 @@ def _stretch_type(kind: ty.Type, factor: core.Expr) -> ty.Type:
         return replace(kind, value=_stretch_type(kind.value, factor))
     assert isinstance(kind, ty.Option)
     assert isinstance(kind.item, ty.Range)
-    return ty.Option(ty.Range(0, _multiply(kind.item.hi, factor)))
+    return ty.Option(ty.Range(0, multiply(kind.item.hi, factor)))
 
 
 def _stretch_value(value: core.Expr, factor: core.Expr) -> core.Expr:
@@ -72,17 +78,23 @@ def _stretch_value(value: core.Expr, factor: core.Expr) -> core.Expr:
         key = core.Local(value_type(value.type.key), core.Binder("key"))
         entry = _stretch_value(core.Op(value_type(value.type.value), "map.at", (value, key)), factor)
         return core.MapComp(ty.Map(value.type.key, entry.type), key.name, entry)
-    longer = core.Op(TIME, "some", (_multiply(read_remaining(value, value.span), factor),))
+    longer = core.Op(TIME, "some", (multiply(read_remaining(value, value.span), factor),))
     return core.IfExpr(TIME, is_running(value, value.span), longer, value)
 
 
 def _stretch_bounds(node: Any, bounds: Sequence[core.Expr], factor: core.Expr) -> Any:
     """Multiplies each copy of a bound on delay, also in types. No other expression has its span."""
-    if isinstance(node, core.Expr) and any(node.span == bound.span for bound in bounds):
-        return _multiply(node, factor)
+    spans = {bound.span for bound in bounds}
+    return replace_nodes(node, lambda part: multiply(part, factor) if part.span in spans else None)
+
+
+def replace_nodes(node: Any, change: Callable[[core.Expr], core.Expr | None]) -> Any:
+    """Like `walk.rewritten`, but for any part of a specification, and also within types."""
+    if isinstance(node, core.Expr) and (changed := change(node)):
+        return changed
     if type(node) is tuple:
-        return tuple(_stretch_bounds(part, bounds, factor) for part in node)
+        return tuple(replace_nodes(part, change) for part in node)
     if not is_dataclass(node) or isinstance(node, type):
         return node
     compared = (field.name for field in fields(node) if field.compare)
-    return replace(node, **{name: _stretch_bounds(getattr(node, name), bounds, factor) for name in compared})
+    return replace(node, **{name: replace_nodes(getattr(node, name), change) for name in compared})

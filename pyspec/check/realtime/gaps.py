@@ -14,6 +14,7 @@ import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from pyspec.check.realtime.reads import Detail, TimeReads
 from pyspec.lang import core
@@ -44,13 +45,13 @@ class TickGaps:
         """Whether a run of ticks may be impossible in continuous time, because a timer passed 0 within a tick."""
         return not self.is_unit_rate and bool(self.late or self.shared or self.reader)
 
-    def explain(self) -> str:
-        """The first reason, and what to do about it."""
+    def explain(self, otherwise: str = "double every duration and delay, and leave a margin between deadlines") -> str:
+        """The first reason, and what to do about it: `otherwise`, unless scaling removes it."""
         if unfit := self.early or self.late:
             advice = f"multiply every duration and delay by {self.factor or 'SLOW * FAST'}"
             return f"{unfit[0]} can become due between two ticks: {advice}"
         cause = self.reader or f"the timers {', '.join(self.shared)} share a drifting clock"
-        return f"{cause}: double every duration and delay, and leave a margin between deadlines"
+        return f"{cause}: {otherwise}"
 
 
 def is_timed(spec: core.Spec) -> bool:
@@ -63,7 +64,7 @@ def _clocks(spec: core.Spec) -> core.Clocks:
     return spec.clocks
 
 
-def find_gaps(spec: core.Spec, claims: Sequence[core.Property]) -> TickGaps:
+def find_gaps(spec: core.Spec, claims: Sequence[core.Property], limits: tuple[core.Expr, ...] = ()) -> TickGaps:
     """The gaps of a timed specification, or of that of an instance, for these of its properties."""
     clocks = _clocks(spec)
     slow = _read_number(clocks.slow)
@@ -75,7 +76,7 @@ def find_gaps(spec: core.Spec, claims: Sequence[core.Property]) -> TickGaps:
         tuple(dict.fromkeys(timer for timer, factor in early if factor != 1)),
         tuple(dict.fromkeys(timer for timer, factor in late if factor != 1)),
         tuple(var.name for group in group_by_clock(spec) for var in group if clocks.slow != clocks.fast),
-        next(_list_readers(spec, claims, fast == 1), ""),
+        next(_list_readers(spec, claims, limits, fast == 1), ""),
         math.lcm(*(factor or 1 for _, factor in early + late)) if slow and fast else None,
         fast == 1,
     )
@@ -105,11 +106,13 @@ def list_time_assumptions(spec: core.Spec) -> Iterator[str]:
         yield f"delay of {', '.join(delay.messages)} <= {expr_text(delay.bound)}{condition}"
 
 
-def _list_readers(spec: core.Spec, claims: Sequence[core.Property], is_unit_rate: bool) -> Iterator[str]:
+def _list_readers(
+    spec: core.Spec, claims: Sequence[core.Property], limits: tuple[core.Expr, ...], is_unit_rate: bool
+) -> Iterator[str]:
     reads = TimeReads(spec)
-    detail, span = reads.of_actions()
-    if detail > Detail.RUNNING:
-        yield f"line {span.line} reads a remaining time between two ticks"
+    for detail, span in (reads.of_actions(), reads.find_most(limits)):
+        if detail > Detail.RUNNING:
+            yield f"line {span.line} reads a remaining time between two ticks"
     for claim in claims:
         is_liveness = claim.kind in core.LIVENESS
         harmless = Detail.REMAINING if is_unit_rate else Detail.DUE
@@ -132,16 +135,15 @@ def _list_durations(spec: core.Spec) -> Iterator[tuple[str, core.Expr, core.Expr
     for action in spec.actions:
         if action.timing in ("tick", "elapse"):
             continue
-        nodes = list(descendants(action))
-        for at, node in enumerate(nodes):
-            if isinstance(node, core.Assign) and node.var in timers:
-                # Nothing else sees the choice in `set t to LO..HI`, so only the ends of the range matter.
-                choices = [one for one in nodes[:at] if isinstance(one, core.Any) and one.is_duration]
-                match node.value, choices[-1:]:
-                    case core.Op(args=(core.Local(name=name),)), [choice] if name == choice.var:
-                        yield node.var, *_find_ends(choice.domain)
-                    case _:
-                        yield node.var, node.value, node.value
+        statements = (node for node in descendants(action) if isinstance(node, core.Any | core.Assign))
+        for before, stmt in pairwise((None, *statements)):
+            if not isinstance(stmt, core.Assign) or stmt.var not in timers:
+                continue
+            # Only the next assignment sees the choice in `set t to LO..HI`, so only the ends of the range matter.
+            if isinstance(before, core.Any) and before.is_duration:
+                yield stmt.var, *_find_ends(before.domain)
+            else:
+                yield stmt.var, stmt.value, stmt.value
 
 
 def _find_ends(durations: core.Expr) -> tuple[core.Expr, core.Expr]:

@@ -12,7 +12,9 @@ from pyspec.lang.core.walk import children, descendants_through_calls, functions
 from pyspec.lang.desugar.clocks import TIME_GOES_ON, URGENT
 from pyspec.lang.desugar.enabled import TAKEN
 
+ABOUT_TICKS = "a claim about ticks"
 _MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le", "eq": "eq", "ne": "ne"}
+COMPARISONS = frozenset(_MIRRORED)
 #: The comparisons of a remaining time with a number that only ask whether it is 0.
 _ASK_IF_DUE = frozenset({("gt", 0), ("le", 0), ("eq", 0), ("ne", 0), ("ge", 1), ("lt", 1)})
 
@@ -45,6 +47,11 @@ class TimeReads:
         """The most that a property and the user's assumptions for it read."""
         return self.find_most(list_formulas(prop))[0]
 
+    def asks_if_due(self, test: core.Op) -> bool:
+        """Whether a comparison only asks if a timer has time left."""
+        comparison = self._match_comparison(test)
+        return comparison is not None and comparison[0] == Detail.DUE
+
     def sees_time_pass(self, prop: core.Property) -> bool:
         """Whether a property reads a remaining time after a step, and so can tell which timers counted down in it."""
         nodes = list(descendants_through_calls(prop.body, self._functions))
@@ -58,13 +65,13 @@ class TimeReads:
         return self.of_property(prop) >= (Detail.THRESHOLD if prop.kind in ("lemma", "refines") else Detail.TICKS)
 
     def list_tick_bound(self, claims: Iterable[core.Property]) -> Iterator[SkippedClaim]:
-        """What cannot be carried over to continuous time. Lemmas are not listed, since they only serve a proof."""
+        """What cannot be carried over to continuous time."""
         detail, span = self.of_actions()
         if detail == Detail.TICKS:
             yield SkippedClaim("the runs between ticks", f"line {span.line} reads the ages of messages: use a timer")
         for claim in claims:
-            if claim.kind != "lemma" and self.is_about_ticks(claim):
-                yield SkippedClaim(f"{claim.name} in continuous time", "it is a claim about ticks", excused=True)
+            if self.is_about_ticks(claim):
+                yield SkippedClaim(f"{claim.name} between ticks", ABOUT_TICKS, excused=True)
 
     def find_most(self, root: object) -> tuple[Detail, Span]:
         """The most that some expressions or statements read, and where."""

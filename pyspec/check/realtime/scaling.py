@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, islice
 
-from pyspec.check.realtime.reads import Detail, TimeReads
+from pyspec.check.realtime.reads import COMPARISONS, Detail, TimeReads
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
@@ -22,7 +22,6 @@ MOST_TRIES = 1024
 #: The power of time in the unit of a value; None for 0 and `none`, which have every unit.
 Power = int | None
 _KEEP_THE_UNIT = ("some", "unwrap", "or_else", "neg", "abs", "add", "sub", "min2", "max2")
-_COMPARISONS = ("eq", "ne", "lt", "le", "gt", "ge")
 
 
 class _UnitsDiffer(Exception):
@@ -119,8 +118,8 @@ class _UnitChecker:
                 self._require(0, premise)
                 self._check_assumption(conclusion)
             case core.Op(op="le" | "lt", args=(less, more)) | core.Op(op="ge" | "gt", args=(more, less)):
-                for term in less.args if isinstance(less, core.Op) and less.op == "add" else (less,):
-                    self._require(self._measure(more, {}), core.Lit(term.type, 0) if _is_natural(term) else term)
+                terms = less.args if isinstance(less, core.Op) and less.op == "add" else (less,)
+                _unify(self._measure(more, {}), *(self._measure(term, {}) for term in terms if not _is_natural(term)))
             case _:
                 self._require(0, fact)
 
@@ -175,6 +174,9 @@ class _UnitChecker:
                 _unify(1, self._measure(stmt.value, scope))
             case core.Assign() if self._timing.get(stmt.var) == "ages":
                 pass
+            case core.If() | core.Either():  # each branch has names of its own
+                for part in stmt.branches if isinstance(stmt, core.Either) else ((stmt.cond,), stmt.then, stmt.other):
+                    self._check_parts(part, scope)
             case _:
                 self._check_parts(stmt, scope)
 
@@ -191,7 +193,7 @@ class _UnitChecker:
         power = _unify(*powers)
         if node.op in _KEEP_THE_UNIT:
             return power
-        return 0 if node.op in _COMPARISONS else _unify(0, power)
+        return 0 if node.op in COMPARISONS else _unify(0, power)
 
     def _measure_call(self, call: core.Call, scope: dict[str, Power]) -> Power:
         powers = tuple(self._measure(argument, scope) for argument in call.args)

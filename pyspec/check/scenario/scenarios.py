@@ -21,6 +21,7 @@ from pyspec.check.claims import list_overridden_budgets, list_untried_values
 from pyspec.check.options import SearchOptions
 from pyspec.check.realtime.covers import build_punctual
 from pyspec.check.realtime.gaps import find_gaps, is_timed
+from pyspec.check.realtime.reads import ABOUT_TICKS
 from pyspec.check.scenario.scenario_product import (
     POSITION,
     add_unwritten_steps,
@@ -117,9 +118,11 @@ def confirm_run(
     run: ScenarioRun, spec: core.Spec, scenario: core.Scenario, flaws: tuple[str, ...], search: GoalSearch
 ) -> ScenarioRun:
     """The run, undecided unless its outcome is also that in continuous time. A scenario may count ticks instead."""
+    if not is_timed(spec):
+        return run
     unwritten = list_unwritten_steps(spec, scenario.lines)
     if not any(action.timing == "tick" and core.StepPattern(action.name) in unwritten for action in spec.actions):
-        return run
+        return replace(run, skipped=(*run.skipped, SkippedClaim("the runs between ticks", ABOUT_TICKS, excused=True)))
     lines = add_unwritten_steps(list_deciding_lines(scenario), unwritten)
     product = instantiate(*build_product(spec, choose_scenario_model(spec, scenario), lines), {}, flaws)
     if not is_timed(product.spec):

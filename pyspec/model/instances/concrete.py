@@ -59,6 +59,7 @@ class Concretizer:
         self._types: dict[tuple[ty.Type, bool], ty.Type] = {}
         self.has_wider_scopes = False  # whether the names of a constant branch now reach beyond it
         self._busy: list[str] = []
+        self._open_constants = 0  # how many constant expressions are being evaluated
         self._functions = {function.name: function for function in spec.functions}
         self._cycles = cycles(spec.functions)
         self._folded: dict[str, core.Function] = {}
@@ -124,14 +125,16 @@ class Concretizer:
 
     def constant(self, expr: core.Expr) -> Value:
         """The value of a constant expression."""
-        folded = self.expr(expr)
+        self._open_constants += 1
         try:
-            return evaluate(folded, Scope(functions=self.functions()))
+            return evaluate(self.expr(expr), Scope(functions=self.functions()))
         except EvaluationError as problem:
             code = EVALUATION_ERRORS[problem.kind][0]
             place = problem.span if problem.span != NOWHERE else expr.span
             hint = f"set a larger `{problem.knob} = ...` in the model" if problem.knob else None
             raise error(code, f"in a constant: {problem.message}", place, hint) from None
+        finally:
+            self._open_constants -= 1
 
     def functions(self) -> Mapping[str, core.Function]:
         """Functions, folded when they are looked up."""
@@ -305,7 +308,7 @@ class Concretizer:
                 name = _CONTAINERS[type(part)]
                 stored = self.type(part)
                 if isinstance(stored, Container) and stored.capacity and self.given.has_default(name, self):
-                    self.truncated[span, None if self._busy else self.type(of)] = name
+                    self.truncated[span, None if self._open_constants else self.type(of)] = name
 
     def _element(self, sort: ty.Sort, name: str, span: Span) -> Value:
         """Resolve the name of a sort element used in a model."""
