@@ -130,3 +130,13 @@ def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
     text, right, wrong = CASES[name]
     result = prove(tmp_path, text.replace(right, wrong))
     assert result.exit_code == 1, result.text
+
+
+def test_a_counterexample_may_need_a_single_node(tmp_path):
+    text = """sort Node
+var asked: set[Node] = {}
+action ask(n: Node): asked += {n}
+invariant several: majority(asked) implies len(asked) >= 2
+model ci: Node = 3
+"""
+    assert prove(tmp_path, text).exit_code == 1

@@ -38,6 +38,7 @@ from pyspec.prove.counterexamples.sizes import (
     instance,
     larger,
     list_model_sizes,
+    singles,
     smaller,
     starting,
     with_constants,
@@ -164,7 +165,7 @@ def find(
         if found is not None or cpu_time() > until:
             break
     if found is None and not glance and cpu_time() < until:
-        others = chain(zero_constants(sizes, spec), list_model_sizes(spec, flaws))
+        others = chain(zero_constants(sizes, spec), list_model_sizes(spec, flaws), singles(sizes, spec))
         found = _find_in_time(spec, target, others, flaws, until)
     return None if found is None else _shrink(spec, found, flaws, max(until, cpu_time() + SHRINKING), places)
 
