@@ -40,7 +40,7 @@ from pyspec.prove.lemmas.induct import START, Induction, after, before, with_sta
 from pyspec.prove.lemmas.race import race
 from pyspec.prove.lemmas.relational import search as relational
 from pyspec.prove.lemmas.relational.circuit import GaveUp
-from pyspec.prove.lemmas.relational.predicates import NUMBER, applies, stored_types
+from pyspec.prove.lemmas.relational.predicates import NUMBER, applies, list_sequences, stored_types
 from pyspec.prove.lemmas.samples import has_many_starts
 from pyspec.prove.lemmas.vocabulary import Depth, has_hints
 from pyspec.prove.result import ProofResult
@@ -133,6 +133,8 @@ def _plan(spec: core.Spec) -> list[Way]:
     if not applies(spec):
         return [_Search.run]
     plan: list[Way] = [partial(_Search.with_circuits, seed=seed) for seed in range(2)]
+    if list_sequences(spec):
+        return [plan[0], _Search.run]  # if safety rests on what was dropped, the first random walks show that
     if not has_many_starts(spec):
         has_numbers = any(isinstance(of, NUMBER) for of in stored_types(spec))
         plan.insert(0 if has_hints(spec) else 1 if has_numbers else 2, _Search.run)
@@ -175,9 +177,9 @@ def _counterexample(spec: core.Spec, lemmas: Sequence[core.Property], until: flo
 
 
 def _best(results: Sequence[Suggestions]) -> Suggestions:
-    """The result that succeeded, or else the first one that has lemmas to show."""
+    """The result that succeeded, or else the first one that has lemmas to show, or that got to a round."""
     lost = Suggestions("nothing", (), None, (), 0, 0.0, "the processes of the search were killed")
-    return max(results, key=lambda one: (one.status == "inductive", bool(one.lemmas)), default=lost)
+    return max(results, key=lambda one: (one.status == "inductive", bool(one.lemmas), one.rounds > 0), default=lost)
 
 
 class _Search:

@@ -67,7 +67,7 @@ class Checks:
         if goal not in self._goals:
             system, step = self.system, self.system.step
             if goal is None:
-                broken = [system.t.holds(prop.body, step.after) ^ 1 for prop in system.claims]
+                broken = [literal ^ 1 for literal in system.safe_step]
                 self._goals[goal] = self.solver.switch([(step.guard, step.fails), (*broken, step.fails)])
             else:
                 self._goals[goal] = self.solver.switch([(step.guard,), self._violated(goal, system.after)])

@@ -13,7 +13,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
-from pyspec.lang.core.walk import expressions, variables_named
+from pyspec.lang.core.walk import expressions, variables_named, variables_read
 from pyspec.lang.queries.unparse import type_text
 from pyspec.prove.lemmas import mined
 from pyspec.prove.lemmas.relational import numbers, patterns
@@ -53,9 +53,16 @@ def sort_of(of: ty.Type) -> ty.Sort:
 
 
 def applies(spec: core.Spec) -> bool:
-    """Whether the state has no sequences or bags, and there are no step properties."""
-    plain = not any(isinstance(of, ty.Seq | ty.Bag) for of in stored_types(spec))
-    return plain and not any(prop.kind == "step" for prop in spec.properties)
+    """Whether there are no sequences or bags, or some property to prove reads none."""
+    left_out = list_sequences(spec)
+    functions = {function.name: function for function in spec.functions}
+    claims = (prop for prop in spec.properties if prop.kind in ("invariant", "lemma", "step"))
+    return not left_out or any(left_out.isdisjoint(variables_read(prop.body, functions)) for prop in claims)
+
+
+def list_sequences(spec: core.Spec) -> set[str]:
+    """The variables that hold sequences or bags."""
+    return {var.name for var in spec.vars if any(isinstance(of, ty.Seq | ty.Bag) for of in all_parts(var.type))}
 
 
 def stored_types(spec: core.Spec) -> list[ty.Type]:

@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.lemmas.relational.abstraction import drop_sequences
 from pyspec.prove.lemmas.relational.checks import Failure
 from pyspec.prove.lemmas.relational.circuit import GaveUp
 from pyspec.prove.lemmas.relational.cubes import MOST_VARIABLES, Cube, Sample, generalized
@@ -50,8 +51,9 @@ class Search:
     """The state of one search. `lemmas` has the candidates that no known state violates."""
 
     def __init__(self, spec: core.Spec, until: float, report: Callable[[str], None], prove: Prove, seed: int) -> None:
-        self.spec, self.until, self.report, self.prove, self.seed = spec, until, report, prove, seed
-        self.source = Instances(spec, until, seed)
+        self.spec = drop_sequences(spec)
+        self.until, self.report, self.prove, self.seed = until, report, prove, seed
+        self.source = Instances(self.spec, until, seed)
         self.predicates = self.source.predicates
         self.sampled: list[Instance] = []
         self.checked: list[Instance] = []  # those that are searched for counterexamples

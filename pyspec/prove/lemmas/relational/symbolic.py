@@ -25,6 +25,8 @@ from pyspec.prove.lemmas.relational.circuit import FALSE, TRUE, Circuit, GaveUp
 #: The maximum number of alternatives of a value, or of possible elements of a set.
 MOST_VALUES = 5_000
 Env = dict[str, Any]
+#: The key of the next state in the environment of a step property. Like a variable, it is visible in functions.
+NEXT = "$'"
 
 
 class One(dict[Any, int]):
@@ -239,6 +241,8 @@ class Translator(Values):
             case core.IfExpr():
                 cond = self.holds(expr.cond, env)
                 return self.select([(value(one), c) for one, c in ((expr.then, cond), (expr.other, cond ^ 1)) if c])
+            case core.Prime():
+                return self.value(expr.item, env | env[NEXT])
             case core.LetExpr():
                 return self.value(expr.body, env | {expr.name: value(expr.value)})
             case core.Call() if not (function := self.functions[expr.name]).cycle:

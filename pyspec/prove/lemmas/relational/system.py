@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -19,7 +20,7 @@ from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas.relational.circuit import FALSE, TRUE, Choice, Circuit, GaveUp
 from pyspec.prove.lemmas.relational.predicates import NUMBER, Predicate, all_parts, sort_of
 from pyspec.prove.lemmas.relational.quorums import with_any_quorums
-from pyspec.prove.lemmas.relational.symbolic import Env, Members, Table, Translator, variable
+from pyspec.prove.lemmas.relational.symbolic import NEXT, Env, Members, Table, Translator, variable
 from pyspec.prove.lemmas.samples import unconstrained, with_defaults
 from pyspec.prove.lemmas.vocabulary import BOOL
 
@@ -162,7 +163,21 @@ class System:
     @cached_property
     def safe(self) -> int:
         """The condition that the specification's own invariants and lemmas hold."""
-        return self.circuit.all(self.t.holds(prop.body, self.before) for prop in self.claims)
+        return self.circuit.all(self._translate(self.claims, self.before))
+
+    @cached_property
+    def safe_step(self) -> list[int]:
+        """The conditions that any action preserves each invariant and lemma, and satisfies each step property."""
+        steps = [prop for prop in self.spec.properties if prop.kind == "step"]
+        both_states = self.before | {NEXT: Table(self.step.after)}
+        return self._translate(self.claims, self.step.after) + self._translate(steps, both_states)
+
+    def _translate(self, claims: Sequence[core.Property], env: Env) -> list[int]:
+        literals = []
+        for claim in claims:
+            with suppress(GaveUp):  # a property without a circuit is left to the prover
+                literals.append(self.t.holds(claim.body, env))
+        return literals
 
     @cached_property
     def atoms(self) -> dict[Atom, int]:
