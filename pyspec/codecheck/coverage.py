@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Any
 
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.strength import Sought
 from pyspec.codecheck.views import SEQUENCES, View, label
 
 MOST_FEATURES = 100_000
 MOST_ENTRIES = 1_000
+PICKS_OF_A_SIGHTING = 3
 Features = dict[int, float]  # the hash of each feature, with the time at which the run first had it
 
 
@@ -113,6 +115,11 @@ class Corpus:
     def __init__(self) -> None:
         self.hits: dict[int, int] = {}
         self._entries: dict[int, Entry] = {}
+        self._sightings: dict[Sought, Entry] = {}
+
+    def add_sightings(self, schedule: Schedule, times: Mapping[Sought, float], since: float) -> None:
+        """Keeps the latest run that seemed to expose each flaw, or made each guard false."""
+        self._sightings |= {sought: Entry(schedule, time) for sought, time in times.items() if time >= since}
 
     def add(self, schedule: Schedule, found: Mapping[int, float], since: float, weight: int = 1) -> None:
         """Records the features of a run from the time `since`; up to then it repeated an earlier run.
@@ -133,8 +140,15 @@ class Corpus:
             rarest = sorted(self._entries, key=self._cost)[: MOST_ENTRIES * 3 // 4]
             self._entries = {feature: self._entries[feature] for feature in rarest}
 
-    def pick(self, random: Random) -> Entry | None:
-        """Returns an entry whose feature is rare and early, and has not been picked often."""
+    def pick(self, random: Random, missing: Sequence[Sought] = ()) -> Entry | None:
+        """Returns an entry whose feature is rare and early, and has not been picked often.
+
+        Flaws that have seemed to show in too few runs come first.
+        """
+        for sought in missing:
+            if (rare := self._sightings.get(sought)) and rare.picked < PICKS_OF_A_SIGHTING:
+                rare.picked += 1
+                return rare
         if not self._entries:
             return None
         entry = self._entries[min(random.choices(list(self._entries), k=4), key=self._cost)]

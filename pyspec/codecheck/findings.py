@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Literal
 
@@ -17,6 +17,7 @@ from pyspec.codecheck.crashes import describe_early_send, lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
+from pyspec.codecheck.strength import list_flaws
 from pyspec.codecheck.tracing import SourceLine
 from pyspec.inference import Observation
 from pyspec.sim.program_files import is_program_file
@@ -79,6 +80,12 @@ class Findings:
     scope: VerdictScope
     fault_counts: dict[str, int]  # how often each of `faults` took effect
     longest_pause: float = 0.0  # in seconds
+    # After a search that passed: the declared flaws that it would have found, the others, and the guards of handlers
+    # that no message was seen to make false.
+    exposed_flaws: tuple[str, ...] = ()
+    unexposed_flaws: tuple[str, ...] = ()
+    guards_never_false: tuple[str, ...] = ()
+    compares_messages: bool = False
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -152,7 +159,7 @@ def findings(
         verdict: CodeVerdict = "passed" if scope.is_complete else "unknown"
     else:
         verdict = "unknown" if found.kind == "unknown" else "failed"
-    return Findings(
+    result = Findings(
         verdict=verdict,
         spec=adapter.spec,
         runs=totals.runs,
@@ -168,7 +175,17 @@ def findings(
         counterexample=found,
         scope=scope,
         fault_counts=counts,
+        compares_messages=bool(totals.reach.messages),
         longest_pause=totals.reach.longest_pause,
+    )
+    if verdict != "passed" or is_replay:
+        return result
+    exposed = totals.sightings.confirm_flaws(adapter)
+    return replace(
+        result,
+        exposed_flaws=exposed,
+        unexposed_flaws=tuple(flaw for flaw in list_flaws(adapter) if flaw not in exposed),
+        guards_never_false=totals.sightings.describe_true_guards(adapter),
     )
 
 

@@ -22,6 +22,7 @@ from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
+from pyspec.codecheck.strength import Sightings, Sought, find_sightings
 from pyspec.codecheck.tracing import Tracer
 
 #: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
@@ -47,6 +48,7 @@ class Plan:
     budget: float = math.inf  # the most new faults
     is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
     single: tuple[type[SingleFault], int] | None = None  # what injects its only fault, and which turn of that it is
+    sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
 
 
 @dataclass(frozen=True)
@@ -64,6 +66,7 @@ class Trial:
     tolerated: Counter[tuple[str, Span]]
     reach: Reach
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
+    sightings: dict[Sought, float] = field(default_factory=dict)
 
     @classmethod
     def of(cls, run: Run) -> Trial:
@@ -96,6 +99,7 @@ class Totals:
     goals: set[str] = field(default_factory=set)
     tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
     reach: Reach = field(default_factory=Reach)
+    sightings: Sightings = field(default_factory=Sightings)
     failed: Trial | None = None
     shortest_undecided: Trial | None = None
     liveliest: Trial | None = None  # the accepted run in which the views changed most
@@ -148,7 +152,7 @@ def attempt(cls: type, plan: Plan) -> Trial:
     trial = Trial.of(run.check(effort=EFFORT))
     if is_repeated:
         trial.reach.leftovers.update(find_changed_variables(adapter.sizes_at_import))
-    return trial
+    return replace(trial, sightings=find_sightings(run, plan.sought))
 
 
 def search(
@@ -170,7 +174,9 @@ def search(
     turns = itertools.count()
     while True:
         while len(pending) < LAG:
-            plan = _vary_density(_plan(next(numbers), random, corpus, timescales), turns)
+            missing = totals.sightings.list_missing(adapter)
+            plan = _vary_density(_plan(next(numbers), random, corpus, timescales, missing), turns)
+            plan = replace(plan, sought=missing)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
         trial = result()
@@ -181,6 +187,8 @@ def search(
         if trial.failure is None:
             corpus.add(trial.schedule, trial.features, plan.start)
             corpus.add(trial.schedule, trial.lines, plan.start, weight=TRACED)
+            corpus.add_sightings(trial.schedule, trial.sightings, plan.start)
+            totals.sightings.add(trial.schedule, trial.sightings, plan.start)
         totals.features = len(corpus.hits)
         if totals.failed is not None or not go_on(totals):
             return totals
@@ -190,6 +198,7 @@ def search(
             if (prefix := suspicions.pop()) is not None:
                 schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
+                aimed = replace(aimed, sought=totals.sightings.list_missing(adapter))
                 pending.appendleft((aimed, start(aimed)))
 
 
@@ -209,9 +218,9 @@ def _vary_density(plan: Plan, turns: Iterator[int]) -> Plan:
     return plan
 
 
-def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float]) -> Plan:
+def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float], missing: Sequence[Sought]) -> Plan:
     # Early on, fresh runs find as much as continued ones, and need not repeat a prefix.
-    entry = corpus.pick(random) if random.random() < (0.2 if number < 200 else 0.5) else None
+    entry = corpus.pick(random, missing) if random.random() < (0.2 if number < 200 else 0.5) else None
     timescale = timescales[number % len(timescales)] if entry is None else entry.schedule.timescale
     if entry is None:
         schedule = Schedule(random.getrandbits(30), timescale, timescale * random.choice((8, 12, 20, 30)))

@@ -44,10 +44,16 @@ class SingleFault(Nemesis):
             "crash": partial(self._stop_node, "kill"),
             "reset": self._reset,
             "delay": self._isolate,
+            **{fault: partial(self._spoil_datagrams, fault) for fault in ("duplication", "reordering", "loss")},
         }
 
     def _stop_node(self, action: str, node: str, receivers: Sequence[str]) -> None:
         self._add(0, action, node, None)
+
+    def _spoil_datagrams(self, fault: str, node: str, receivers: Sequence[str]) -> None:
+        self._add(0, fault, self.random.choice((0.1, 0.3)))
+        if fault == "duplication":
+            self._add(0, "late_copies", self.scale * AFTERMATH)
 
     def _stop_in_write(self, node: str, receivers: Sequence[str]) -> None:
         """Each pass through the kinds lets one more file operation succeed."""

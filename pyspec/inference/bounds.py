@@ -145,6 +145,7 @@ class Instances:
         values = {**dict.fromkeys(self.lifted, FAR), **self._settings}
         return TraceConstants(self._model, values, self._flaws, self.lifted | guessed_sorts)
 
-    def instance(self, spec: core.Spec, sizes: Mapping[str, int]) -> Instance:
+    def instance(self, spec: core.Spec, sizes: Mapping[str, int], more_flaws: tuple[str, ...] = ()) -> Instance:
         """Return an instance of a variant of the specification. Raises SpecError for a wrong setting."""
-        return instantiate(spec, self._model, {**sizes, **self._settings}, self._flaws, most_elements=MOST_NAMES)
+        flaws = (*self._flaws, *more_flaws)
+        return instantiate(spec, self._model, {**sizes, **self._settings}, flaws, most_elements=MOST_NAMES)

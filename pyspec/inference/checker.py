@@ -5,13 +5,15 @@ from __future__ import annotations
 import difflib
 import math
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.lazy import cached_property
 from pyspec.base.library import find
+from pyspec.base.source import Span
 from pyspec.inference.bounds import Instances
+from pyspec.inference.exposure import Exposure, list_guards
 from pyspec.inference.greedy import TRIES
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
@@ -162,6 +164,11 @@ class Checker:
             name for name, info in network.carriers.items() if name not in network.tracked and info.network != "set"
         ]
 
+    @cached_property
+    def guards(self) -> dict[Span, str]:
+        """The guards of the nodes' handlers, each with the name of its handler."""
+        return list_guards(self.instances, self._models.smallest)
+
     @property
     def messages_read(self) -> dict[str, list[str]]:
         """The types of message that each property reads."""
@@ -197,6 +204,10 @@ class Checker:
         """
         self._models.trim()
         return RunCheck(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).outcome()
+
+    def examine(self, observations: Sequence[Observation], outcome: Outcome, losses: Collection[int]) -> Exposure:
+        """Return what finds the flaws that the run which was just accepted would have exposed."""
+        return Exposure(self._models, observations, outcome, losses)
 
     def explaining_flaws(self, observations: Sequence[Observation], index: int | None = None) -> list[str]:
         """Return the declared flaws with which the specification explains a rejected run, up to observation `index`."""

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.lazy import cached_property
+from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances, model_bounds
 from pyspec.inference.diagnosis import unguarded
 from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties
 from pyspec.inference.stepper import Stepper
 from pyspec.inference.targets import Witness
 from pyspec.lang import core
+from pyspec.lang.core.walk import descendants_through_calls
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.values import Atom
 from pyspec.model.persistent.machine import FastModel
@@ -30,6 +33,7 @@ class Models:
         self.nodes = {node: by_name[sort, node] if sort else None for node, sort in sorts.items()}
         self.smallest = Stepper(first, self.nodes)
         self._steppers = {tuple(sizes.values()): self.smallest}
+        self._flawed: dict[tuple[str, Stepper], Stepper | None] = {}
         self._monitors: dict[object, Monitor] = {}
         self._unguarded: dict[Stepper, FastModel] = {}
 
@@ -41,9 +45,38 @@ class Models:
             self._steppers[key] = Stepper(self.instances.instance(self.instances.actions_only, sizes), self.nodes)
         return self._steppers[key]
 
+    @cached_property
+    def constants_read(self) -> dict[str, set[str]]:
+        """The constants and flaws that each action reads."""
+        spec = self.instances.actions_only
+        functions = {function.name: function for function in spec.functions}
+        return {
+            action.name: {
+                node.name for node in descendants_through_calls(action, functions) if isinstance(node, core.Const)
+            }
+            for action in spec.actions
+        }
+
+    def flawed_stepper(self, flaw: str, needs: Mapping[str, int]) -> Stepper | None:
+        """Return the stepper with one more flaw; None if that gives it other variables or bounds."""
+        usual = self.stepper(needs)
+        if (flaw, usual) not in self._flawed:
+            self._flawed[flaw, usual] = None
+            instances = self.instances
+            if not instances.lifted <= model_bounds(instances.actions_only, (flaw,)):
+                return None
+            try:
+                instance = instances.instance(instances.actions_only, instances.sizes(self._listed[0], needs), (flaw,))
+            except SpecError:
+                return None
+            flawed = Stepper(instance, self.nodes)
+            if flawed.initial_states and (flawed.private, flawed.shared) == (usual.private, usual.shared):
+                self._flawed[flaw, usual] = flawed
+        return self._flawed[flaw, usual]
+
     def trim(self) -> None:
         """Empty the steppers' caches if they are large."""
-        for stepper in self._steppers.values():
+        for stepper in (*self._steppers.values(), *filter(None, self._flawed.values())):
             stepper.trim()
 
     def unguarded(self, stepper: Stepper) -> FastModel:

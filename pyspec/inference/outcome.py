@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -26,6 +26,9 @@ class Outcome:
     goals: frozenset[str] = frozenset()
     #: The variables that the failing step changed.
     differing: tuple[str, ...] = ()
+    #: Of an accepted run: the state in which `steps` begin, and the bounds of the instance to which they belong.
+    initial: object = field(default=None, repr=False, compare=False)
+    needs: Mapping[str, int] = field(default_factory=dict, repr=False, compare=False)
 
     @property
     def actions(self) -> list[tuple[int, str]]:

@@ -282,6 +282,10 @@ class Stepper:
             position = self._positions[actor, own, shared] = Position(actor, own, shared)
         return position
 
+    def adopt(self, position: Position) -> Position:
+        """Return the position with the values of one of another stepper, which must have the same variables."""
+        return self.position(position.actor, self._intern(position.own.items), self._intern(position.shared.items))
+
     def state(self, position: Position) -> Any:
         """Return a whole state that agrees with a position. Other nodes' private variables have initial values."""
         if position.state is None:

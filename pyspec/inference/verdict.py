@@ -288,7 +288,9 @@ class RunCheck:
         except TooSmall as problem:
             line = f"no verdict: the properties cannot be evaluated on this run: {problem}"
             return Outcome("unknown", len(self._observations) - 1, (line,), steps=witness.steps)
-        outcome = Outcome("accepted", steps=witness.steps, goals=frozenset(replay.goals))
+        outcome = Outcome(
+            "accepted", steps=witness.steps, goals=frozenset(replay.goals), initial=witness.initial, needs=self._needs
+        )
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
         for predicate, observation, lines, between_views in replay.violations:

@@ -105,6 +105,12 @@ class AdapterCheck:
         ):
             if names:
                 yield f"  {title}: {', '.join(names)}"
+        if flaws := len(result.exposed_flaws) + len(result.unexposed_flaws):
+            line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
+            yield line + (f"; not {', '.join(result.unexposed_flaws)}" if result.unexposed_flaws else "")
+        yield from (f"  guard never seen false: {guard}" for guard in result.guards_never_false)
+        if (result.unexposed_flaws or result.guards_never_false) and not result.compares_messages:
+            yield "    only known messages count here; `view_message` makes all known"
 
     def _list_claims(self) -> list[Line]:
         """The three lists, with all faults that took effect on one line."""

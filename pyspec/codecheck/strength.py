@@ -1,0 +1,105 @@
+"""How strong a pass is: the declared flaws that its runs would have exposed, and the guards that were never false.
+
+Workers note where a flaw seems to show, which also steers the search. After a pass, a few of those runs are repeated to
+confirm it (inference/exposure.py).
+"""
+
+from __future__ import annotations
+
+import linecache
+import os
+from collections import defaultdict
+from dataclasses import dataclass, field
+from itertools import islice
+
+from pyspec.base.source import Span
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import Schedule
+from pyspec.inference.exposure import Exposure
+
+#: A flaw is looked for until it seems to show in so many runs. In each, so many steps are tried to confirm it.
+MOST_RUNS, MOST_STEPS = 4, 2
+#: Of the checker, on a run that ends with a flawed step. A failing search costs all of it.
+EFFORT, TRIES = 5_000, 1_000
+Sought = str | Span  # the name of a flaw, or the place of a guard
+
+
+def list_flaws(adapter: Adapter) -> list[str]:
+    """Returns the declared flaws that are not tolerated."""
+    checker = adapter.checker
+    return [flaw.name for flaw in checker.spec.flaws if flaw.name not in checker.flaws] if checker else []
+
+
+def _examine(run: Run) -> Exposure | None:
+    checker = run.adapter.checker
+    if checker is None or run.outcome is None or run.failure is not None:
+        return None
+    return checker.examine(run.compared, run.outcome, run.sim.losses)
+
+
+def find_sightings(run: Run, sought: tuple[Sought, ...]) -> dict[Sought, float]:
+    """Returns when a checked run first seemed to expose each of some flaws, or made each of some guards false."""
+    checker = run.adapter.checker
+    if checker is None or not sought or (exposure := _examine(run)) is None:
+        return {}
+    guards = exposure.find_false_guards({span: name for span, name in checker.guards.items() if span in sought})
+    times: dict[Sought, float] = {span: run.steps[index].time for span, index in guards.items()}
+    for flaw in sought:
+        if isinstance(flaw, str) and (ending := next(exposure.list_endings(flaw), None)):
+            times[flaw] = run.steps[min(ending.kept, len(run.steps) - 1)].time
+    return times
+
+
+@dataclass
+class Sightings:
+    """For each flaw and guard, the first runs that seemed to expose it or made it false."""
+
+    schedules: dict[Sought, list[Schedule]] = field(default_factory=lambda: defaultdict(list))
+
+    def add(self, schedule: Schedule, times: dict[Sought, float], since: float) -> None:
+        """Notes those of a run, which up to the time `since` repeated an earlier one."""
+        for sought, time in times.items():
+            if time >= since and len(self.schedules[sought]) < MOST_RUNS:
+                self.schedules[sought].append(schedule)
+
+    def list_missing(self, adapter: Adapter) -> tuple[Sought, ...]:
+        """Returns what further runs should look for."""
+        flaws = [flaw for flaw in list_flaws(adapter) if len(self.schedules[flaw]) < MOST_RUNS]
+        guards = adapter.checker.guards if adapter.checker else {}
+        return (*flaws, *(span for span in guards if not self.schedules[span]))
+
+    def describe_true_guards(self, adapter: Adapter) -> tuple[str, ...]:
+        """Returns the lines of the guards that no message was seen to make false."""
+        return tuple(_quote(span) for span in self.list_missing(adapter) if isinstance(span, Span))
+
+    def confirm_flaws(self, adapter: Adapter) -> tuple[str, ...]:
+        """Returns the flaws with which one of the runs would not have been accepted."""
+        flaws = list_flaws(adapter)
+        exposed: set[str] = set()
+        for schedule in dict.fromkeys(schedule for flaw in flaws for schedule in self.schedules[flaw]):
+            if left := [flaw for flaw in flaws if flaw not in exposed and schedule in self.schedules[flaw]]:
+                exposed.update(_confirm(Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left))
+        return tuple(flaw for flaw in flaws if flaw in exposed)
+
+
+def _quote(span: Span) -> str:
+    text = linecache.getline(span.file, span.line).partition("#")[0].strip()
+    return f"{os.path.basename(span.file)}:{span.line}: {text}"
+
+
+def _confirm(run: Run, flaws: list[str]) -> list[str]:
+    checker = run.adapter.checker
+    exposure = _examine(run)
+    if checker is None or exposure is None:
+        return []
+    # All are listed first, since a check may empty the caches in which the examined run lives.
+    endings = {flaw: list(islice(exposure.list_endings(flaw), MOST_STEPS)) for flaw in flaws}
+    confirmed = []
+    for flaw in flaws:
+        for kept, observations in endings[flaw]:
+            outcome = checker.check([*run.compared[:kept], *observations], EFFORT, goals=False, tries=TRIES)
+            if outcome.verdict != "accepted" and (outcome.index or 0) >= kept:
+                confirmed.append(flaw)
+                break
+    return confirmed

@@ -1,0 +1,54 @@
+"""A pass names the flaws that it would have exposed. Each is then planted, and the same search must agree."""
+
+import pytest
+
+from pyspec.run.verbs.refine.code_findings import AdapterCheck
+from tests.codecheck.conftest import checked
+from tests.codecheck.orders import SPEC, orders
+
+MAPPED = {"view_message": lambda self, sender, receiver, data: data}
+LATE = ["unreliable_send", "duplication"]
+
+
+def confirm_with_last_serial(self, node, buyer, order):
+    self.send(node, buyer, {"_": "Receipt", "serial": max(1, node.serial - 1), "size": order["size"]})
+
+
+PLANTED = {
+    "takes_any": {"on_receipt": lambda self, node, shop, receipt: setattr(node, "latest", receipt["serial"])},
+    "skips_serial": {"confirm": confirm_with_last_serial},
+    "forgets": {"save": lambda self, node: None},
+}
+
+
+@pytest.fixture
+def spec(tmp_path):
+    text = SPEC.read_text().replace("stable serial: Serial = 0", "stable serial: Serial = 0 unless forgets")
+    (tmp_path / "orders.pspec").write_text(f'{text}\nflaw forgets violates serials_differ\n    "Nothing is saved."\n')
+    return tmp_path / "orders.pspec"
+
+
+@pytest.mark.parametrize(
+    ("members", "faults", "exposed"),
+    [(MAPPED, [], {"skips_serial"}), ({}, LATE, {"takes_any"}), ({}, ["power_loss"], {"forgets"})],
+)
+def test_an_exposed_flaw_is_found_when_it_is_planted(spec, members, faults, exposed):
+    result = checked(orders(members, spec, faults=faults, steps=60), 16)
+    assert (set(result.exposed_flaws), set(result.unexposed_flaws)) == (exposed, PLANTED.keys() - exposed)
+    assert bool(result.guards_never_false) == (faults != LATE)
+    for flaw in exposed:
+        assert checked(orders(members | PLANTED[flaw], spec, faults=faults, steps=60), 16).verdict == "failed"
+
+
+def test_a_pass_names_the_flaw_that_it_has_missed():
+    text = "\n".join(AdapterCheck("Orders", "mine.py", 0, checked(orders(MAPPED | PLANTED["takes_any"]))).lines())
+    assert "these runs would have exposed 1 of 2 declared flaws; not takes_any" in text
+    assert text.count("guard never seen false") == 1 and "when serial > latest or takes_any" in text
+
+
+def test_a_flaw_that_another_action_explains_is_not_exposed(spec):
+    spec.write_text(
+        spec.read_text().replace("    action order(", "    action clear:\n        latest = 0\n\n    action order(")
+    )
+    result = checked(orders({}, spec, faults=LATE, steps=60), 16)
+    assert "takes_any" in result.unexposed_flaws and not result.guards_never_false
