@@ -25,6 +25,7 @@ from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, sta
 from pyspec.inference.tokens import TOO_MANY, Effect, OutOfEffort, Tokens, members
 from pyspec.inference.views import View, WireMessage
 from pyspec.inference.wire import Deliveries, WrongMessage, is_in_pool, read_pool
+from pyspec.model.data.values import Rec
 
 #: The most steps that receive no message and change a view without coming closer to the next one. The count starts
 #: again after each message that does not come closer either.
@@ -269,6 +270,9 @@ class Exhaustive:
 
     def _require_sent(self, states: list[_State], node: str, message: WireMessage) -> list[_State]:
         """Return the states in which a message has been sent. One that covers another has sent all that it has."""
+        if self._tokens.needless:
+            bit = self._tokens.repeatable(message.pattern, node) if isinstance(message.pattern, Rec) else 0
+            return [state._replace(sent=state.sent | bit) for state in states]
         fitting = self._tokens.find_fitting(message.pattern)
         kept = []
         for state in states:

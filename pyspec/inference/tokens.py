@@ -6,8 +6,9 @@ import time
 from collections.abc import Iterator
 from itertools import chain
 
+from pyspec.inference.arguments import Hints
 from pyspec.inference.stepper import Move, Position, Rule, Stepper, Values
-from pyspec.inference.wire import matches
+from pyspec.inference.wire import NeedlessSend, matches
 from pyspec.model.data.values import Rec
 
 #: More copies of a message from one observation than this count as any number of copies.
@@ -55,6 +56,8 @@ class Tokens:
     def __init__(self, stepper: Stepper, effort: int, deadline: float, barred: frozenset[str]) -> None:
         """`barred` names the actions that some changes cannot take, and so cannot stand in for others."""
         self._barred = barred
+        #: If there are any, the search takes the program's messages as sent, and can reject only a view.
+        self.needless: dict[Rule, NeedlessSend] = {}
         self._fitting: dict[object, tuple[int, int]] = {}
         self._stepper = stepper
         self._network = stepper.network
@@ -182,7 +185,13 @@ class Tokens:
                     sends |= self._all_of(move.sent, position.actor)
                 else:
                     own.setdefault(((move.own, move.shared, move.sent), rule.action.name in self._barred), move)
-        for moves in stepper.sends(position):
+        for rule, moves in zip(stepper.sending[position.actor], stepper.sends(position), strict=True):
+            if (needless := self.needless.get(rule)) and self._observation > needless.since:
+                to_itself = Hints(fixed=((needless.receiver, stepper.nodes[position.actor]),))
+                for move in stepper.each_move(position, rule, to_itself):
+                    self.spend(2)
+                    sends |= self._all_of(move.sent, position.actor)
+                continue
             if moves not in self._sends:
                 self._sends[moves] = 0
                 for move in moves:

@@ -15,9 +15,16 @@ from typing import Any, NamedTuple
 
 from pyspec.inference.observations import Observation
 from pyspec.inference.patterns import distance, is_exact, text
-from pyspec.inference.stepper import ENVIRONMENT, Stepper, Values
+from pyspec.inference.stepper import ENVIRONMENT, Rule, Stepper, Values
 from pyspec.inference.views import WireMessage
 from pyspec.model.data.values import Rec
+
+
+class NeedlessSend(NamedTuple):
+    """After the observation `since`, only the steps matter in which the parameter at `receiver` is the node itself."""
+
+    since: int
+    receiver: int
 
 
 class Deliveries:
@@ -26,6 +33,7 @@ class Deliveries:
     def __init__(self, stepper: Stepper, observations: Sequence[Observation]) -> None:
         self._nodes = {atom: node for node, atom in stepper.nodes.items() if atom is not None}
         self._first_seen: dict[str, int] = {}
+        self._stepper = stepper
         self._whole: dict[tuple[str, object], int] = {}
         self._partial: dict[tuple[str, str], dict[object, int]] = defaultdict(dict)
         if not any(observation.messages for observation in observations):
@@ -47,6 +55,34 @@ class Deliveries:
             self._whole.setdefault((message.receiver, message.pattern), index)
         else:
             self._partial[message.receiver, message.name].setdefault(message.pattern, index)
+
+    def find_needless_sends(self) -> dict[Rule, NeedlessSend]:
+        """Return the actions that only send, and whose messages to others matter to a view only if they were shown.
+
+        That holds if every such message, and every type of answer to it, arrived with all its fields.
+        """
+        stepper = self._stepper
+        tracked = stepper.network.tracked
+        partial = {name for (_, name), arrivals in self._partial.items() if arrivals}
+        whole = {name for name in self._first_seen.keys() & tracked.keys() if "from" in dict(tracked[name].type.fields)}
+        needless: dict[Rule, NeedlessSend] = {}
+        if stepper.has_environment:
+            return needless
+        for rule in {rule for rules in stepper.sending.values() for rule in rules}:
+            direct = self._list_types(rule)
+            names = set(direct)
+            for _ in stepper.network.carriers:  # no chain of answers has more types than there are
+                names = names.union(
+                    *[self._list_types(other) for other in stepper.rules if other.action.message in names]
+                )
+            if len(direct) == 1 and names <= whole - partial:
+                for at, field in rule.copied_parameters.get(direct[0], {}).items():
+                    if field == "to":
+                        needless[rule] = NeedlessSend(max(self._first_seen[name] for name in names), at)
+        return needless
+
+    def _list_types(self, rule: Rule) -> list[str]:
+        return [name for name, info in self._stepper.network.carriers.items() if info.var in rule.access.sends]
 
     def may_change(self, actor: str, message: Rec, now: int) -> bool:
         """Return whether an actor may change its state by handling a message, during an observation."""

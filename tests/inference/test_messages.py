@@ -82,3 +82,41 @@ def test_verdicts_on_damaged_messages_agree_with_brute_force(tmp_path, hidden, t
         assert outcome.verdict == ("accepted" if is_explained(program, log) else "rejected"), (seed, log)
         verdicts.add(outcome.verdict)
     assert verdicts == {"accepted", "rejected"}
+
+
+GAUGE = """
+protocol gauge
+const MOST: int = 6
+network set
+message Span(low: 0..MOST, high: 0..MOST) from Node to Node
+role Node:
+    level: 0..MOST = 0
+    width: 0..MOST = 0
+    action rise:
+        when level < MOST
+        level += 1
+    action report(peer: Node, low in 0..level, high in low..level):
+        send Span(low, high) to peer
+    on Span(low, high):
+        width = high - low
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize(
+    ("level", "node", "width", "verdict"),
+    [(200, "b", 3, "rejected"), (6, "b", 3, "rejected"), (6, "b", 2, "accepted"), (6, "a", 3, "accepted")],
+)
+def test_a_wrong_view_is_rejected_without_listing_all_sends(tmp_path, level, node, width, verdict):
+    """Only the span that arrived can change `b`, but `a` may tell itself any."""
+    # With so many levels, the spans that a node can tell itself would use up the effort.
+    (tmp_path / "gauge.pspec").write_text(GAUGE.replace("peer: Node", "peer in others") if level > 6 else GAUGE)
+    program = Program(tmp_path / "gauge.pspec", {"Node": ["a", "b"]})
+    checker = program.checker()
+    log = [
+        ("a", {"level": 0, "width": 0}, (), [{"_": "Span", "low": 0, "high": 0, "to": "b"}]),
+        ("a", {"level": level, "width": 0}, (), [{"_": "Span", "low": 4, "high": 6, "to": "b"}]),
+        (node, {"level": level if node == "a" else 0, "width": width}, (1,), []),
+    ]
+    tries = 8000 if verdict == "rejected" else 0
+    assert checker.check(observe(checker, program, log), effort=20_000, tries=tries).verdict == verdict
