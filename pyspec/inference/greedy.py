@@ -260,6 +260,7 @@ class Greedy:
     ) -> Sequence[Taken] | None:
         """Return steps that also send what the program sent. The `plain` ones reach the view, but seem not to."""
         self._outgoing = outgoing
+        self.messages.begin(outgoing.add_numbers(self.messages.numbers))
         taken = self._find_sending_end(change) if change.unseen else None
         if taken is None:
             taken = self._search(change, target)
@@ -347,7 +348,8 @@ class Greedy:
             start = _Path(self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, ())
             if start.arrived and not self._owes(self._outgoing, change.node, ()):
                 return ()
-            self.messages.begin(target.numbers(own, self.shared))
+            numbers = target.numbers(own, self.shared)
+            self.messages.begin(self._outgoing.add_numbers(numbers) if self._outgoing else numbers)
             self._candidates = {}
             taken: Sequence[Taken] | None = search(start, change, target, tries)
             if taken is not None:

@@ -42,6 +42,10 @@ class Outgoing:
         self.owed = [message for message in change.messages if history.find_sent(message) is None]
         self._found: dict[tuple[Position, object, int, Depth], tuple[Move, SentMessage | None] | None] = {}
 
+    def add_numbers(self, numbers: tuple[int, ...]) -> tuple[int, ...]:
+        """Return likely arguments with those of the owed messages. After a crash, no view has them any more."""
+        return tuple(dict.fromkeys(chain(numbers, *map(_list_numbers, self.owed))))
+
     def can_send(self, rule: Rule) -> bool:
         """Return whether an action sends a type of message that is owed."""
         return any(self._stepper.network.carriers[message.name].var in rule.access.sends for message in self.owed)

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from pyspec.inference import Observation
+from pyspec.inference import Checker, Observation
 from tests.inference.programs import ELECTION, LIBRARY, RARE, Program, python
 
 
@@ -120,3 +120,16 @@ def test_a_wrong_view_is_rejected_without_listing_all_sends(tmp_path, level, nod
     ]
     tries = 8000 if verdict == "rejected" else 0
     assert checker.check(observe(checker, program, log), effort=20_000, tries=tries).verdict == verdict
+
+
+def test_only_a_message_tells_the_argument_of_a_step_that_a_crash_erased(tmp_path):
+    text = GAUGE.replace("action rise:", "action rise(by in 1..900):").replace("level += 1", "level = by")
+    text = text.replace("low in 0..level, high in low..level", "low in 0..0").replace(
+        "Span(low, high) to", "Span(low, level) to"
+    )
+    (tmp_path / "gauge.pspec").write_text(text.replace("width: 0", "stable width: 0"))
+    checker = Checker(tmp_path / "gauge.pspec", {"Node": ["a", "b"]})
+    start = Observation("a", checker.snapshot("a", {"level": 0, "width": 0}), "start")
+    span = checker.read_message("a", "b", {"_": "Span", "low": 0, "high": 77})
+    crash = Observation("a", None, "crash", sent=True, messages=(span,))
+    assert checker.check([start, crash, start], effort=0, tries=200).verdict == "accepted"
