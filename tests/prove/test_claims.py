@@ -30,6 +30,7 @@ QUICK = {
     "pbft_certificates": {"one_certificate"},
     "redis_lock": {"mutual_exclusion", "token_uniqueness", "fenced_order", "owner_only_release"},
     "redlock": {"mutual_exclusion"},
+    "crdt_counter": {"value_is_what_was_seen", "own_updates_are_kept", "strong_convergence"},
     "crdt_map": {"reset_remove", "strong_convergence"},
 }
 SLOW = {
