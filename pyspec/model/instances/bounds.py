@@ -85,17 +85,18 @@ def narrowed(expr: core.Expr, names: Names = NONE) -> ty.Type:
 
 def _drop_unchecked(expr: core.Expr) -> ty.Type:
     """The type of an expression without the bounds of map values, which are checked only when a map is stored."""
+    return expr.type if isinstance(expr, core.Lit) else widen_maps(expr.type)  # a constant was checked against its type
 
-    def drop(of: ty.Type) -> ty.Type:
-        if isinstance(of, ty.Map):
-            return ty.Map(of.key, drop(value_type(of.value)))
-        if isinstance(of, ty.Tuple):
-            return ty.Tuple(tuple(map(drop, of.items)))
-        if isinstance(of, ty.Option | ty.Set | ty.Bag | ty.Seq):
-            return type(of)(drop(of.item))
-        return of
 
-    return expr.type if isinstance(expr, core.Lit) else drop(expr.type)  # a constant was checked against its type
+def widen_maps(of: ty.Type) -> ty.Type:
+    """A type without the bounds of the values of its maps."""
+    if isinstance(of, ty.Map):
+        return ty.Map(of.key, widen_maps(value_type(of.value)))
+    if isinstance(of, ty.Tuple):
+        return ty.Tuple(tuple(map(widen_maps, of.items)))
+    if isinstance(of, ty.Option | ty.Set | ty.Bag | ty.Seq):
+        return type(of)(widen_maps(of.item))
+    return of
 
 
 def item_type(domain: core.Expr, names: Names = NONE) -> ty.Type:

@@ -12,7 +12,7 @@ from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.domains import cardinality, values_of
-from pyspec.model.instances.bounds import Names, item_type, narrowed
+from pyspec.model.instances.bounds import Names, item_type, narrowed, widen_maps
 from pyspec.prove.encoding import constants, halves
 from pyspec.prove.encoding.counting import encode_sum, match_sum
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
@@ -26,6 +26,7 @@ from pyspec.prove.encoding.structure import (
     each_key,
     equal,
     fits,
+    has_uncounted_capacity,
     lift,
     literal_bag,
     literal_seq,
@@ -164,9 +165,16 @@ def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
     return _each(e, domain, expr.kind, lambda x: e.truth(expr.body, env.bind(expr.var, x, of)))
 
 
+def _find_item_type(e: Encoder, items: core.Expr, env: Env) -> ty.Type:
+    """The type of the items of a computed collection. The values of a map may lie outside its static type."""
+    assert isinstance(items.type, ty.Set | ty.Bag | ty.Seq)
+    is_exact = not e.finite or widen_maps(items.type.item) == items.type.item
+    return items.type.item if is_exact else item_type(items, env.types)
+
+
 def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
     assert isinstance(expr.type, ty.Set)
-    item = expr.type.item
+    item = _find_item_type(e, expr, env)
     variables = {gen.var for gen in expr.gens}
 
     def walk(kind: str, known: Mapping[str, Val], at: int, scope: Env, last: Callable[[Env], Truth]) -> Truth:
@@ -264,7 +272,9 @@ def _seq_comp(e: Encoder, expr: core.SeqComp, env: Env) -> SeqVal:
     def some(body: Callable[[Val], Truth]) -> Truth:
         return over_items(e.u, source, "exists", lambda item: body(made(item)))
 
-    return SeqVal(expr.type.item, source.length, lambda i: made(source.at(i)), most=source.most, some=some)
+    return SeqVal(
+        _find_item_type(e, expr, env), source.length, lambda i: made(source.at(i)), most=source.most, some=some
+    )
 
 
 def _filtered(e: Encoder, expr: core.SeqComp, source: SeqVal, test: Callable[[Val], Truth]) -> SeqVal:
@@ -356,9 +366,9 @@ def called(e: Encoder, function: core.Function, args: tuple[core.Expr, ...], env
 
 
 def _domain(e: Encoder, expr: core.Domain, env: Env) -> SetVal:
-    if e.finite or not has_capped_set(expr.of):
+    if not (has_uncounted_capacity if e.finite else has_capped_set)(expr.of):
         return whole(e, expr.of)
-    # For any size `fits` cannot count elements. That is harmless for an arbitrary choice, which only gets more values.
+    # Here `fits` cannot count elements. That is harmless for an arbitrary choice, which only gets more values.
     loose = whole(e, expr.of)
 
     def contains(x: Val) -> Truth:
@@ -463,9 +473,9 @@ EXPRESSIONS: dict[type, Callable[..., Val]] = {
     core.With: _with,
     core.TupleExpr: lambda e, expr, env: Row(_all(e, expr.items, env)),
     core.Proj: lambda e, expr, env: e.value(expr.item, env).items[expr.index],
-    core.SetLit: lambda e, expr, env: literal_set(e.u, expr.type.item, _all(e, expr.items, env)),
-    core.BagLit: lambda e, expr, env: literal_bag(e.u, expr.type.item, _all(e, expr.items, env)),
-    core.SeqLit: lambda e, expr, env: literal_seq(e.u, expr.type.item, _all(e, expr.items, env)),
+    core.SetLit: lambda e, expr, env: literal_set(e.u, _find_item_type(e, expr, env), _all(e, expr.items, env)),
+    core.BagLit: lambda e, expr, env: literal_bag(e.u, _find_item_type(e, expr, env), _all(e, expr.items, env)),
+    core.SeqLit: lambda e, expr, env: literal_seq(e.u, _find_item_type(e, expr, env), _all(e, expr.items, env)),
     core.MapLit: _map_lit,
     core.Call: _call,
 }

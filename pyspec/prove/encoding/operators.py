@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.typeops import value_type
 from pyspec.lang.core.walk import expressions
 from pyspec.model.data.domains import cardinality
-from pyspec.model.instances.bounds import bounds, item_type
+from pyspec.model.instances.bounds import bounds, item_type, widen_maps
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
 from pyspec.prove.encoding.counting import encode_size, encode_threshold, find_sort
@@ -309,7 +310,7 @@ def _subset(e: Encoder, expr: core.Op, a: SetVal, b: SetVal) -> Truth:
 
 def _subsets(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:
     assert isinstance(expr.type, ty.Set)
-    return e.u.predicate(expr.type.item, lambda x: subset(e.u, x, a))
+    return e.u.predicate(widen_maps(expr.type.item), lambda x: subset(e.u, x, a))
 
 
 def _flatten(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:
@@ -321,7 +322,8 @@ def _flatten(e: Encoder, expr: core.Op, a: SetVal) -> SetVal:
     def each(kind: str, body: Callable[[Val], Truth]) -> Truth:
         return a.each(kind, lambda s: s.each(kind, body))
 
-    return SetVal(expr.type.item, contains, each, e.u.picker(expr.type.item, contains))
+    item = widen_maps(expr.type.item)
+    return SetVal(item, contains, each, e.u.picker(item, contains))
 
 
 def _interval(e: Encoder, expr: core.Op, env: Env) -> SetVal:
@@ -352,7 +354,7 @@ def _concat(e: Encoder, expr: core.Op, a: SeqVal, b: SeqVal) -> SeqVal:
     def some(body: Callable[[Val], Truth]) -> Truth:
         return disj(over_items(e.u, part, "exists", body) for part in (a, b))
 
-    return SeqVal(a.item, add(a.length, b.length), at, most=most, some=some)
+    return SeqVal(joined_item(a, b), add(a.length, b.length), at, most=most, some=some)
 
 
 def _slice(e: Encoder, expr: core.Op, a: SeqVal, low: Term, high: Term) -> SeqVal:
@@ -386,12 +388,13 @@ def sequence_items(e: Encoder, a: SeqVal) -> SetVal:
 
 
 def _updated(e: Encoder, expr: core.Op, a: SeqVal, at: Term, value: Val) -> SeqVal:
-    return SeqVal(a.item, a.length, lambda i: choice(e.u, equal(e.u, i, at), value, a.at(i)), most=a.most)
+    item = widen_maps(value_type(a.item))
+    return SeqVal(item, a.length, lambda i: choice(e.u, equal(e.u, i, at), value, a.at(i)), most=a.most)
 
 
 def _values(e: Encoder, expr: core.Op, a: MapVal) -> SetVal:
     assert isinstance(expr.type, ty.Set)
-    item = expr.type.item
+    item = widen_maps(expr.type.item)
 
     def contains(x: Val) -> Truth:
         return each_key(e.u, "exists", a.key, lambda k: equal(e.u, a.at(k), x))

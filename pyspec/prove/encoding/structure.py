@@ -7,9 +7,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import value_type
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered
+from pyspec.model.instances.bounds import widen_maps
 from pyspec.prove.encoding.kinds import require_same_keys
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, same
 from pyspec.prove.encoding.values import BagVal, MapVal, Opt, Row, SeqVal, SetVal, Sum, Val
@@ -178,10 +180,10 @@ def _choose_set(u: Universe, cond: Truth, a: SetVal, b: SetVal) -> SetVal:
     return SetVal(item, contains, each, u.picker(item, contains), root=root, touched=touched)
 
 
-def joined_item(a: SetVal | BagVal, b: SetVal | BagVal) -> ty.Type:
-    """The type of the elements of either of two sets or bags."""
+def joined_item(a: SetVal | BagVal | SeqVal, b: SetVal | BagVal | SeqVal) -> ty.Type:
+    """The type of the elements of either of two collections."""
     # Each side's range may exclude elements of the other, and a quantifier over it would miss them.
-    return a.item if a.item == b.item else value_type(a.item)
+    return a.item if a.item == b.item else widen_maps(value_type(a.item))
 
 
 def _choose_map(u: Universe, cond: Truth, a: MapVal, b: MapVal) -> MapVal:
@@ -198,7 +200,7 @@ def _choose_seq(u: Universe, cond: Truth, a: SeqVal, b: SeqVal) -> SeqVal:
         return disj(conj((test, over_items(u, side, "exists", body))) for test, side in ((cond, a), (neg(cond), b)))
 
     at = u.shared(lambda i: choice(u, cond, a.at(i), b.at(i)))
-    return SeqVal(a.item, ite(cond, a.length, b.length), at, most=most, some=u.shared(some))
+    return SeqVal(joined_item(a, b), ite(cond, a.length, b.length), at, most=most, some=u.shared(some))
 
 
 def _choose_bag(u: Universe, cond: Truth, a: BagVal, b: BagVal) -> BagVal:
@@ -246,6 +248,13 @@ def _room(u: Universe, of: ty.Set | ty.Bag, count: Callable[[Val], Term]) -> Tru
     for value in values_of(of.item):
         total = add(total, count(lift(u, of.item, value)))
     return total <= u.number(of.capacity)
+
+
+def has_uncounted_capacity(of: ty.Type) -> bool:
+    """Whether `fits` ignores a capacity in this type of an instance. A record is checked when it is built."""
+    if isinstance(of, ty.Set | ty.Bag) and of.capacity is not None and cardinality(of.item) > COUNTED:
+        return True
+    return not isinstance(of, ty.Record) and any(map(has_uncounted_capacity, type_parts(of)))
 
 
 def _fits_seq(u: Universe, of: ty.Seq, value: SeqVal) -> Truth:
