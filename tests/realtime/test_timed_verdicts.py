@@ -114,6 +114,20 @@ invariant safe: all k in Keeper: excused or not k.early"""
     assert check(write(TAKEOVER.format(grant=7, probe=3, rates="1..2", claim=claim))).exit_code == 3
 
 
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "deadlock free\nterminal over: all k in Keeper: not k.early",
+        "assume heard: weakly_fair(taken(on_Lie))\nliveness safe: always all k in Keeper: not k.early",
+    ],
+)
+@pytest.mark.parametrize(("grant", "exit_code"), [(7, 3), (3, 0)])
+def test_a_byzantine_role_does_not_make_a_claim_one_about_ticks(write, claim, grant, exit_code):
+    liar = "message Lie from Liar to Liar via bag\ndelay of Lie <= 1\nbyzantine role Liar:\n    on Lie: pass\n"
+    text = TAKEOVER.format(grant=grant, probe=3, rates="1..2", claim=liar + claim)
+    assert check(write(f"{text.rstrip()}, Liar = 2, byzantine = 1\n")).exit_code == exit_code
+
+
 def test_a_view_does_not_hide_the_time_between_ticks(write):
     claim = "invariant safe: all k in Keeper, h in Holder: k.rounds < 4 or h.grant.remaining < 1 * k.rounds - 3"
     view = ", view ({(k.rounds, k.probe) for k in Keeper}, {h.grant for h in Holder})\n"

@@ -10,7 +10,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core.walk import children, descendants_through_calls, functions_called
 from pyspec.lang.desugar.clocks import TIME_GOES_ON, URGENT
-from pyspec.lang.desugar.enabled import TAKEN
+from pyspec.lang.desugar.enabled import TAKEN, UNAIDED
 
 ABOUT_TICKS = "a claim about ticks"
 _MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le", "eq": "eq", "ne": "ne"}
@@ -40,7 +40,7 @@ class TimeReads:
     def of_actions(self) -> tuple[Detail, Span]:
         """The most that a step or the condition of a delay reads, and where."""
         assert self._spec.clocks is not None
-        actions = tuple(action for action in self._spec.actions if action.timing not in ("tick", "elapse"))
+        actions = list_instant_actions(self._spec)
         return self.find_most((actions, tuple(delay.condition for delay in self._spec.clocks.delays)))
 
     def of_property(self, prop: core.Property) -> Detail:
@@ -98,6 +98,9 @@ class TimeReads:
                     below = [argument for argument in node.args if not _is_next_variable(argument)]
                     if URGENT in functions_called(node, self._functions):
                         yield Detail.TICKS, node.span
+                case core.Call() if node.name.startswith(UNAIDED):
+                    # It compares the ages of messages only to see whether its step changes the state.
+                    yield min(self.find_most(self._functions[node.name].body)[0], Detail.REMAINING), node.span
                 case core.Call() if node.name == URGENT:
                     yield Detail.TICKS, node.span
                 case core.Call() if node.name not in entered:
@@ -130,6 +133,12 @@ class TimeReads:
             case core.StateVar() if self._timing.get(cell.name) == "timer":
                 return []
         return None
+
+
+def list_instant_actions(spec: core.Spec) -> tuple[core.Action, ...]:
+    """The actions that take no time. `stay_silent` is none: it marks a deadlock, in which no timer counts down."""
+    timeless = (action for action in spec.actions if action.timing not in ("tick", "elapse"))
+    return tuple(action for action in timeless if action.fault != "stay_silent")
 
 
 def _is_next_variable(value: core.Expr) -> bool:

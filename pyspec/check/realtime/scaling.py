@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, islice
 
-from pyspec.check.realtime.reads import COMPARISONS, Detail, TimeReads
+from pyspec.check.realtime.reads import COMPARISONS, Detail, TimeReads, list_instant_actions
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
@@ -88,9 +88,8 @@ class _UnitChecker:
             for prop in spec.properties:
                 if prop.kind == "assume":
                     self._check_assumption(prop.body)
-            actions = [action for action in spec.actions if action.timing not in ("tick", "elapse")]
             self._require(0, (spec.clocks.ticking, spec.clocks.slow, spec.clocks.fast, spec.init_where))
-            self._require(0, (*actions, *claims))
+            self._require(0, (*list_instant_actions(spec), *claims))
         except _UnitsDiffer:
             return False
         return True

@@ -6,7 +6,7 @@ Omitted arguments are existentially quantified. A name that several actions shar
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeGuard
 
@@ -31,6 +31,8 @@ from pyspec.lang.typing.names import Env, FunctionSig, Names
 #: The name prefix of the generated `enabled` functions. It contains a space, so no declared name can clash.
 PREFIX = "enabled "
 TAKEN = "taken "
+#: The prefix of the functions that say whether a step is enabled without the help of a Byzantine node.
+UNAIDED = "unaided "
 _call = RULES[s.CallExpr]
 
 
@@ -46,7 +48,9 @@ def note_actions(out: Lowered) -> None:
 def builtin(e: s.CallExpr, env: Env) -> str:
     """The name that is called; empty if the specification declares that name, or if no plain name is called."""
     name = e.func.name if isinstance(e.func, s.Name) else ""
-    if name not in env.names.places and name not in _fields(env):
+    place = env.names.places.get(name)
+    is_importers = place is not None and env.names.imports.shadows(place, e.span)
+    if (place is None or is_importers) and name not in _fields(env):
         return name
     # Specifications older than the built-in `taken` have functions of that name, and may need both. An action is not
     # a value, so a call with an action as its argument cannot mean the function.
@@ -135,11 +139,17 @@ def _find(func: s.Expr, env: Env) -> tuple[tuple[c.Action, ...], c.Expr | None]:
         return named, None
     if isinstance(func, s.Attr) and qualified(func.item, env) not in env.names.roles:
         node = infer(func.item, env)
-        roles = [role.name for role in env.names.roles.values() if role.sort == node.type]
-        if played := tuple(action for role in roles for action in find_role_actions(known, role, func.name)):
+        if played := find_played(known, node, func, env):
             return played, node
     hint = closest(name or "", [action.name for action in known])
     raise error("E0424", f"there is no action `{name or '...'}`", func.span, hint)
+
+
+def find_played(known: Sequence[c.Action], node: c.Expr, use: s.Attr, env: Env) -> tuple[c.Action, ...]:
+    """The actions of `node.name`. A module under an alias means those of its own roles, if they have one."""
+    roles = [role.name for role in env.names.roles.values() if role.sort == node.type]
+    played = tuple(action for role in roles for action in find_role_actions(known, role, use.name))
+    return tuple(action for action in played if str(action.role).startswith(use.within)) or played
 
 
 def _arguments(sig: FunctionSig, call: s.CallExpr, given: dict[str, c.Expr], env: Env) -> dict[str, c.Expr]:

@@ -117,15 +117,20 @@ def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -
 def apply_to_meant(actions: Iterable[c.Action], lower: Callable[[c.Action], T], use: Span, names: Names) -> list[T]:
     """Like `apply_by_role`, without the actions that are shadowed in the file of `use`, or that shadow its own.
 
-    Handlers and faults are named after what they handle, so they are the same in every file.
+    A file means its importers' actions only if it has none of that name. Handlers and faults are named after what they
+    handle, so an importer's do not shadow the library's.
     """
+    actions = list(actions)
+    if all(declared_name(action) == "tick" and names.imports.shadows(action.span, use) for action in actions):
+        actions += [action for action in names.actions if action.timing == "tick"]  # it gave up its name to those
     fitting = apply_by_role(actions, lambda action: (action, lower(action)))
+    own = [pair for pair in fitting if not names.imports.shadows(pair[0].span, use)]
     places = [action.span for action, _ in fitting if action.kind == "action"]
     meant = places
     # Among a user's own files, a name stands for every action that has it. Only the library gains actions unasked.
     if any(place.file in names.imports.library for place in places):
         meant = names.imports.choose(declared_name(fitting[0][0]), places, use)
-    return [lowered for action, lowered in fitting if action.kind != "action" or action.span in meant]
+    return [lowered for action, lowered in own or fitting if action.kind != "action" or action.span in meant]
 
 
 #: An entry of `fair A, B`, one action that it names, and that action's value for each quantified name.

@@ -10,10 +10,11 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.action_names import declared_name, find_actions, find_role_actions
+from pyspec.lang.core.action_names import declared_name, find_actions
 from pyspec.lang.core.scenarios import BodyPlace, StepArgument
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants
+from pyspec.lang.desugar.enabled import find_played
 from pyspec.lang.desugar.fairness import apply_to_meant, parameters
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.text.messages import closest
@@ -53,8 +54,7 @@ def _find(func: s.Expr, known: list[c.Action], env: Env) -> tuple[tuple[c.Action
         return named, None
     if isinstance(func, s.Attr) and qualified(func.item, env) not in env.names.roles:
         node = infer(func.item, env)
-        roles = [role.name for role in env.names.roles.values() if role.sort == node.type]
-        if played := tuple(action for role in roles for action in find_role_actions(known, role, func.name)):
+        if played := find_played(known, node, func, env):
             return played, node
     written = func.name if isinstance(func, s.Name | s.Attr) else "..."
     hint = closest(written, map(declared_name, known)) or "a line of a scenario is a step, `...` or `when CONDITION`"
@@ -112,7 +112,7 @@ def _find_choice(name: str, block: c.Block, span: Span, path: BodyPlace = ()) ->
     for number, statement in enumerate(block, 1):
         if isinstance(statement, c.Any) and name in _list_choices(statement):
             assert isinstance(statement.domain.type, t.Set | t.Seq)
-            if name in _list_choices(block[number:]):
+            if name in _list_choices((*block[: number - 1], *block[number:])):
                 raise _refuse_ambiguous(name, span)
             chosen = c.Local(value_type(statement.domain.type.item), statement.var)
             return [_Site((*path, number), chosen, statement.domain)]

@@ -26,7 +26,7 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, descendants
 from pyspec.lang.desugar.certificates import restrict_certificates
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
-from pyspec.lang.desugar.enabled import PREFIX, is_taken, of_steps, over_arguments
+from pyspec.lang.desugar.enabled import PREFIX, UNAIDED, is_taken, of_steps, over_arguments
 from pyspec.lang.desugar.fairness import Fairness, Member, parameters
 from pyspec.lang.desugar.forged_reads import ForgedReads
 from pyspec.lang.desugar.forging import (
@@ -280,7 +280,7 @@ class _Silence:
             message = "with a Byzantine role, fairness of this formula must say when it is enabled"
             raise error("E0432", message, step.span, "add `enabled = CONDITION`, or write it with `taken(...)`")
         sig = self.out.names.functions[step.op]
-        name = f"unaided {step.op.partition(' ')[2]}"
+        name = f"{UNAIDED}{step.op.partition(' ')[2]}"
         if all(function.name != name for function in self.out.functions):
             action = self._restrict_to_unaided(self.actions[sig.name])
             changes = partial(self.completion.changes, span=step.span)

@@ -85,7 +85,7 @@ def under_alias(decls: Decls, alias: str, given: Mapping[str, s.Expr]) -> Decls:
     cases = frozenset(full[case] for case in known.cases.values())
     change = Renaming(full, {}, known.uses(lambda name: full.get(name, name)), given, cases)
     actions = _generated_actions(decls, alias) | _role_actions(decls, alias)
-    change = replace(change, actions=actions, action_names=list_action_names(decls))
+    change = replace(change, actions=actions, action_names=list_action_names(decls), prefix=f"{alias}.")
     return tuple(change.apply(d) for d in decls)
 
 

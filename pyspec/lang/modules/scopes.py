@@ -44,7 +44,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.Quantifier: {"kind": WORD},
     s.FoldExpr: {"acc": BINDS},
     s.LetIn: {"name": BINDS},
-    s.Attr: {"name": WORD},
+    s.Attr: {"name": WORD, "within": WORD},
     s.OptionType: {"item": WRITTEN_TYPE},
     s.NamedArg: {"name": WORD},
     s.Comprehension: {"kind": WORD},
@@ -151,6 +151,7 @@ class Renaming:
     action_names: frozenset[str] = frozenset()  # of all actions; they tell the two meanings of `taken` apart
     namespaces: Mapping[Namespace, Mapping[str, str]] = field(default_factory=dict)  # each replaces `declared` there
     pins: bool = False  # the expression goes into another file, so its free names are marked `is_outer`
+    prefix: str = ""  # the alias that is being added, with its dot
 
     def full_name(self, namespace: Namespace, name: str) -> str:
         """The new name of a top-level declaration."""
@@ -389,7 +390,7 @@ class Renaming:
         if isinstance(e, s.Attr):
             if isinstance(e.item, s.Name) and e.item.name in self.aliases:
                 return e
-            e = dataclasses.replace(e, name=self._handler(e.name))
+            e = dataclasses.replace(e, name=self._handler(e.name), within=self.prefix + e.within)
         if not isinstance(e, s.Name):
             return self._visit(e, here)  # type: ignore[no-any-return]
         if f"action {e.name}" in here:

@@ -127,6 +127,8 @@ class LetIn(Expr):
 class Attr(Expr):
     item: Expr
     name: str
+    #: For `node.action` in an imported module: its aliases, each followed by a dot.
+    within: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
 @tree_node

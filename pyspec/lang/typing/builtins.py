@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pyspec.base.diagnostics import error
+from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
@@ -80,6 +81,16 @@ def _by_key(name: str, e: s.CallExpr, env: Env) -> c.Expr:
     return lexicographic.extreme(name, among, lambda one: _key(e.named[0].value, one, env), env, e.span)
 
 
+def _is_function_of_module(name: str, of: t.Type, use: Span, env: Env) -> bool:
+    """Whether a module has a function of this name, and so cannot mean a field of its importer's type."""
+    names = env.names
+    if name not in names.functions or not isinstance(of, t.Record | t.Union | t.Sort):
+        return False
+    return names.functions[name].decl.span.file == use.file and names.imports.shadows(
+        names.places.get(of.name, use), use
+    )
+
+
 def _key(key: s.Expr, item: c.Local, env: Env) -> c.Expr:
     """The key of an element: a field of it, a function of it, or a tuple of such keys."""
     if isinstance(key, s.TupleDisplay):
@@ -94,6 +105,8 @@ def _key(key: s.Expr, item: c.Local, env: Env) -> c.Expr:
     field, sort = s.Attr(element, short(name), span=key.span), of.name if isinstance(of, t.Sort) else ""
     function = key if isinstance(key, s.Name) else s.Name(name, span=key.span)
     made: s.Expr = s.CallExpr(function, (element,), span=key.span)
+    if _is_function_of_module(name, of, key.span, env):
+        return infer(made, inner)
     if field.name in fields or field.name in env.names.fields_of(sort):
         made = field
     elif env.names.method(sort, field.name):
