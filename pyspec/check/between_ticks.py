@@ -140,6 +140,9 @@ class _CoverSearcher:
             names.append(EVALUATION)
         for build in list_covers(self._instance, claims):
             names = self._search(build, names)
+            left = [claim for claim in claims if claim.name in names]
+            if left and allows_finer_ticks(self._instance, left) and not allows_finer_ticks(self._instance, claims):
+                return self.confirm_always(left)
         return dict.fromkeys(names, self._explain("decided on ticks, but not in continuous time", gaps))
 
     def confirm_goals(self, goals: Sequence[core.Property]) -> dict[str, str]:

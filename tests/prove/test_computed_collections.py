@@ -33,3 +33,30 @@ model ci
 """)
     assert run.check(path, engine="python").exit_code == 1
     assert run.prove(path, model="ci", search=False, threads=1).exit_code == 1
+
+
+@pytest.mark.parametrize(("choices", "nodes"), [("1..TOP", 2), ("{1, 3}", 17), ("{weight}", 2)])
+def test_an_initial_value_of_a_field_outside_its_type_is_an_error(tmp_path, choices, nodes):
+    path = tmp_path / "p.pspec"
+    path.write_text(f"""protocol p
+const TOP: int = 3
+assume some: TOP >= 1
+var weight: 1..3 in 1..3
+role Scale:
+    load: 1..1 in {choices}
+invariant light: all s in Scale: s.load < 3
+model ci: Scale = {nodes}
+""")
+    assert "E0601" in run.check(path, engine="python").text
+    assert run.prove(path, search=False, threads=1, max_seconds=10).exit_code != 0
+
+
+@pytest.mark.compiler
+def test_a_store_that_exceeds_both_range_and_room_is_one_error(tmp_path):
+    path = tmp_path / "p.pspec"
+    path.write_text("""protocol p
+var row: seq[1..1, 2] = [1]
+var few: set[1..1] = {}
+action collect: few = few if row == [] else set(row + [7])
+""")
+    assert "E0601" in run.check(path, engine="native").text

@@ -128,6 +128,27 @@ def test_a_byzantine_role_does_not_make_a_claim_one_about_ticks(write, claim, gr
     assert check(write(f"{text.rstrip()}, Liar = 2, byzantine = 1\n")).exit_code == exit_code
 
 
+def test_a_timeout_may_guard_on_a_recursive_function_of_what_it_wrote(write):
+    path = write("""clocks tick at 1..2
+var laps: 0..2 = 0
+def after(n: int) -> int: laps if n == 0 else after(n - 1) + 1
+role Runner:
+    timer lap: 2 = 2
+    timer race: 3 = 3
+    on timeout lap:
+        laps += 1
+        when after(1) == 2
+invariant lapped: all r in Runner: r.race.running or laps == 1 or r.lap.remaining == 0
+model ci: Runner = 1
+""")
+    assert check(path).exit_code == 0
+
+
+def test_one_claim_does_not_keep_finer_ticks_from_another(write):
+    claim = f"{CLAIMS[0]}\nliveness probes: eventually taken(timeout_probe)"
+    assert check(write(TAKEOVER.format(grant=5, probe=3, rates="1..2", claim=claim))).exit_code == 0
+
+
 def test_a_view_does_not_hide_the_time_between_ticks(write):
     claim = "invariant safe: all k in Keeper, h in Holder: k.rounds < 4 or h.grant.remaining < 1 * k.rounds - 3"
     view = ", view ({(k.rounds, k.probe) for k in Keeper}, {h.grant for h in Holder})\n"

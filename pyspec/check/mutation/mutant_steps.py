@@ -37,7 +37,7 @@ def with_own_steps(original: c.Spec, mutant: c.Spec) -> c.Spec:
 def _with_own_urgency(mutant: c.Spec) -> c.Spec:
     """Time waits for the mutant's handlers. It would stop if it waited for a step that the mutant has lost."""
     functions = tuple(
-        replace(one, body=spell_binders(build_urgency(mutant.actions, mutant.functions, mutant.vars, one.span)))
+        replace(one, body=spell_binders(build_urgency(mutant.actions, [*mutant.functions], mutant.vars, one.span)))
         if one.name == URGENT
         else one
         for one in mutant.functions

@@ -54,7 +54,7 @@ def build_any_unit(spec: core.Spec) -> core.Spec:
     spec = replace(spec, **{name: replace_nodes(getattr(spec, name), stretch_comparison) for name in parts})
     spec = build_finer(spec, _UNIT)
     # The old condition has copies of the durations, if a handler reads a timer that it has just set.
-    urgency = spell_binders(build_urgency(spec.actions, spec.functions, spec.vars, _UNIT.span))
+    urgency = spell_binders(build_urgency(spec.actions, [*spec.functions], spec.vars, _UNIT.span))
     return replace(
         spec,
         consts=(*spec.consts, core.ConstDecl(_UNIT.name, INT, ONE)),

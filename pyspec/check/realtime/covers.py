@@ -145,7 +145,7 @@ def _build_round(spec: core.Spec, counters: Sequence[_UnitCounter]) -> core.Acti
     timeouts = [action for action in spec.actions if action.timing in ("timeout", "expiry")]
     first = counters[0].cells
     obstacles = [one.cells.quantify("exists", one.cells.read(one.turn), 1) for one in counters]
-    obstacles.append(build_urgency(timeouts, spec.functions, spec.vars, first.var.span))
+    obstacles.append(build_urgency(timeouts, [*spec.functions], spec.vars, first.var.span))
     is_needed = build_test("or", *(one.cells.quantify("exists", one.cells.counts, 1) for one in counters))
     guards = [core.When(is_needed), core.When(build_test("not", build_test("or", *obstacles)))]
     turns = [one.cells.write(one.turn, one.cells.counts, 1) for one in counters]

@@ -55,9 +55,11 @@ def build_finer(spec: core.Spec, factor: core.Expr | None = None) -> core.Spec:
         for action in spec.actions
     )
     bounds = [delay.bound for delay in spec.clocks.delays]
-    parts = {"vars": tuple(map(stretch_variable, spec.vars)), "actions": tuple(actions), "functions": spec.functions}
-    stretched = {name: _stretch_bounds(spell_binders(part), bounds, factor) for name, part in parts.items()}
-    return replace(spec, **stretched)
+    spec = replace(
+        spec, vars=spell_binders(tuple(map(stretch_variable, spec.vars))), actions=spell_binders((*actions,))
+    )
+    parts = ("vars", "actions", "functions", "properties")
+    return replace(spec, **{name: _stretch_bounds(getattr(spec, name), bounds, factor) for name in parts})
 
 
 def multiply(value: core.Expr | int, factor: core.Expr) -> core.Expr:

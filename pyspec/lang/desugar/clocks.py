@@ -188,10 +188,10 @@ def name_overdue(handler: c.Action) -> str:
 
 
 def build_urgency(
-    actions: Sequence[c.Action], functions: Sequence[c.Function], variables: Sequence[c.Var], span: Span
+    actions: Sequence[c.Action], functions: list[c.Function], variables: Sequence[c.Var], span: Span
 ) -> c.Expr:
-    """Whether one of the actions has an urgent step."""
-    completion = Completion(Unfolder(list(functions)), {var.name: var.type for var in variables})
+    """Whether one of the actions has an urgent step. Copies of recursive functions are added to `functions`."""
+    completion = Completion(Unfolder(functions), {var.name: var.type for var in variables})
     known = {function.name for function in functions}
     pools = {var.type.item: var for var in variables if var.kind == "pool" and isinstance(var.type, t.Bag)}
     cases = []

@@ -13,7 +13,9 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, same, value_type
 from pyspec.lang.core.walk import descendants, locals_in, tabulate_reads, variables_read_by_table
 from pyspec.lang.desugar.lower import Lowered, op
@@ -82,6 +84,28 @@ def _maps(kind: t.Map, role: Role, choices: c.Expr, span: Span) -> c.Expr:
     return c.SetComp(t.Set(kind), (c.Gen(whole.name, c.Domain(t.Set(kind), kind, span=span)),), cond, whole, span=span)
 
 
+def add_misfits(var: c.Var, maps: c.Expr) -> c.Expr:
+    """Adds to the result of `_maps` a map for each choice outside the field's type, so that storing it is an error."""
+    match var.kind, var.type, renew_binders(maps):
+        case "field", t.Map() as kind, c.SetComp(cond=c.Quant(body=c.Op(args=(_, choices))) as each):
+            if not _has_bounds(kind.value) or (isinstance(choices, c.Domain) and choices.of == kind.value):
+                return maps
+        case _:
+            return maps
+    span = var.span
+    value = c.Local(value_type(kind.value), c.Binder("value"), span=span)
+    fits = op("set.in", BOOL, span, value, c.Domain(t.Set(value.type), kind.value, span=span))
+    everywhere = c.MapComp(kind, c.Binder("node"), value, span=span)
+    gens = (c.Gen(each.var, each.domain), c.Gen(value.name, choices))
+    misfits = c.SetComp(maps.type, gens, op("not", BOOL, span, fits), everywhere, span=span)
+    return op("set.union", maps.type, span, maps, misfits)
+
+
+def _has_bounds(kind: t.Type) -> bool:
+    has_capacity = isinstance(kind, t.Set | t.Bag | t.Seq) and kind.capacity is not None
+    return has_capacity or isinstance(kind, t.Range) or any(map(_has_bounds, type_parts(kind)))
+
+
 # ---------------------------------------------------------------------------------------- values that depend on others
 
 
@@ -133,6 +157,9 @@ def _settle_variable(
     assert written is not None
     constant = unfolder.expr(written, values)
     needed = _list_needed_choices(constant, gens)
+    if needed and var.choices is not None:  # an instance lists constant choices node by node, and checks them then
+        written = add_misfits(var, written)
+        constant = unfolder.expr(written, values)
     now = c.StateVar(value_type(var.type), var.name, span=var.span)
     if var.choices is not None:
         name = c.Binder(f"{var.name}..0")

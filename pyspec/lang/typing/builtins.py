@@ -106,7 +106,7 @@ def _key(key: s.Expr, item: c.Local, env: Env) -> c.Expr:
     function = key if isinstance(key, s.Name) else s.Name(name, span=key.span)
     made: s.Expr = s.CallExpr(function, (element,), span=key.span)
     if _is_function_of_module(name, of, key.span, env):
-        return infer(made, inner)
+        return typed(made, inner, None)
     if field.name in fields or field.name in env.names.fields_of(sort):
         made = field
     elif env.names.method(sort, field.name):

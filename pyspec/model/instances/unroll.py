@@ -13,10 +13,12 @@ import dataclasses
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.walk import expressions, locals_in, rewritten
+from pyspec.lang.desugar.initial import add_misfits
 from pyspec.model.data.domains import cardinality, values_of
 
-#: Each key becomes one nested generator. With more keys the choices stay as written, which has the same meaning.
+#: Each key becomes one nested generator. With more keys the choices stay a filter of all maps.
 MOST_KEYS = 16
 
 
@@ -26,6 +28,8 @@ def key_by_key(var: core.Var) -> core.Var:
     if not pattern:
         return var
     whole, kind, each = pattern
+    if var.choices is not None and cardinality(kind.key) > MOST_KEYS:
+        return dataclasses.replace(var, choices=spell_binders(add_misfits(var, var.choices)))
     gens = []
     items = []
     for number, key in enumerate(values_of(kind.key)):
@@ -53,7 +57,7 @@ def _match_product(choices: core.Expr) -> tuple[str, ty.Map, core.Quant] | None:
     kind = gen.domain.of
     if not isinstance(kind, ty.Map) or not isinstance(each, core.Quant) or each.kind != "all":
         return None
-    if each.domain != core.Domain(each.domain.type, kind.key) or cardinality(kind.key) > MOST_KEYS:
+    if each.domain != core.Domain(each.domain.type, kind.key):
         return None
     uses = [x for x in expressions(each.body) if isinstance(x, core.Local) and x.name == gen.var]
     places = [x for x in expressions(each.body) if _is_value(x, gen.var, each.var)]

@@ -109,7 +109,9 @@ class Traces:
         for run in self._runs_to_error(finding):
             for states in rename(self.machine, run, made.symmetry):
                 for failure in find_failures(self.machine, states, action, properties):
-                    if KINDS[failure.error.kind] == finding.kind:
+                    # A set with an item outside its range may also lack room, and native code tests that first.
+                    is_misfit = (failure.error.kind, finding.kind) == ("range", KINDS["capacity"])
+                    if is_misfit or KINDS[failure.error.kind] == finding.kind:
                         return diagnostic_of(failure.error), failure.trace(self.machine, states)
         message = f"only native code hits an evaluation error of kind {finding.kind} at {made.spans[finding.span]}"
         raise UnconfirmedError(message) if made.symmetry else EngineDisagreement(message)

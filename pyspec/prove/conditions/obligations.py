@@ -19,6 +19,7 @@ from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.types import Type
 from pyspec.lang.core.walk import descendants, descendants_through_calls, variables_read
+from pyspec.lang.desugar.initial import add_misfits
 from pyspec.model.instances.instance import check_flaws
 from pyspec.prove.conditions.parts import (
     ASSUMED,
@@ -322,7 +323,7 @@ class Obligations:
         written = var.init or var.choices
         if written is None or (plain(var.type) and is_total(e, written)):
             return True
-        value = e.value(written, Env({}))
+        value = e.value(written if var.init or e.finite else add_misfits(var, written), Env({}))
         within = partial(fits, e.u, var.type)
         return conj((defined(e, written, Env({})), within(value) if var.init else value.each("all", within)))
 
