@@ -22,6 +22,7 @@ SLOWER = 3  # timers that only send get a time scale of their own if they wait s
 STEPS = 5_000  # the limit of each part
 SECONDS = 0.9  # of CPU time, likewise; loading and starting the program come on top
 WARM_UP = 2  # time scales
+WARM_UP_CALLS = 80  # in that time, so that the caches of modules have settled before runs are compared
 
 
 class Probe:
@@ -70,13 +71,14 @@ class Probe:
         if self._is_isolated:
             return
         starting = list(self._starting)
-        if run.adapter.timescale:
-            is_enough = now > WARM_UP * run.adapter.timescale
-        else:
-            is_enough = sum(step.kind == "message" for step in run.steps) >= MESSAGES * len(run.adapter.nodes)
+        is_enough = sum(step.kind == "message" for step in run.steps) >= MESSAGES * len(run.adapter.nodes)
+        gap = now / 2
+        if (given := run.adapter.timescale) and not starting:
+            is_enough = is_enough or now > WARM_UP * given
+            gap = WARM_UP * given / WARM_UP_CALLS
         if (starting or not is_enough) and len(run.steps) < STEPS and now < LONGEST:
             self._call_clients()
-            run.sim.at(now * 1.5, self._without_faults)
+            run.sim.at(now + gap, self._without_faults)
             return
         if starting:
             message = f"`start` has not returned for {starting[0]} after {now:.3g} s without faults"

@@ -208,6 +208,10 @@ def test_a_given_time_scale_is_not_measured():
     assert run.steps[-1].time < 3 and not run.schedule.events
 
 
+def test_the_warm_up_makes_many_calls():
+    assert timescale.Probe(prepared(plain({"client": lambda self, node, random: None}))).run.work.served > 50
+
+
 def test_measuring_stops_when_its_time_is_used(monkeypatch):
     monkeypatch.setattr(timescale, "_read_cpu_time", iter(range(1000)).__next__)
     assert len(timescale.Probe(prepared(orders(timescale=None))).run.steps) < 10
