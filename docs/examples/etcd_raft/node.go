@@ -2,7 +2,9 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
+	"strconv"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -12,8 +14,10 @@ import (
 
 type node struct {
 	*raft.RawNode
-	env   *pyspec.Env
-	store *raft.MemoryStorage
+	env     *pyspec.Env
+	store   *raft.MemoryStorage
+	voters  *pb.ConfState
+	applied []entry // the state machine, and so the content of a snapshot
 }
 
 func main() { pyspec.Serve(start) }
@@ -31,7 +35,7 @@ func start(env *pyspec.Env) (n *node, err error) {
 		MaxCommittedSizePerReady: 64, // by default it is MaxSizePerMsg, and with 0 the library panics: see harm/main.go
 	})
 	for i := range env.Nodes {
-		n.ApplyConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(uint64(i + 1))})
+		n.voters = n.ApplyConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(uint64(i + 1))})
 	}
 	return n, err
 }
@@ -49,35 +53,82 @@ type packet struct {
 
 func (n *node) Receive(_ string, p packet) error { return n.advance(n.Step(p.Message)) }
 
-func (n *node) Request(request pyspec.Request) error { return n.advance(n.Propose(request.Body)) }
+func (n *node) Request(request pyspec.Request) (err error) {
+	switch string(request.Body) {
+	case `"read"`:
+		n.ReadIndex(strconv.AppendInt(nil, request.ID, 10))
+	case `"transfer"`:
+		n.TransferLeader(uint64(1 + n.env.Rand.IntN(len(n.env.Nodes))))
+	case `"compact"`:
+		err = n.compact()
+	default:
+		err = n.Propose(request.Body)
+	}
+	return n.advance(err)
+}
+
+// compact replaces the entries that have been applied by a snapshot.
+func (n *node) compact() error {
+	index := uint64(len(n.applied))
+	if first, _ := n.store.FirstIndex(); index < first {
+		return nil
+	}
+	data, _ := json.Marshal(n.applied)
+	snapshot, err := n.store.CreateSnapshot(index, n.voters, data)
+	err = errors.Join(err, n.store.Compact(index))
+	return errors.Join(err, n.env.Disk.AppendRecord("wal", record{n.BasicStatus().HardState, snapshot, n.listEntries()}))
+}
 
 // A record is what the library asks to be stored at once.
 type record struct {
-	State   *pb.HardState
-	Entries []*pb.Entry
+	State    *pb.HardState
+	Snapshot *pb.Snapshot
+	Entries  []*pb.Entry
 }
 
-func (n *node) keep(r record) error {
-	return errors.Join(n.store.SetHardState(r.State), n.store.Append(r.Entries))
+func (n *node) keep(r record) (err error) {
+	if !raft.IsEmptySnap(r.Snapshot) {
+		err = errors.Join(n.store.ApplySnapshot(r.Snapshot), json.Unmarshal(r.Snapshot.Data, &n.applied))
+	}
+	return errors.Join(err, n.store.SetHardState(r.State), n.store.Append(r.Entries))
 }
 
-// advance takes the result of a call of the library, and does what it asks for: store, sync, then send.
+// advance takes the result of a call of the library, and does what it asks for: store, sync, send, then apply.
 func (n *node) advance(err error) error {
 	if errors.Is(err, raft.ErrProposalDropped) {
 		err = nil
 	}
 	for err == nil && n.HasReady() {
 		ready := n.Ready()
-		if r := (record{n.BasicStatus().HardState, ready.Entries}); ready.HardState != nil || len(r.Entries) > 0 {
+		if r := (record{n.BasicStatus().HardState, ready.Snapshot, ready.Entries}); ready.HardState != nil || len(r.Entries) > 0 {
 			err = errors.Join(n.keep(r), n.env.Disk.AppendRecord("wal", r))
 		}
-		if ready.MustSync {
+		if ready.MustSync || !raft.IsEmptySnap(ready.Snapshot) {
 			err = errors.Join(err, n.env.Disk.Sync("wal"))
 		}
 		for _, message := range ready.Messages {
-			n.env.Send(n.env.Nodes[message.GetTo()-1], packet{n.showMessage(message), message})
+			n.send(message)
+		}
+		n.applied = append(n.applied, showEntries(ready.CommittedEntries)...)
+		for _, read := range ready.ReadStates {
+			id, _ := strconv.ParseInt(string(read.RequestCtx), 10, 64)
+			n.env.Reply(id, read.Index)
 		}
 		n.Advance(ready)
 	}
-	return err
+	return errors.Join(err, n.checkApplied())
+}
+
+func (n *node) send(message *pb.Message) {
+	to := n.env.Nodes[message.GetTo()-1]
+	// Raft lets a leader send any slice of its log. The library seldom sends an empty one, so this adds some.
+	if entries := message.Entries; message.GetType() == pb.MsgApp && len(entries) > 0 && n.env.Rand.IntN(4) == 0 {
+		message.Entries = nil
+		n.env.Send(to, packet{n.showMessage(message), message})
+		message.Entries = entries
+	}
+	n.env.Send(to, packet{n.showMessage(message), message})
+	if message.GetType() == pb.MsgSnap {
+		n.ReportSnapshot(message.GetTo(), []raft.SnapshotStatus{raft.SnapshotFinish, raft.SnapshotFailure}[n.env.Rand.IntN(2)])
+	}
 }

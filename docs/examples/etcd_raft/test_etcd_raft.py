@@ -9,12 +9,18 @@ SETTINGS = {"BATCH": 1000, "PIECES": True, "CHECK_QUORUM": True, "LATE_TERMS": T
 @pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], **SETTINGS)
 class TestEtcdRaft:
     start = Command("./node")
+    committed = 0  # the highest commit index of this run
 
     def view(self, node):
+        self.committed = max(self.committed, node.view["commit"])
         return node.view
 
     def view_message(self, sender, receiver, data):
         return data["view"]
 
-    def client(self, node, random):
-        node.request(random.choice("xy"))
+    async def client(self, node, random):
+        request = random.choice(["x", "y", "x", "y", "read", "read", "compact", "transfer"])
+        committed = self.committed
+        reply = node.request(request)
+        if request == "read":
+            assert await reply >= committed, "a read misses an entry that was committed before it began"

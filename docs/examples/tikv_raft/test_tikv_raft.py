@@ -8,12 +8,21 @@ SETTINGS = dict.fromkeys(["PIECES", "CHECK_QUORUM", "LATE_TERMS", "SHARED_COMMIT
 
 class Cluster:
     start = Command("target/debug/tikv-raft")
+    committed = 0  # the highest commit index of this run
 
     def view(self, node):
+        self.committed = max(self.committed, node.view["commit"])
         return node.view
 
-    def client(self, node, random):
-        node.request(random.choice("xy"))
+    def view_message(self, sender, receiver, data):
+        return data[1]
+
+    async def client(self, node, random):
+        request = random.choice(["x", "y", "x", "y", "read", "read", "compact", "transfer"])
+        committed = self.committed
+        reply = node.request(request)
+        if request == "read":
+            assert await reply >= committed, "a read misses an entry that was committed before it began"
 
 
 @pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], BATCH=1000, **SETTINGS)

@@ -188,7 +188,7 @@ def test_etcd_raft_passes_only_if_it_syncs(tmp_path: Path) -> None:
     go(example, "build", "-o", "node", ".")
     code, text = refine(example, runs=10)
     assert (code, "entry_committed" in text) == (0, True), text
-    replace(example / "node.go", "if ready.MustSync {", "if false {")
+    replace(example / "node.go", "if ready.MustSync ||", "if")
     go(example, "build", "-o", "node", ".")
     code, text = refine(example, runs=200)
     assert (code, "power" in text) == (1, True), text

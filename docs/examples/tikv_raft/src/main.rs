@@ -3,10 +3,14 @@
 mod view;
 
 use protobuf::Message as _;
-use pyspec::{Env, Node, Result};
+use pyspec::{Env, Node, Result, Value};
 use raft::{prelude::*, storage::MemStorage};
 
-struct Server(RawNode<MemStorage>, Env);
+struct Server {
+    node: RawNode<MemStorage>,
+    env: Env,
+    applied: Vec<Entry>, // the state machine, and so the content of a snapshot
+}
 
 fn main() -> Result {
     pyspec::serve(|env| {
@@ -26,62 +30,112 @@ fn main() -> Result {
             max_size_per_msg: env.random_range(0..32),
             ..Config::new(env.id())
         };
-        Ok(Server(RawNode::new(&config, store, &slog::Logger::root(slog::Discard, slog::o!()))?, env.clone()))
+        let node = RawNode::new(&config, store, &slog::Logger::root(slog::Discard, slog::o!()))?;
+        Ok(Server { node, env: env.clone(), applied: vec![] })
     })
 }
 
 impl Node for Server {
-    type Message = (String, Vec<u8>); // its type, for the report, and its encoding
+    type Message = (String, Value, Vec<u8>); // its type, what it is in the specification, and its encoding
     type Request = String;
 
     fn tick(&mut self, env: &Env) -> Result {
         // This replaces the timeout that the library draws from a generator without a seed.
-        self.0.raft.set_randomized_election_timeout(env.random_range(3..6) as usize);
-        self.0.tick();
-        advance(&mut self.0, env, |_| Ok(()))
+        self.node.raft.set_randomized_election_timeout(env.random_range(3..6) as usize);
+        self.node.tick();
+        self.advance()
     }
 
-    fn receive(&mut self, env: &Env, _from: &str, (_, bytes): Self::Message) -> Result {
-        advance(&mut self.0, env, |node| node.step(Message::parse_from_bytes(&bytes)?))
+    fn receive(&mut self, _env: &Env, _from: &str, (_, _, bytes): Self::Message) -> Result {
+        allow_dropped(self.node.step(Message::parse_from_bytes(&bytes)?))?;
+        self.advance()
     }
 
-    fn request(&mut self, env: &Env, _id: u64, value: String) -> Result {
-        advance(&mut self.0, env, |node| node.propose(vec![], value.into()))
+    fn request(&mut self, env: &Env, id: u64, value: String) -> Result {
+        match value.as_str() {
+            "read" => self.node.read_index(id.to_string().into()),
+            "transfer" => self.node.transfer_leader(env.random_range(1..env.ids().end() + 1)),
+            "compact" => self.node.store().wl().compact(self.applied.len() as u64)?,
+            _ => allow_dropped(self.node.propose(vec![], value.into()))?,
+        }
+        self.advance()
     }
 
     fn view(&self) -> impl serde::Serialize {
-        view::show(&self.0.raft, &self.1)
+        view::show(&self.node.raft, &self.applied, &self.env)
     }
 }
 
-/// Calls the library, and does what it then asks for. A leader's messages may leave before the write, others after it.
-fn advance(
-    node: &mut RawNode<MemStorage>,
-    env: &Env,
-    call: impl FnOnce(&mut RawNode<MemStorage>) -> raft::Result<()>,
-) -> Result {
-    call(node).or_else(|error| if error == raft::Error::ProposalDropped { Ok(()) } else { Err(error) })?;
-    while node.has_ready() {
-        let mut ready = node.ready();
-        send(env, ready.take_messages())?;
-        if ready.hs().is_some() || !ready.entries().is_empty() {
-            let entries: Vec<_> = ready.entries().iter().map(|entry| entry.write_to_bytes().unwrap()).collect();
-            env.disk().append_record("wal", (node.raft.term, node.raft.vote, entries))?;
-            node.store().wl().append(ready.entries())?;
+fn allow_dropped(result: raft::Result<()>) -> raft::Result<()> {
+    result.or_else(|error| if error == raft::Error::ProposalDropped { Ok(()) } else { Err(error) })
+}
+
+impl Server {
+    /// Does what the library asks for. A leader's messages may leave before the write, others after it.
+    fn advance(&mut self) -> Result {
+        while self.node.has_ready() {
+            let mut ready = self.node.ready();
+            let mut reports = self.send(ready.take_messages())?;
+            self.store(&ready)?;
+            reports.extend(self.send(ready.take_persisted_messages())?);
+            for read in ready.take_read_states() {
+                self.env.reply(String::from_utf8(read.request_ctx)?.parse()?, read.index);
+            }
+            self.applied.extend(ready.take_committed_entries());
+            let mut rest = self.node.advance(ready);
+            reports.extend(self.send(rest.take_messages())?);
+            self.applied.extend(rest.take_committed_entries());
+            self.node.advance_apply();
+            self.node.store().wl().mut_hard_state().commit = self.applied.len() as u64; // it takes snapshots there
+            for (to, status) in reports {
+                self.node.report_snapshot(to, status);
+            }
+        }
+        Ok(())
+    }
+
+    /// A snapshot goes to the disk as its entries, so that a restart brings back no commit index.
+    fn store(&mut self, ready: &Ready) -> Result {
+        let mut entries = ready.entries().clone();
+        if !ready.snapshot().is_empty() {
+            self.applied = Message::parse_from_bytes(&ready.snapshot().data)?.entries.into();
+            self.node.store().wl().apply_snapshot(ready.snapshot().clone())?;
+            entries.splice(..0, self.applied.clone());
+        }
+        if ready.hs().is_some() || !entries.is_empty() {
+            let encoded: Vec<_> = entries.iter().map(|entry| entry.write_to_bytes().unwrap()).collect();
+            self.env.disk().append_record("wal", (self.node.raft.term, self.node.raft.vote, encoded))?;
+            self.node.store().wl().append(ready.entries())?;
         }
         if ready.must_sync() {
-            env.disk().sync("wal")?;
+            self.env.disk().sync("wal")?;
         }
-        send(env, ready.take_persisted_messages())?;
-        send(env, node.advance(ready).take_messages())?;
+        Ok(())
     }
-    Ok(())
-}
 
-fn send(env: &Env, messages: Vec<Message>) -> Result {
-    for message in messages {
-        let to = env.name_of(message.to).ok_or("no such node")?;
-        env.send(to, (format!("{:?}", message.msg_type), message.write_to_bytes()?));
+    /// Returns what the library is to be told of each snapshot among the messages.
+    fn send(&self, messages: Vec<Message>) -> Result<Vec<(u64, SnapshotStatus)>> {
+        let mut reports = vec![];
+        for mut message in messages {
+            if message.has_snapshot() {
+                let entries = self.applied[..message.get_snapshot().get_metadata().index as usize].into();
+                message.mut_snapshot().data = Message { entries, ..Message::default() }.write_to_bytes()?.into();
+                let status = if self.env.random_bool(0.5) { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
+                reports.push((message.to, status));
+            }
+            // Raft lets a leader send any slice of its log. The library seldom sends an empty one, so this adds some.
+            if message.msg_type == MessageType::MsgAppend && !message.entries.is_empty() && self.env.random_bool(0.25) {
+                self.transmit(&Message { entries: Default::default(), ..message.clone() })?;
+            }
+            self.transmit(&message)?;
+        }
+        Ok(reports)
     }
-    Ok(())
+
+    fn transmit(&self, message: &Message) -> Result {
+        let to = self.env.name_of(message.to).ok_or("no such node")?;
+        let shown = view::show_message(message, &view::read_log(&self.node.raft, &self.applied));
+        self.env.send(to, (format!("{:?}", message.msg_type), shown, message.write_to_bytes()?));
+        Ok(())
+    }
 }
