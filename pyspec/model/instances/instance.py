@@ -330,7 +330,8 @@ def _fold_refines(make: Concretizer, refines: core.Refines) -> core.Refines:
     mapping = tuple((name, make.expr(expr)) for name, expr in refines.mapping)
     steps = tuple((name, make.expr(expr)) for name, expr in refines.steps)
     obligations = tuple((text, make.expr(expr)) for text, expr in refines.obligations)
-    return dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations)
+    ends = tuple((make.node(before), make.node(after)) for before, after in refines.ends)
+    return dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations, ends=ends)
 
 
 def _check_domains(spec: core.Spec) -> None:
