@@ -22,19 +22,20 @@ def is_compound(of: t.Type) -> bool:
 
 def require_order(of: t.Type, span: Span) -> None:
     """Raise SpecError unless values of this type can be compared."""
-    part = _unordered_part(of) if is_compound(of) or isinstance(of, t.Option) else None if ordered(of) else of
+    part = find_unordered_part(of) if is_compound(of) or isinstance(of, t.Option) else None if ordered(of) else of
     if part is not None:
         because = "" if part == of else f", because those of {show(part)} have none"
         hint = f"declare `ordered sort {part.name}`" if isinstance(part, t.Sort) else None
         raise error("E0305", f"values of type {show(of)} have no order{because}", span, hint)
 
 
-def _unordered_part(of: t.Type) -> t.Type | None:
+def find_unordered_part(of: t.Type) -> t.Type | None:
+    """A part of a type whose values cannot be compared, if there is one."""
     if isinstance(of, t.Option):
-        return _unordered_part(of.item)
+        return find_unordered_part(of.item)
     if isinstance(of, t.Tuple | t.Record):
         parts = of.items if isinstance(of, t.Tuple) else [kind for _, kind in of.fields]
-        return next(filter(None, map(_unordered_part, parts)), None)
+        return next(filter(None, map(find_unordered_part, parts)), None)
     return None if ordered(of) or of == BOOL else of
 
 
@@ -44,12 +45,12 @@ def compare(symbol: str, a: c.Expr, b: c.Expr, env: Env, span: Span) -> c.Expr:
 
     def build(left: c.Expr, right: c.Expr) -> c.Expr:
         small, large = (left, right) if symbol in ("<", "<=") else (right, left)
-        return _before(small, large, symbol in ("<", ">"), span)
+        return precedes(small, large, symbol in ("<", ">"), span)
 
     return env.evaluated_once((a, b), build, span)
 
 
-def _before(a: c.Expr, b: c.Expr, strictly: bool, span: Span) -> c.Expr:
+def precedes(a: c.Expr, b: c.Expr, strictly: bool, span: Span) -> c.Expr:
     """`a < b` or `a <= b`. The operands may be evaluated several times."""
     of = a.type
     if of == BOOL:
@@ -57,17 +58,17 @@ def _before(a: c.Expr, b: c.Expr, strictly: bool, span: Span) -> c.Expr:
     if isinstance(of, t.Option):
         none = c.Lit(of, None, span=span)
         least, some = op("eq", BOOL, span, a, none), op("ne", BOOL, span, b, none)
-        values = _before(op("unwrap", of.item, span, a), op("unwrap", of.item, span, b), strictly, span)
+        values = precedes(op("unwrap", of.item, span, a), op("unwrap", of.item, span, b), strictly, span)
         if strictly:
             return op("and", BOOL, span, some, op("or", BOOL, span, least, values))
         return op("or", BOOL, span, least, op("and", BOOL, span, some, values))
     if not isinstance(of, t.Tuple | t.Record):
         return op("lt" if strictly else "le", BOOL, span, a, b)
     pairs = list(zip(_components(a, span), _components(b, span), strict=True))
-    found = _before(*pairs.pop(), strictly, span) if pairs else c.Lit(BOOL, not strictly, span=span)
+    found = precedes(*pairs.pop(), strictly, span) if pairs else c.Lit(BOOL, not strictly, span=span)
     for x, y in reversed(pairs):
         tied = op("and", BOOL, span, op("eq", BOOL, span, x, y), found)
-        found = op("or", BOOL, span, _before(x, y, True, span), tied)
+        found = op("or", BOOL, span, precedes(x, y, True, span), tied)
     return found
 
 
@@ -89,7 +90,7 @@ def extreme_of_two(name: str, a: c.Expr, b: c.Expr, env: Env, span: Span) -> c.E
 
 
 def _at_least_as_good(name: str, a: c.Expr, b: c.Expr, span: Span) -> c.Expr:
-    return _before(a, b, False, span) if name == "min" else _before(b, a, False, span)
+    return precedes(a, b, False, span) if name == "min" else precedes(b, a, False, span)
 
 
 def extreme(name: str, among: c.Expr, key: Key, env: Env, span: Span) -> c.Expr:
