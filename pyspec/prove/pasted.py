@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -16,15 +16,16 @@ from pyspec.prove import engine
 from pyspec.prove.capacities import discharge_capacities
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.lemmas.spell import lemma_line
+from pyspec.prove.lemmas.suggestions import GRACE, Suggestions
 from pyspec.prove.realtime import confirm_proof
-from pyspec.prove.suggest import GRACE, Explore, Suggestions
+from pyspec.prove.suggest import Explore
 
 
 def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
     """The suggestions whose text parses. They stay "inductive" only if the file with that text is proved."""
     lemmas = found.lemmas
     if (pasted := _load_with_lemmas(source, spec, lemmas)) is None:
-        lemmas = tuple(one for one in lemmas if _load_with_lemmas(source, spec, [one]) is not None)
+        lemmas = keep_printable(source, spec, lemmas)
         pasted = _load_with_lemmas(source, spec, lemmas)
     if found.status != "inductive" or pasted is None:
         return replace(found, lemmas=lemmas, status="partial" if lemmas else "nothing")
@@ -71,6 +72,16 @@ def _check_in_models(spec: core.Spec, names: set[str], explore: Explore, until: 
             result = explore(instantiate(spec, model), until - cpu_time())
             names = names & {prop.name for prop in result.properties if prop.verdict == "holds"}
     return names
+
+
+def keep_printable(source: Source, spec: core.Spec, lemmas: Sequence[core.Property]) -> tuple[core.Property, ...]:
+    """The lemmas whose text has no error at the end of the file."""
+    if _load_with_lemmas(source, spec, lemmas) is not None:
+        return tuple(lemmas)
+    half = len(lemmas) // 2
+    if half == 0:
+        return ()
+    return keep_printable(source, spec, lemmas[:half]) + keep_printable(source, spec, lemmas[half:])
 
 
 def _load_with_lemmas(source: Source, spec: core.Spec, lemmas: Iterable[core.Property]) -> core.Spec | None:

@@ -1,7 +1,7 @@
 """Searches for lemmas that strengthen a specification's invariants until they are inductive.
 
-There are two searches: the one with circuits in `lemmas.relational`, and the one with templates in this module. Where
-both apply, they run in two processes.
+Lemmas are first read off the text (`lemmas.derived`). If those do not suffice, two searches start from them: the one
+with circuits in `lemmas.relational`, and the one with templates in this module. They can run in two processes.
 
 With templates, each round finds counterexamples to induction in a finite instance (`induct`). For each, it computes the
 smallest sets of literals that the pre-state satisfies and no known state does (`candidates`). The sets that exclude the
@@ -19,10 +19,8 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Literal
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.lazy import cached_property
@@ -36,12 +34,22 @@ from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, singles, starting, varied
 from pyspec.prove.lemmas.candidates import Candidate, Knowledge, Table
+from pyspec.prove.lemmas.derived.rounds import Lemmas, Printable, derive, drop_unneeded
 from pyspec.prove.lemmas.induct import START, Induction, after, before, with_start
+from pyspec.prove.lemmas.naming import name_lemmas
 from pyspec.prove.lemmas.race import race
 from pyspec.prove.lemmas.relational import search as relational
 from pyspec.prove.lemmas.relational.circuit import GaveUp
 from pyspec.prove.lemmas.relational.predicates import NUMBER, applies, list_sequences, stored_types
 from pyspec.prove.lemmas.samples import has_many_starts
+from pyspec.prove.lemmas.suggestions import (
+    GRACE,
+    LAST_SECONDS,
+    LAST_SHARE,
+    Suggestions,
+    SuggestionStatus,
+    add_counterexample,
+)
 from pyspec.prove.lemmas.vocabulary import Depth, has_hints
 from pyspec.prove.result import ProofResult
 
@@ -60,19 +68,16 @@ MORE_CANDIDATES = 1
 EASY, EASY_SHARE = 0.2, 0.03
 #: The maximum number of lemmas in the result of a failed search.
 MOST_SHOWN = 8
-#: The fraction of the budget and the maximum seconds for model checking the lemmas of a partial result, and the
-#: fraction for sampling one instance.
-LAST_SHARE, LAST_SECONDS, SAMPLE_SHARE = 0.1, 20.0, 0.03
-#: Seconds after its deadline at which a search is interrupted. Until then it may end by itself, and keep its lemmas.
-GRACE = 1.0
+#: The fraction of the budget and the maximum seconds for deriving lemmas, and again for removing unneeded ones.
+DERIVE_SHARE, DERIVE_SECONDS = 0.5, 30.0
+#: The fractions of the budget for sampling one instance, and for the first search from derived lemmas.
+SAMPLE_SHARE, SEEDED_SHARE = 0.03, 0.2
 #: The stages of the search: variables per template, which atoms, and literals per lemma. The next stage starts when a
 #: counterexample has no separator. Long lemmas with few variables come late, because most hold only in small instances.
 STAGES = ((3, Depth.HINTS, 5), (4, Depth.HINTS, 5), (4, Depth.SOME, 5), (3, Depth.ALL, 5), (4, Depth.ALL, 5))
 WITHOUT_HINTS = (
     (3, Depth.ALL, 3), (4, Depth.ALL, 4), (3, Depth.JOINS, 5), (5, Depth.ALL, 5), (6, Depth.ALL, 5),
 )  # fmt: skip
-
-SuggestionStatus = Literal["inductive", "partial", "nothing"]
 
 
 @dataclass(frozen=True)
@@ -81,47 +86,56 @@ class Options:
 
     seconds: float = 120.0
     proof: engine.Options = field(default_factory=engine.Options)
-
-
-@dataclass(frozen=True)
-class Suggestions:
-    """Lemmas to add. `status` is "inductive" (proved for any size), "partial" (counterexamples remain or time ran out)
-    or "nothing" (no lemma was found). After a failure, `lemmas` has only the few that are nearest to the invariants,
-    and `left` a counterexample to induction that remains with them."""
-
-    status: SuggestionStatus
-    lemmas: tuple[core.Property, ...]
-    proof: ProofResult | None
-    left: tuple[Cti, ...]
-    rounds: int
-    seconds: float
-    reason: str = ""
+    printable: Printable = tuple
 
 
 def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, told: Told | None = None) -> Suggestions:
     """Lemmas that make the invariants of a specification inductive, or as many as were found within the budget."""
     spec, options, report = without_crashes(spec), options or Options(), told or _silent
-    began, plan = cpu_time(), _plan(spec)
+    began = cpu_time()
+    derived: Lemmas = ()
+    is_complete = False
+    # The searches alone do well on plain relations, where further quantifiers would only slow the prover.
+    if (spec.roles or spec.messages or list_sequences(spec)) and not has_many_starts(spec):
+        until = began + min(DERIVE_SECONDS, DERIVE_SHARE * options.seconds)
+        derived, is_complete = derive(spec, until, options.printable, report)
+    if is_complete:
+        trial = _Search(spec, explore, replace(options, seconds=options.seconds + began - cpu_time()), report)
+        if not trial._unproved(lemmas := name_lemmas(spec, derived)):
+            return Suggestions("inductive", lemmas, trial.proof, (), 1, cpu_time() - began)
+    plan = _plan(spec)
+    results: list[Suggestions] = []
+    if derived:
+        # Derived lemmas can also mislead. So the first search gets a short try with them, and then starts afresh.
+        seeded = [partial(_start_from, derived, way) for way in plan]
+        results.append(_in_turn(spec, explore, options, report, [(seeded[0], SEEDED_SHARE)]))
+        plan[1:] = seeded[1:]
+    if not results or results[0].status != "inductive":
+        rest = replace(options, seconds=options.seconds + began - cpu_time())
+        results.insert(0, _run_plan(spec, explore, rest, report, plan))
+    found = _best(results)
+    found = replace(found, lemmas=name_lemmas(spec, found.lemmas))
+    return replace(add_counterexample(spec, found, options.seconds), seconds=cpu_time() - began)
+
+
+def _start_from(derived: Lemmas, way: Way, plain: _Search) -> Suggestions:
+    """Runs a search as if the derived lemmas were in the file."""
+    spec = replace(plain.spec, properties=(*plain.spec.properties, *derived))
+    found = way(_Search(spec, plain.explore, plain.options, plain.report))
+    if found.status != "inductive":
+        return replace(found, status="partial", lemmas=(*found.lemmas, *derived)[:MOST_SHOWN])
+    until = min(plain.began + plain.options.seconds, cpu_time() + DERIVE_SECONDS)
+    return replace(found, lemmas=tuple(drop_unneeded(plain.spec, found.lemmas, derived, plain.options.proof, until)))
+
+
+def _run_plan(spec: core.Spec, explore: Explore, options: Options, report: Told, plan: Sequence[Way]) -> Suggestions:
     if len(plan) > 1 and options.proof.processes > 1:
         alone = replace(options, proof=replace(options.proof, threads=1))
         lanes = ((plan[0::2], report), (plan[1::2], _silent))
         searches = [partial(_in_process, spec, explore, alone, say, ways) for ways, say in lanes]
-        found = _best(race(searches, lambda one: one.status == "inductive"))
-    else:
-        shares = [0.5 if len(plan) > 1 else 1.0, 1.0, 1.0]
-        found = _in_turn(spec, explore, options, report, list(zip(plan, shares)))
-    return replace(add_counterexample(spec, found, options.seconds), seconds=cpu_time() - began)
-
-
-def add_counterexample(spec: core.Spec, found: Suggestions, budget: float) -> Suggestions:
-    """Gives a failed search a counterexample to induction with its lemmas, if a share of the budget finds one."""
-    names = {prop.name for prop in (*spec.properties, *found.lemmas)}
-    if found.status != "inductive" and not any(cti.target.prop in names for cti in found.left):
-        found = replace(found, left=())
-        until = cpu_time() + min(LAST_SECONDS, LAST_SHARE * budget)
-        with suppress(OutOfTime), cpu_limit(until + GRACE):
-            found = replace(found, left=_counterexample(without_crashes(spec), found.lemmas, until))
-    return found
+        return _best(race(searches, lambda one: one.status == "inductive"))
+    shares = [0.5 if len(plan) > 1 else 1.0, 1.0, 1.0]
+    return _in_turn(spec, explore, options, report, list(zip(plan, shares)))
 
 
 def _silent(line: str) -> None:
@@ -161,19 +175,6 @@ def _in_turn(
 def _in_process(spec: core.Spec, explore: Explore, options: Options, report: Told, ways: Sequence[Way]) -> Suggestions:
     """Runs searches in turn, for another process: a counterexample cannot be sent there."""
     return replace(_in_turn(spec, explore, options, report, [(way, 1.0) for way in ways]), left=())
-
-
-def _counterexample(spec: core.Spec, lemmas: Sequence[core.Property], until: float) -> tuple[Cti, ...]:
-    """A counterexample to induction of a specification with these lemmas, if one is found in time."""
-    whole = replace(spec, properties=(*spec.properties, *lemmas))
-    for least in (2, 3):
-        sizes = starting(whole, (), least)
-        if sizes is None or cpu_time() > until:
-            break
-        made = instance(whole, sizes := varied(sizes, whole, least), ())
-        if made is not None and (cti := next(Induction(whole, made, sizes).counterexamples((), until), None)):
-            return (cti,)
-    return ()
 
 
 def _best(results: Sequence[Suggestions]) -> Suggestions:
@@ -487,4 +488,4 @@ class _Search:
         return [prop.name for prop in open_ if prop.fate != "unsupported" or prop.name in added]
 
 
-__all__ = ["Options", "Suggestions", "suggest"]
+__all__ = ["Options", "SuggestionStatus", "Suggestions", "suggest"]

@@ -139,6 +139,7 @@ def test_proofs_get_no_more_than_what_is_left_of_the_budget(monkeypatch: pytest.
         return real(spec, flaws, options)
 
     monkeypatch.setattr(engine, "prove", prove)
+    monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
     _, result = lemma_table.searched(LOCK_SERVER, 100)
     assert result.status == "inductive"
     assert given
@@ -152,6 +153,7 @@ def test_lemmas_of_a_partial_result_are_model_checked_in_the_remaining_time(monk
         given.append(seconds)
         return lemma_table.explore(instance, seconds)
 
+    monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
     monkeypatch.setattr(suggest._Search, "_prove", lambda self: ("partial", (), "stopped"))
     result = suggest.suggest(load_text(LOCK_SERVER), explore, suggest.Options(100, lemma_table.PROOF))
     assert result.status == "partial"

@@ -9,6 +9,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import rewritten
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.prove.lemmas.orders import fold_orders
 
 _MESSAGE = re.compile(r"\b(\w+)\(((?:[^()]|\([^()]*\))*)\) in network\.\1\b")
 
@@ -20,7 +21,7 @@ def lemma_line(spec: core.Spec, prop: core.Property) -> str:
 
 def spelled(spec: core.Spec, body: core.Expr) -> str:
     """Formats a core expression in surface notation, such as `node.field` and `M(...) in network`."""
-    bound, body = [], _from_correct_nodes(spec, body)
+    bound, body = [], _from_correct_nodes(spec, fold_orders(body))
     while isinstance(body, core.Quant) and body.kind == "all":
         bound.append(f"{body.var} in {expr_text(body.domain)}")
         body = body.body
@@ -30,8 +31,8 @@ def spelled(spec: core.Spec, body: core.Expr) -> str:
         text = re.sub(rf"\bnot ([\w.]+) in {role.name}\.byzantine\b", rf"\1 in correct({role.name})", text)
         text = re.sub(rf"\b{role.name}\.byzantine\b", f"byzantine({role.name})", text)
         if any((var.kind, var.role) == ("up", role.name) for var in spec.vars):
-            text = re.sub(rf"\b{role.name}\.up\[(\w+)\]", r"up(\1)", text)
-        text = re.sub(rf"\b{role.name}\.(\w+)\[(\w+)\]", r"\2.\1", text)
+            text = re.sub(rf"\b{role.name}\.up\[([\w.]+)\]", r"up(\1)", text)
+        text = re.sub(rf"\b{role.name}\.(\w+)\[([\w.]+)\]", r"\2.\1", text)
     return _MESSAGE.sub(lambda match: (f"{match[1]}({match[2]})" if match[2] else match[1]) + " in network", text)
 
 

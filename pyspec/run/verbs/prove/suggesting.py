@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
@@ -133,13 +134,14 @@ def _search(path: str, spec: core.Spec, asked: Asked, until: float, on_progress:
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import Options as ProofOptions
-    from pyspec.prove.pasted import confirmed, drop_doubtful
-    from pyspec.prove.suggest import Options, add_counterexample, suggest
+    from pyspec.prove.lemmas.suggestions import add_counterexample
+    from pyspec.prove.pasted import confirmed, drop_doubtful, keep_printable
+    from pyspec.prove.suggest import Options, suggest
 
     source = read(path)
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
     budget = max(1.0, until - cpu_time())
-    found = suggest(spec, _explore, Options(budget, proof), on_progress)
+    found = suggest(spec, _explore, Options(budget, proof, partial(keep_printable, source, spec)), on_progress)
     until = max(until, cpu_time() + CONFIRM_SHARE * budget + 1)
     checked = confirmed(source, spec, found, replace(proof, max_seconds=until - cpu_time()))
     seconds = min(EXPLORE_SECONDS, max(FIRST_SECONDS, until - cpu_time()))

@@ -1,0 +1,123 @@
+"""Collects the guesses that hold in sampled states. That is much cheaper than asking a solver about each."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache
+from random import Random
+
+from pyspec.base.deadline import OutOfTime
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import name_apart, renew_binders, spell_binders
+from pyspec.lang.core.identity import replace_binders
+from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import descendants, variables_named, variables_read
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
+from pyspec.model.interpreter.machine import Machine
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, starting
+from pyspec.prove.lemmas import samples
+from pyspec.prove.lemmas.derived.events import PathReader
+from pyspec.prove.lemmas.derived.formulas import TRUE, count_nodes
+from pyspec.prove.lemmas.derived.guesses import guess_facts
+from pyspec.prove.lemmas.derived.owners import guess_owners
+from pyspec.prove.lemmas.derived.triggers import Trigger
+from pyspec.prove.lemmas.naming import list_declared
+from pyspec.prove.lemmas.orders import expand_orders
+
+#: For each sampled instance: the seconds, the states that are kept, and those that one guess is tested in.
+SAMPLE_SECONDS, MOST_STATES, MOST_TESTED = 0.45, 1500, 300
+
+
+class Sieve:
+    """Guesses in rounds. Each round carries the facts of the one before across one more step of the protocol."""
+
+    def __init__(self, spec: core.Spec) -> None:
+        self.spec = spec
+        self.known: dict[Trigger, list[core.Expr]] = {}
+        self._declared = list_declared(spec)
+        self._internal = {var.name for var in spec.vars if var.kind in ("budget", "channel")}
+        self._lemmas: dict[core.Expr, core.Expr | None] = {TRUE: None}  # by guess; None if it is refuted
+        self._samples: dict[Sizes, list[samples.Values]] = {}
+        if (first := starting(spec, (), 2)) is not None:
+            for sizes in (first, *larger(first, spec, ())[-1:]):
+                # A larger instance may have too many initial states or successors to list.
+                with suppress(OutOfTime, EvaluationError), cpu_limit(cpu_time() + 3 * SAMPLE_SECONDS):
+                    self._samples[sizes] = samples.reached(spec, sizes, {}, SAMPLE_SECONDS, MOST_STATES)
+                    Random(0).shuffle(self._samples[sizes])
+
+    def guess(self) -> list[core.Expr]:
+        """The lemmas of the next round, the shortest first."""
+        paths = list(PathReader(self.spec, self.known).list_paths())
+        ladders = guess_facts(self.spec, paths)
+        rungs = dict.fromkeys((trigger, fact) for trigger in ladders for ladder in ladders[trigger] for fact in ladder)
+        claims = {(trigger, fact): trigger.claim(fact) for trigger, fact in rungs}
+        kept = list(guess_owners(paths))
+        self._test([*kept, *claims.values()])
+        for trigger in ladders:
+            facts: list[core.Expr] = []
+            for ladder in ladders[trigger]:
+                facts += [fact for fact in ladder if self._lemmas[claims[trigger, fact]]][:1]
+            self.known[trigger] = list(dict.fromkeys(facts))
+        general = {(trigger, fact): trigger.generalize(fact) for trigger in ladders for fact in self.known[trigger]}
+        self._test(general.values())
+        for rung, claim in general.items():
+            kept.append(claim if self._lemmas[claim] else claims[rung])
+        return list(dict.fromkeys(filter(None, map(self._lemmas.get, sorted(kept, key=count_nodes)))))
+
+    def _test(self, guesses: Iterable[core.Expr]) -> None:
+        new = [guess for guess in dict.fromkeys(guesses) if guess not in self._lemmas]
+        lemmas = {guess: self._finish(guess) for guess in new if not variables_named(guess) & self._internal}
+        left = list(dict.fromkeys(lemmas.values()))
+        for sizes in self._samples:
+            left = self._keep_true(left, sizes)
+        true = set(left)
+        self._lemmas |= dict.fromkeys(new) | {guess: lemma for guess, lemma in lemmas.items() if lemma in true}
+
+    def _keep_true(self, lemmas: Sequence[core.Expr], sizes: Sizes) -> list[core.Expr]:
+        tests = [core.Function(f"guess {at}", (), BOOL, lemma) for at, lemma in enumerate(lemmas)]
+        bare = replace(self.spec, functions=(*self.spec.functions, *tests), properties=(), refines=())
+        made = instance(bare, sizes, ())
+        if made is None:
+            return list(lemmas)
+        machine = Machine(made)
+        states = [machine.state(values) for values in self._samples[sizes]]
+        functions = {function.name: function for function in self.spec.functions}
+
+        @cache
+        def pick_distinct(reads: frozenset[str]) -> list[State]:
+            rows = (tuple(values.get(name) for name in reads) for values in self._samples[sizes])
+            return list(dict(zip(rows, states, strict=True)).values())[:MOST_TESTED]
+
+        return [
+            test.body for test in tests if _holds(machine, test.name, pick_distinct(variables_read(test, functions)))
+        ]
+
+    def _finish(self, guess: core.Expr) -> core.Expr:
+        """A guess as an expression of the core, whose variables are named by the initials of their types."""
+        guess = renew_binders(expand_orders(guess), spell=lambda _: name_apart("x", self._declared))
+        names: dict[str, str] = {}
+        for node in descendants(guess):
+            if isinstance(node, core.Quant | core.Gen) and isinstance(node.domain.type, ty.Set):
+                taken = {*self._declared, *map(str, names.values())}
+                names[node.var] = core.Binder(name_apart(_abbreviate(node.domain.type.item), taken))
+        return spell_binders(replace_binders(guess, names))
+
+
+def _abbreviate(of: ty.Type) -> str:
+    if isinstance(of, ty.Record) and of.message:
+        return "m"
+    if isinstance(of, ty.Record | ty.Sort | ty.Enum):
+        return next(filter(str.isalpha, of.name.rpartition(".")[2]), "x").lower()
+    return "q" if isinstance(of, ty.Set) else "k"
+
+
+def _holds(machine: Machine, function: str, states: Sequence[State]) -> bool:
+    try:
+        return all(machine.call(function, state) for state in states)
+    except EvaluationError:
+        return False
