@@ -46,8 +46,8 @@ SWEEPS = {
     "ranks": Sweep(range(8), 50),  # 0.47
     "walks": Sweep(range(10), 50),  # 0.45
     # the language
-    "rational_time": Sweep(range(10), 200),  # 0.6
-    "more_drift": Sweep(range(10, 20), 100),  # 0.6
+    "rational_time": Sweep(range(10), 100),  # 1.8
+    "more_drift": Sweep(range(10, 20), 50),  # 2.1
     "engines": Sweep(range(1860, 1920), 300),  # 0.53
     "like_python": Sweep(range(12), 100),  # 0.82
     "two_files": Sweep(range(40), 160),  # 0.4
