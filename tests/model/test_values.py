@@ -101,3 +101,9 @@ def test_records_of_one_name_with_other_fields_are_different() -> None:
     assert one != other
     assert ordered(frozenset({one}))[0].bal == 1
     assert ordered(frozenset({other}))[0].ballot == 1
+
+
+def test_a_set_of_maps_to_booleans_is_not_listed_as_an_equal_one_of_numbers():
+    for entries in ((0, 1), (False, True)):
+        maps = ordered(frozenset(Map({7: entry}) for entry in entries))
+        assert [repr(entry[7]) for entry in maps] == list(map(repr, entries))

@@ -363,14 +363,19 @@ def _ordered(items: frozenset[Value], types: object) -> tuple[Value, ...]:
 
 
 def _signature(value: Value) -> object:
-    """The Python types in a value, one level deep, to distinguish Booleans from equal integers."""
+    """The Python types in a value, to distinguish Booleans from equal integers."""
+    kind = type(value)
+    if kind is int or kind is bool or kind is Atom:
+        return kind
     if isinstance(value, Rec):
-        return tuple(map(type, value._values))
+        return tuple(map(_signature, value._values))
     if isinstance(value, tuple):
-        return tuple(map(type, value))
-    if isinstance(value, frozenset):
-        return frozenset(map(type, value))
-    return type(value)
+        return tuple(map(_signature, value))
+    if isinstance(value, frozenset | Bag):
+        return frozenset(map(_signature, value))
+    if isinstance(value, Map):
+        return frozenset(map(_signature, value._items.items()))
+    return kind
 
 
 # ---------------------------------------------------------------------------------------------------------- output
