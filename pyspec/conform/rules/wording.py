@@ -10,6 +10,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.walk import locals_in
 from pyspec.lang.queries.phrases import Vocabulary, phrase
 from pyspec.lang.text.lexer import SOFT
@@ -45,8 +46,9 @@ def worded(
     except RecursionError:
         raise error("E0105", "this expression is nested too deeply", at) from None
     for name in sorted(locals_in(expr) & invariants.keys()):
-        expr = core.LetExpr(expr.type, name, invariants[name], expr, span=expr.span)
-    return expr
+        expr = core.LetExpr(expr.type, name, renew_binders(invariants[name]), expr, span=expr.span)
+    around = [*scope, known.self_name(role)] if role else scope
+    return spell_binders(expr, {name: name for name in around})
 
 
 __all__ = ["OF_A_STATE", "worded"]
