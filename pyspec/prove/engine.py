@@ -27,7 +27,7 @@ from pyspec.prove.conditions.faults import excluded_faults, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.options import Options
-from pyspec.prove.conditions.parts import EVALUATION
+from pyspec.prove.conditions.parts import EVALUATION, keep_claims
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
@@ -68,10 +68,9 @@ def prove(
     until = cpu_time() + options.max_seconds
     written = without_crashes(spec)
     strict = without_clamping(written)
-    proof = _Proof(strict, flaws, options, None, progress)
-    result = proof.run()
+    proof, result = _run_until_closed(strict, flaws, options, None, progress)
     if strict != written and not proof.holds_with_clamping(result):
-        result = _Proof(written, flaws, replace(options, max_seconds=until - cpu_time()), None, progress).run()
+        _, result = _run_until_closed(written, flaws, replace(options, max_seconds=until - cpu_time()), None, progress)
     if not options.trust_quorums:
         result = discharge_ranges(spec, discharge_quorums(spec, result, options, until))
     return replace(result, axioms=(*excluded_faults(spec), *result.axioms))
@@ -79,7 +78,23 @@ def prove(
 
 def prove_instance(instance: Instance, options: Options | None = None, progress: Progress | None = None) -> ProofResult:
     """Proves that the invariants and lemmas of an instance are inductive at its sizes."""
-    return _Proof(instance.spec, instance.flaws, options or Options(), instance, progress).run()
+    return _run_until_closed(instance.spec, instance.flaws, options or Options(), instance, progress)[1]
+
+
+def _run_until_closed(
+    spec: core.Spec, flaws: tuple[str, ...], options: Options, instance: Instance | None, progress: Progress | None
+) -> tuple[_Proof, ProofResult]:
+    """Runs a proof. It may assume the properties outside `options.only`, so it is repeated with those that it used."""
+    started = cpu_time()
+    until = started + options.max_seconds
+    while True:
+        proof = _Proof(spec, flaws, options, instance, progress)
+        result = proof.run()
+        labels = {label for item in proof.items for label in item.result.rests_on}
+        used = {part.prop.name for part in (*proof.problem.parts, *proof.problem.step_parts) if part.label in labels}
+        if not options.only or used <= options.only:
+            return proof, replace(result, seconds=cpu_time() - started)
+        options = replace(options, only=options.only | used, max_seconds=until - cpu_time())
 
 
 def untried(
@@ -126,6 +141,7 @@ class _Proof:
     ) -> None:
         self.spec, self.flaws, self.options, self.instance, self.progress = spec, flaws, options, instance, progress
         self.problem = Obligations(in_canonical_order(spec), finite=instance is not None, flaws=flaws)
+        self.goals = keep_claims(spec, options.only)
         self.written = {prop.name: at for at, prop in enumerate(spec.properties)}
         self.writer = Writer(self.problem.encoder.u)
         self.items: list[_Item] = []
@@ -158,9 +174,9 @@ class _Proof:
         self.problem.encoder.u.now_and_then = self._check_time
         self.problem.leave_out_unsupported()
         satisfiable = consistency.check(self.spec, self.flaws, self.instance, self.problem.about_states)
-        parts = [*self.problem.parts, *self.problem.step_parts]
+        parts = filter(self._is_goal, (*self.problem.parts, *self.problem.step_parts))
         if self.flaws and (found := self.finder.first(parts, self.until)) is not None:
-            return untried(self.spec, self.setting, self.flaws, found, cpu_time() - started)
+            return untried(self.goals, self.setting, self.flaws, found, cpu_time() - started)
         tasks = list(self._tasks())
         built = cpu_time() - started
         self.problem.encoder.u.now_and_then = None
@@ -254,9 +270,9 @@ class _Proof:
 
     def _result(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
         results = [item.result for item in self._as_written()]
-        properties = of_properties(self.spec, results, self.ctis, self.problem.unsupported, self.complete)
-        used = used_properties(properties)
-        lemmas = [prop.name for prop in self.spec.properties if prop.kind == "lemma"]
+        properties = of_properties(self.goals, results, self.ctis, self.problem.unsupported, self.complete)
+        used = used_properties(properties) | self.options.only
+        lemmas = [prop.name for prop in self.goals.properties if prop.kind == "lemma"]
         verdict = of_proof(properties, any_size=self.instance is None, satisfiable=bool(satisfiable))
         complete = verdict in ("proved", "inductive")  # otherwise the missing proofs might use any lemma
         return ProofResult(
@@ -286,7 +302,11 @@ class _Proof:
             if cpu_time() > latest:
                 self.complete = False
                 return
-            yield one, self._task(one, self.quick)
+            if self._is_goal(one.part):
+                yield one, self._task(one, self.quick)
+
+    def _is_goal(self, part: Part | None) -> bool:
+        return part is None or not self.options.only or part.prop.name in self.options.only
 
     def _unknown(self, tasks: list[tuple[Obligation, Task]]) -> set[str]:
         """The conjuncts without a cached proof of induction. Only these are worth deriving from others."""

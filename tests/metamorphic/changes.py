@@ -174,5 +174,6 @@ CHANGES = (
     _proof("prove_exported", export=True),
     _proof("prove_after_search", search=True, refinement=False, threads=2),
     _relation(relations.search_laws, ("text",), 0.5, "prove.laws", "prove.shard"),
+    _relation(relations.search_named, ("text",), 0.7, "prove.only"),
     _proof("prove_needed", needed=True),
 )

@@ -151,6 +151,18 @@ def search_proved(session: Session, question: Question) -> None:
         _require_no_violation(session, replace(subject.keep_claims(names), settings=settings), [consts], names)
 
 
+def search_named(session: Session, question: Question) -> None:
+    """What `prove --property` proves holds, although the properties beside it may be false."""
+    changed = session.rewrite(question, session.subject)
+    names = [claim.name for claim in changed.claims if claim.provable]
+    if not names or question.exported:
+        raise NotCompared("nothing to name")
+    name = session.random.choice(names)
+    if not _prove(session, session.write(changed, for_proof=True), question, only=name).ok:
+        raise NotCompared("not proved")
+    _require_no_violation(session, session.subject.keep_claims({name}), [[]], {name})
+
+
 def search_laws(session: Session, question: Question) -> None:
     """A law that is PROVED, here by the only shard of a command, holds in every instance."""
     names = {claim.name for claim in session.subject.claims if claim.text.startswith("law")}

@@ -24,6 +24,9 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option("--any-size", is_flag=True, help="Prove for any number of nodes (the default without -m).")
 @options.model_options()
 @click.option(
+    "--property", "only", multiple=True, metavar="NAME", help="Prove only this and what its proof uses. Repeatable."
+)
+@click.option(
     "--seconds", type=click.FloatRange(min=0.1), default=20.0, show_default=True, help="Solver work per obligation."
 )
 @click.option(

@@ -19,6 +19,7 @@ class Options:
     first_only: bool = False  # stop at the first counterexample to induction
     scripts: bool = False  # keep a standalone SMT-LIB script with the result of each obligation
     trust_quorums: bool = False  # for trial proofs in a search for lemmas, whose result is proved again
+    only: frozenset[str] = frozenset()  # if not empty, prove just these properties and what their proofs use
 
     @property
     def processes(self) -> int:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Container
+from collections.abc import Collection, Container
 from dataclasses import dataclass
 from typing import Literal
 
@@ -111,3 +111,10 @@ def parts_of(prop: core.Property) -> list[Part]:
     """The conjuncts of a property."""
     bodies = conjuncts(prop.body)
     return [Part(prop, number if len(bodies) > 1 else 0, body) for number, body in enumerate(bodies, 1)]
+
+
+def keep_claims(spec: core.Spec, names: Collection[str]) -> core.Spec:
+    """The specification with only the named ones of its provable properties; with all if there are no names."""
+    provable = (*INDUCTIVE, *STEPS, "initially", "law")
+    kept = tuple(prop for prop in spec.properties if prop.kind not in provable or prop.name in names)
+    return dataclasses.replace(spec, properties=kept) if names else spec

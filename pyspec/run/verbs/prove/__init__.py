@@ -97,6 +97,7 @@ def prove(
     model: str | None = None,
     consts: Constants = (),
     flaws: Names = (),
+    only: Names = (),
     seconds: float = 20.0,
     max_seconds: float | None = None,
     threads: int | None = None,
@@ -117,12 +118,13 @@ def prove(
 
     `seconds` limits the solver's work on each obligation, `max_seconds` the CPU time for each file. The solver runs in
     a child process. `export` is a folder for the obligations as SMT-LIB; with `recheck`, cvc5 must confirm each.
+    `only` names the properties to prove; those that their proofs use are proved too.
     """
     positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
     limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)
     asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
-    asked = replace(asked, export=None if export is None else str(export), recheck=recheck)
+    asked = replace(asked, export=None if export is None else str(export), recheck=recheck, only=as_names(only))
     _refuse_conflicts(asked, suggest, explain)
     make: Make = partial(_within_limit, _explain if explain else _suggest if suggest else _prove, asked)
     names, out, reports = located(specs), Transcript(on_line), []
@@ -150,6 +152,8 @@ def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
     """Raises UsageError for options that cannot be combined."""
     if asked.scripts and (suggest or explain):
         raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
+    if asked.only and (suggest or explain or asked.needed):
+        raise UsageError("--property cannot be combined with --suggest, --explain or --needed")
     if asked.needed and (suggest or explain or asked.laws):
         raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
     if explain and (suggest or asked.model is not None or asked.consts):

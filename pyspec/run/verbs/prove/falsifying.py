@@ -36,7 +36,7 @@ def search_model(spec: core.Spec, asked: Asked, seconds: float = math.inf) -> Ch
     """Model-checks the properties to be proved, in the flaw's model if it names one. None without a model."""
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 
-    names = tuple(prop.name for prop in provable(spec))
+    names = tuple(prop.name for prop in provable(spec) if not asked.only or prop.name in asked.only)
     if not spec.models or not names:
         return None
     limits = Request("", only=names, threads=asked.threads, use_cache=False)

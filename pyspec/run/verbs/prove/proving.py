@@ -25,9 +25,11 @@ from pyspec.run.verbs.prove.schema import ClaimProofReport, InvalidFileReport, O
 from pyspec.run.verbs.prove.scope import (
     CLAIMS,
     MAY_BE_VACUOUS,
+    NOT_NAMED,
     excuse_capacities,
     left_out,
     of_translation,
+    require_claims,
     unexcused_claims,
     with_omissions,
     with_scope,
@@ -58,6 +60,7 @@ def prove_file(path: str, asked: Asked, progress: Progress | None) -> ProofRepor
     before = {path: cache.digest(path)}
     whole = load(path)
     spec = _asked_for(whole, asked)
+    require_claims(spec, asked.only)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
     report, result = _prove(spec, path, asked, until, progress)
     if asked.no_refinement and (skipped := [prop.name for prop in whole.properties if prop.kind == "refines"]):
@@ -85,6 +88,7 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
     from pyspec.prove.result import scope_of
 
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
+    skipped += left_out(spec, _keep_tried(spec, result), NOT_NAMED)
     skipped += [*of_translation(spec), *list_unimported(whole)]
     command = " ".join(["pyspec check SPEC", *(f"--property {scenario.name}" for scenario in whole.scenarios)])
     skipped += list_unchecked_scenarios(whole, f"a scenario is about one model: run `{command}`")
@@ -96,6 +100,13 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
         rechecks = {one.get("recheck", "confirmed") for one in report["obligations"] if one["property"] == prop.name}
         outcomes.append((prop.name, "proved" if rechecks == {"confirmed"} else "unconfirmed"))
     return scope_of(outcomes, report["setting"], report["axioms"], skipped)
+
+
+def _keep_tried(spec: core.Spec, result: ProofResult) -> core.Spec:
+    """The specification without the properties that a proof left out. No later step may assume those."""
+    from pyspec.prove.conditions.parts import keep_claims
+
+    return keep_claims(spec, {prop.name for prop in result.properties if prop.kind in CLAIMS})
 
 
 def _listed(result: ProofResult) -> list[PropertyProof]:
@@ -138,7 +149,7 @@ def _prove(
 
     searched = None if asked.no_search else search_model(spec, asked, (until - cpu_time()) / 2)
     false = violated(searched)
-    options = replace(_limits(asked, until), scripts=asked.scripts)
+    options = replace(_limits(asked, until), scripts=asked.scripts, only=frozenset(asked.only))
     result = _untried(spec, asked) if false else _proof(asked, spec, options, progress)
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
@@ -176,11 +187,11 @@ def _proof(asked: Asked, spec: core.Spec, options: Options, progress: Progress |
     until = cpu_time() + options.max_seconds
 
     def prove_variant(variant: core.Spec) -> ProofResult:
-        later = replace(options, max_seconds=max(0.0, until - cpu_time()))
+        later = replace(options, max_seconds=max(0.0, until - cpu_time()), only=frozenset())
         return _prove_as_written(asked, variant, later, progress)[0]
 
     proof, instance = _prove_as_written(asked, spec, options, progress)
-    return confirm_proof(proof, spec, instance, prove_variant)
+    return confirm_proof(proof, _keep_tried(spec, proof), instance, prove_variant)
 
 
 def _prove_as_written(
@@ -200,6 +211,10 @@ def _prove_as_written(
         # The capacities of a translation are guesses for a search: a TLA+ module has none.
         instance = instantiate(spec, asked.model, dict(asked.consts), asked.flaws, capped=spec.origin is None)
     result = prove_instance(instance, options, progress) if instance else prove(spec, asked.flaws, options, progress)
+    if options.only:
+        options = replace(options, only=frozenset())
+        spec = _keep_tried(spec, result)
+        instance = instance and replace(instance, spec=_keep_tried(instance.spec, result))
     vacuous = [*list_vacuous(instance.spec), *list_stepless_roles(instance)] if instance else list_vacuous(spec)
     untried = list_untried_values(instance) if instance else ()
     result = replace(result, skipped=(*result.skipped, *vacuous, *untried))
@@ -514,6 +529,9 @@ def _conclusion(report: ProofReport) -> Line:
         return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
+    if any(omission["reason"] == NOT_NAMED for omission in report.get("skipped", ())):
+        lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
+        return Line(f"{lead} {plain(report['setting'])}: only the properties listed above{cached}", "bold green")
     if report["verdict"] == "proved":
         laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])
         what = "every law" if laws else "every invariant, lemma and step property"

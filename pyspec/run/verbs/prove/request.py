@@ -22,6 +22,7 @@ class Asked:
     needed: bool = False
     export: str | None = None
     recheck: bool = False
+    only: tuple[str, ...] = ()
 
     @property
     def scripts(self) -> bool:
@@ -40,4 +41,5 @@ class Asked:
             "laws": self.laws,
             "needed": self.needed,
             **({"recheck": True} if self.recheck else {}),
+            **({"only": sorted(self.only)} if self.only else {}),
         }

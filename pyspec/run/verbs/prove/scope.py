@@ -7,6 +7,7 @@ from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
+from pyspec.base.diagnostics import error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
@@ -22,7 +23,20 @@ if TYPE_CHECKING:
 AnyReport = TypeVar("AnyReport", bound=FileFields)
 #: The kinds of properties that a proof can cover.
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
+#: Why a property that was neither named nor used is skipped.
+NOT_NAMED = "--property"
 MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
+
+
+def require_claims(spec: core.Spec, names: Iterable[str]) -> None:
+    """Raises SpecError unless each name is that of a property which the proof covers."""
+    from pyspec.lang.text.messages import closest
+
+    claims = [prop.name for prop in spec.properties if prop.kind in CLAIMS]
+    for name in names:
+        if name not in claims:
+            hint = closest(name, claims) or f"this proof covers: {', '.join(claims) or 'none'}"
+            raise error("E0720", f"{spec.name} has no property {name} to prove", hint=hint)
 
 
 def left_out(whole: core.Spec, kept: core.Spec, option: str) -> list[SkippedClaim]:
