@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from typing import Any, Literal, TypedDict
 
 Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
+#: The reason for a property that a model's `check` or `skip` lines exclude.
+NOT_CHOSEN = "left out by the model"
 
 
 @dataclass(frozen=True)

@@ -24,15 +24,17 @@ LONG = 60  # characters of an old and a new value side by side
 
 
 def trace_text(trace: TraceData) -> str:
-    """Numbered steps; the initial state in full, then only what changes."""
+    """Numbered steps; the initial state in full, then only what changes. Consecutive ticks are shown as one."""
     width = len(str(len(trace.steps)))
     margin = " " * (width + 6)
     lines: list[str] = []
     before: State | None = None
     origin = _origin(trace.instance)
     instead = origin.replace_states(trace) if origin else None
-    for number, step in enumerate(trace.steps):
-        lines.append(f"  {number:>{width}}  {label(trace, step)}")
+    for first, number in group_ticks(trace):
+        step = trace.steps[number]
+        title = label(trace, step) if number == first else f"tick, {number - first + 1:,} times (from step {first})"
+        lines.append(f"  {number:>{width}}  {title}")
         if step.state is None:
             lines.append(f"{margin}... and here evaluation fails")
         elif instead:
@@ -47,6 +49,23 @@ def trace_text(trace: TraceData) -> str:
         again = f"back to the state after step {trace.loop_start}, repeating forever"
         lines.append(f"  then {'stuttering forever' if trace.loop_start == len(trace) else again}")
     return "\n".join([*lines, *_because(trace)])
+
+
+def group_ticks(trace: TraceData) -> Iterator[tuple[int, int]]:
+    """The first and last number of each run of ticks, and of each other step. No run spans the start of the loop."""
+    first = 0
+    for number in range(len(trace.steps)):
+        if number == trace.loop_start or not (_is_tick(trace, number) and _is_tick(trace, number + 1)):
+            yield first, number
+            first = number + 1
+
+
+def _is_tick(trace: TraceData, number: int) -> bool:
+    if trace.instance is None or number >= len(trace.steps):
+        return False
+    step = trace.steps[number]
+    ticks = (action.name for action in trace.instance.spec.actions if action.timing == "tick")
+    return step.state is not None and step.action in ticks
 
 
 def show_in(spec: core.Spec, value: Value, of: ty.Type | None) -> str:
@@ -165,8 +184,16 @@ def _of_action(action: core.Action, shown: Shown) -> str:
     rest = [(name, value) for name, value in shown if name != "self"]
     inner = f"({', '.join(show(value) if len(rest) == 1 else f'{name}={show(value)}' for name, value in rest)})"
     me = next((value for name, value in shown if name == "self"), None)
-    name = action.name if me is None else f"{show(me)}.{action.name}"
+    name = action.name if me is None else f"{show(me)}.{_name_at_node(action)}"
     return name + (inner if rest else "")
+
+
+def _name_at_node(action: core.Action) -> str:
+    """The name of a role's action, without the role if the node's sort tells it."""
+    sort = action.params[0].type
+    if isinstance(sort, ty.Sort) and sort.name == action.role:
+        return action.name.removeprefix(f"{action.role}.")
+    return action.name
 
 
 def message_of(shown: Shown) -> Rec | None:
@@ -207,8 +234,9 @@ def _of_fault(action: core.Action, shown: Shown) -> str:
         return f"{bare(message)}{route} {_VERBS[verb]}"
     if action.fault == "stay_silent":
         return "the Byzantine nodes stay silent from here on"
-    if verb in ("crash", "restart") and shown:
-        return f"{show(shown[0][1])} {verb}{'es' if verb == 'crash' else 's'}"
+    if action.fault in ("crash", "restart") and shown:
+        role = f" as {action.role}" if "." in _name_at_node(action) else ""
+        return f"{show(shown[0][1])} {action.fault}{'es' if action.fault == 'crash' else 's'}{role}"
     return _of_action(action, shown)
 
 

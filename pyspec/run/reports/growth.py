@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from pyspec.base.words import count, plural
 from pyspec.run.reports.schema import GrowthReport
-from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.reports.text import WIDTH, Line, Printer, plain, wrap
 
 MAX_NAMES = 3
 _VERBS = {
@@ -25,12 +25,18 @@ def write_growth(out: Printer, growth: GrowthReport) -> None:
     out.print()
     out.print(Line(f"Why it is large (from a sample of {plural(growth['sampled'], 'state')})", "bold"))
     for line in _describe(growth):
-        out.print(plain(f"  {line}"))
+        out.print(wrap(plain(f"  {line}")))
     if growth["suggestions"]:
         out.print(Line("What to try", "bold"))
     for suggestion in growth["suggestions"]:
         verb = f"  {_VERBS[suggestion['where']]}: "
-        out.print(Line.assemble(verb, (plain(suggestion["line"]), "bold"), (f"  # {plain(suggestion['why'])}", "dim")))
+        remedy = Line.assemble(verb, (plain(suggestion["line"]), "bold"))
+        why = f"  # {plain(suggestion['why'])}"
+        if len(remedy) + len(why) <= WIDTH:
+            out.print(Line.assemble(remedy, (why, "dim")))
+        else:
+            out.print(remedy)  # in one piece, to be pasted
+            out.print(wrap(Line(f"  {why}", "dim"), indent=6))
     out.print()
 
 

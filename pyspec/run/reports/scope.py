@@ -8,34 +8,48 @@ from collections.abc import Sequence
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import count, plural
 from pyspec.run.reports.outcomes import Json, suite_of
-from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.reports.text import WIDTH, Line, Printer, name_within, plain, wrap
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
 MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
 
 
-def write_scope(out: Printer, scope: VerdictScope) -> None:
-    """Writes a line for each kind of evidence, each assumption, and each reason for which claims were skipped."""
+def write_scope(out: Printer, scope: VerdictScope, constants: str = "") -> None:
+    """Writes a line for each kind of evidence, each assumption, and each reason for which claims were skipped.
+
+    `constants` are the settings that a heading has named. An extent then shows only those that differ.
+    """
     checked: dict[tuple[str, str], list[str]] = defaultdict(list)
     for claim in scope.checked:
         checked[claim.evidence, claim.extent].append(claim.claim)
     for (evidence, extent), claims in checked.items():
-        out.print(Line(plain(f"  checked: {_name_or_count(claims)} ({evidence}: {extent})")))
+        out.print(wrap(plain(f"  checked: {_name_or_count(claims)} ({evidence}: {_omit_settings(extent, constants)})")))
     for assumption in scope.assumed:
-        out.print(Line(plain(f"  assumed: {assumption}")))
+        out.print(wrap(plain(f"  assumed: {assumption}")))
     skipped: dict[tuple[str, bool], list[str]] = defaultdict(list)
     for omission in scope.skipped:
         skipped[omission.reason, omission.excused].append(omission.claim)
     for (reason, excused), claims in skipped.items():
         if excused:
-            out.print(Line(plain(f"  skipped: {_name_some(claims)} ({reason})"), "yellow"))
+            out.print(wrap(Line(plain(f"  skipped: {_name_some(claims, reason)} ({reason})"), "yellow")))
         else:
-            out.print(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow"))
+            out.print(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
 
 
-def _name_some(claims: Sequence[str]) -> str:
-    more = len(claims) - MAX_EXCUSED
-    return ", ".join(claims[:MAX_EXCUSED]) + (f" and {count(more)} more" if more > 0 else "")
+def _omit_settings(extent: str, constants: str) -> str:
+    amount, _, rest = extent.partition(", with ")
+    settings, semicolon, remark = rest.partition(";")
+    if not settings:
+        return extent
+    named = constants.split(", ")
+    others = ", ".join(setting for setting in settings.split(", ") if setting not in named)
+    return f"{amount}{', with ' if others else ''}{others}{semicolon}{remark}"
+
+
+def _name_some(claims: Sequence[str], reason: str) -> str:
+    if len(claims) <= MAX_EXCUSED:
+        return ", ".join(claims)
+    return name_within(claims, WIDTH - len(f"  skipped:  ({reason})"))
 
 
 def _name_or_count(claims: Sequence[str]) -> str:

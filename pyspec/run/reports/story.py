@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.growth import write_growth
@@ -10,9 +10,9 @@ from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_viol
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
 from pyspec.run.reports.schema import PlaceFields, PropertyReport, Report
-from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.scope import MAX_NAMED, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
-from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
 KIND_WORDS = {
@@ -23,6 +23,8 @@ KIND_WORDS = {
     "leads_to": "leads to",
     "temporal": "liveness",
 }
+#: The columns for names in the last line, which scripts read and which is therefore not wrapped.
+LAST_NAMES = 44
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",
     "states": "the state budget (--max-states) ran out",
@@ -48,14 +50,12 @@ def numbers(report: Report) -> str:
     compiling = report["compile_seconds"]
     text = f"{plural(report['distinct'], 'state')}, {count(report['generated'])} generated, depth {report['depth']}"
     text += f" in {duration(seconds)}"
-    if compiling >= 0.005:
+    if 0.005 <= compiling <= seconds:  # it can be more if the optimizer ran beside the search
         text += f" ({duration(compiling)} of it compiling)"
     engine = {"native": "native engine", "python": "Python search"}[report["engine"]]
     text += f"; {engine}"
     if report["threads"] > 1:
         text += f", {report['threads']} threads"
-    if seconds - compiling >= 1:
-        text += f", {count(report['generated'] / (seconds - compiling))} generated/s"
     if report["peak_bytes"] >= 50_000_000:
         text += f", {size(report['peak_bytes'])}"
     return text
@@ -149,7 +149,7 @@ def oddities(out: Printer, report: Report) -> None:
     names = never_fired(report)
     if names:
         placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
-        out.print(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed)))
+        out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed))))
     if report["warnings"]:
         out.print()
         diagnostics.show(out, [diagnostics.from_json(w) for w in report["warnings"]])
@@ -176,7 +176,10 @@ def _undecided(report: Report, cached: str) -> Line:
     if not names:
         return Line(f"sampled: no violation in {states}; no proof", "bold")
     searched = "the only state was" if report["distinct"] == 1 else f"all {states} were"
-    return Line(f"unknown: {searched} searched, but that does not decide {', '.join(names)}{cached}", "bold yellow")
+    return Line(
+        f"unknown: {searched} searched, but that does not decide {name_within(names, LAST_NAMES)}{cached}",
+        "bold yellow",
+    )
 
 
 def conclusion(report: Report, *, strict: bool) -> Line:
@@ -208,42 +211,51 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         why = STOPS.get(str(report["stopped_by"]), "the search did not finish")
         return Line(f"incomplete: {why}; the results above cover only the states seen so far{cached}", "bold yellow")
     if code == exits.FAILED and (unexpected := unexpected_violations(report)):
-        return Line(f"violated: {', '.join(map(plain, unexpected))}{cached}", "bold red")
+        return Line(f"violated: {plain(name_within(unexpected, 2 * LAST_NAMES))}{cached}", "bold red")
     if code == exits.FAILED:
         why = "an expectation is not met" if exit_code(report) else f"strict: {_strict_reason(report)}"
         return Line(f"failed: {why}{cached}", "bold red")
     if violated:
-        return Line(f"as expected, violated: {', '.join(map(plain, violated))}{cached}", "bold green")
+        return Line(f"as expected, violated: {plain(name_within(violated, 2 * LAST_NAMES))}{cached}", "bold green")
     bounds = [name for name, given in (("limit", report["limited"]), ("view", report.get("viewed"))) if given]
     scope = f" within the {' and the '.join(bounds)}" if bounds else ""
     what = f"all {plural(report['distinct'], 'state')}" if report["distinct"] != 1 else "the only state"
     if report.get("partial"):
-        which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
+        which = _name_checked(report)
         seen = plural(report["distinct"], "state")
         return Line(f"holds: {which}, decided in the first {seen}; the search ended there{cached}", "bold green")
     if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
         scope += " after its reduction"
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
-    which = ", ".join(map(plain, report.get("asked", ()))) or "every property"
+    which = _name_checked(report)
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
+
+
+def _name_checked(report: Report) -> str:
+    if asked := report.get("asked"):
+        return plain(name_within(asked, LAST_NAMES))
+    is_chosen = any(omission.reason == NOT_CHOSEN for omission in VerdictScope.from_json(report).skipped)
+    return "every chosen property" if is_chosen else "every property"
 
 
 def _left_out(report: Report) -> str:
     """What was skipped without excuse, other than properties."""
     names = {p["name"] for p in report["properties"]}
     unexcused = [omission.claim for omission in VerdictScope.from_json(report).unexcused]
-    return ", ".join(plain(claim) for claim in unexcused if claim not in names)
+    return name_within([plain(claim) for claim in unexcused if claim not in names], LAST_NAMES)
 
 
 def _open_names(report: Report) -> str:
-    return ", ".join(plain(p["name"]) for p in report["properties"] if p["verdict"] in ("incomplete", "unknown"))
+    return name_within(
+        [plain(p["name"]) for p in report["properties"] if p["verdict"] in ("incomplete", "unknown")], LAST_NAMES
+    )
 
 
 def _samples(report: Report) -> str:
     """Names the laws that were only sampled, because they have too many cases."""
     names = [plain(p["name"]) for p in report["properties"] if p["evidence"].startswith("sampled")]
-    return f"; tried on samples: {', '.join(names)}" if names else ""
+    return f"; tried on samples: {name_within(names, LAST_NAMES - 10)}" if names else ""
 
 
 def _strict_reason(report: Report) -> str:
@@ -265,22 +277,28 @@ def list_failures(out: Printer, result: RunResult) -> None:
 
 def write(out: Printer, report: Report, *, strict: bool = False) -> None:
     """Writes the whole report."""
-    out.print(heading(report))
-    out.print(f"  {numbers(report)}")
+    out.print(wrap(heading(report)))
+    out.print(wrap(f"  {numbers(report)}"))
     for note in [*reductions(report), *report.get("notes", [])]:
-        out.print(Line(f"  {note}", "dim"))
+        out.print(wrap(Line(f"  {note}", "dim")))
     width = label_width(report)
+    # The line SKIPPED names the undecided ones, with the reason.
+    undecided = {claim.claim for claim in VerdictScope.from_json(report).unexcused}
+    repeated = [p for p in report["properties"] if p["verdict"] == "incomplete" and p["name"] in undecided]
     for prop in report["properties"]:
-        out.print(property_line(prop, width, report["file"]))
+        if len(repeated) > MAX_NAMED and prop in repeated:
+            continue
+        out.print(wrap(property_line(prop, width, report["file"])))
     for line in expectation_lines(report):
         out.print(line)
-    write_scope(out, VerdictScope.from_json(report))
+    in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
+    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading))
     write_tests(out, report)
     oddities(out, report)
     traces(out, report)
     for known in report.get("known_mistakes", ()):
         out.print(Line(f"{plain(known['property'])} allows this run with a declared flaw (a hint, not a proof):"))
-        out.print(Line(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))
+        out.print(wrap(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))
     if "growth" in report:
         write_growth(out, report["growth"])
     out.print(conclusion(report, strict=strict))

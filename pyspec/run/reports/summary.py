@@ -8,8 +8,9 @@ from dataclasses import replace
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import RunResult
+from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, only_searched
-from pyspec.run.reports.schema import FlawGroup, ModelReport
+from pyspec.run.reports.schema import FlawGroup, ModelReport, Report
 from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.text import Line, Printer, Transcript, plain
 
@@ -19,26 +20,60 @@ COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 def show_table(
     out: Printer, reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], result: RunResult, strict: bool
 ) -> None:
-    """Writes the failures and the closing table, unless there is only one search."""
+    """Writes the failures and the closing table, or the total of several files that pass. Nothing for one search."""
     if not reports:
         out.print("no specification to check")
     elif len(reports) > 1 or flawed:
         story.list_failures(out, result)
         out.print()
         write_summary(out, join_reports(reports, flawed))
-        table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
+        files = {report["file"] for report in reports}
+        if result.ok and len(files) > 1:  # each has had its line
+            out.print(
+                Line(f"holds: {plural(len(files), 'specification')}, {_count_all(reports, flawed)}", "bold green")
+            )
+        else:
+            table.show(out, summary_rows(reports, flawed, strict), COLUMNS)
 
 
 def in_short(reports: Sequence[ModelReport], group: FlawGroup | None, strict: bool) -> Line | None:
     """One line for a specification that passes without warnings; None for any other."""
     codes = [*(exit_code(report, strict=strict) for report in reports), group["exit_code"] if group else exits.OK]
     searched = only_searched(reports)
-    if any(codes) or any(report["warnings"] or never_fired(report) for report in searched):
+    if any(codes) or _has_warning(searched):
         return None
-    models = f" in {len(reports)} models" if len(reports) > 1 else ""
-    flaws = f", {plural(len(group['flaws']), 'flaw')} caught" if group and group["flaws"] else ""
-    states = plural(sum(report["distinct"] for report in searched), "state")
-    return Line(f"{plain(reports[0]['protocol'])}: {states}{models}{flaws}")
+    line = Line(f"{plain(reports[0]['protocol'])}: {_count_all(reports, [group] if group else [])}")
+    # A model often exercises only a part of a protocol, and an importer only a part of what it imports.
+    fired = {action["name"] for report in searched for action in report["actions"] if action["fired"]}
+    own = {
+        a["name"] for report in searched for a in report["actions"] if shown(a["file"] or "") == shown(report["file"])
+    }
+    idle = sorted({name for report in searched for name in never_fired(report)} & own - fired)
+    return Line.assemble(line, (f"; never fired: {plain(', '.join(idle))}", "yellow")) if idle else line
+
+
+def _has_warning(reports: Sequence[Report]) -> bool:
+    """Whether the models of a file have a warning, other than of an implication that one of them does test."""
+    for warning in (warning for report in reports for warning in report["warnings"]):
+        others = (report for report in reports if warning not in report["warnings"])
+        holding = (prop for report in others for prop in report["properties"] if prop["verdict"] == "holds")
+        if warning["code"] != "W0801" or not any(
+            f" {prop['name']} is vacuous" in warning["message"] for prop in holding
+        ):
+            return True
+    return False
+
+
+def _count_all(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup]) -> str:
+    text = plural(sum(report["distinct"] for report in only_searched(reports)), "state")
+    if len(reports) > 1:
+        text += f" in {len(reports)} models"
+    if caught := sum(len(group["flaws"]) for group in flawed):
+        text += f", {plural(caught, 'flaw')} caught"
+    properties = (prop for report in only_searched(reports) for prop in report["properties"])
+    if expected := sum(prop["verdict"] == "violated" for prop in properties):
+        text += f", {plural(expected, 'expected violation')}"
+    return text
 
 
 def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence[ModelReport], *, update: bool) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from pyspec.run.reports.text import Line, Printer, display_width, plain
+from pyspec.run.reports.text import WIDTH, Line, Printer, display_width, plain, wrap
 
 
 @dataclass(frozen=True)
@@ -37,6 +37,6 @@ def show(out: Printer, rows: Sequence[Row], columns: Sequence[str] = COLUMNS, st
         return Line.assemble(*pieces)
 
     out.print(line(columns, ["bold"] * len(columns)))
-    out.print(Line("-" * (sum(widths) + 2 * (len(widths) - 1)), "dim"))
+    out.print(Line("-" * min(sum(widths) + 2 * (len(widths) - 1), WIDTH), "dim"))
     for row, cells in zip(rows, table, strict=True):
-        out.print(line(cells, [row.style if i == styled else "" for i in range(len(columns))]))
+        out.print(wrap(line(cells, [row.style if i == styled else "" for i in range(len(columns))])))

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from itertools import accumulate
 from typing import Protocol
 
 # Earlier releases defined these here.
@@ -11,6 +12,9 @@ from pyspec.base.words import count as count
 from pyspec.base.words import duration as duration
 from pyspec.base.words import plural as plural
 from pyspec.base.words import size as size
+
+#: The most columns of a line of a summary.
+WIDTH = 120
 
 
 class Line(str):
@@ -87,3 +91,36 @@ def plain(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() or c == "\t" else "\N{REPLACEMENT CHARACTER}" for c in text)
+
+
+def wrap(line: str, indent: int = 4) -> Line:
+    """Breaks a line at spaces, preferably after a comma, to fit WIDTH. It keeps its styles, and no word is split."""
+    breaks = set()
+    start = 0
+    room = WIDTH
+    while len(line) - start > room:
+        end = line.rfind(", ", start + 2 * room // 3, start + room + 1) + 1
+        end = end or line.rfind(" ", start + indent, start + room + 1)
+        if end < 0:
+            end = line.find(" ", start + room)
+        if end < 0:
+            break
+        breaks.add(end)
+        start = end + 1
+        room = WIDTH - indent
+    pieces = []
+    offset = 0
+    for text, style in Line(line).parts:
+        broken = ("\n" + " " * indent if at in breaks else letter for at, letter in enumerate(text, offset))
+        pieces.append(("".join(broken), style))
+        offset += len(text)
+    return Line.assemble(*pieces)
+
+
+def name_within(names: Sequence[str], columns: int) -> str:
+    """Joins as many names as fit, at least one, and counts the others."""
+    if len(joined := ", ".join(names)) <= columns or len(names) == 1:
+        return joined
+    room = columns - len(f" and {count(len(names))} more")
+    shown = max(1, sum(end - 2 <= room for end in accumulate(len(name) + 2 for name in names)))
+    return f"{', '.join(names[:shown])} and {count(len(names) - shown)} more"

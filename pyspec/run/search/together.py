@@ -50,7 +50,10 @@ class Together:
         from pyspec.native.search import engine
 
         shared = self.of(instance, options) if instance.spec.origin is None else None
-        return engine.check(instance, options, fallback=False, shared=shared)
+        result = engine.check(instance, options, fallback=False, shared=shared)
+        if shared is None:
+            return result
+        return replace(result, seconds=result.seconds + shared[0].seconds)  # compiled before the engine's clock began
 
     def of(self, instance: Instance, options: SearchOptions) -> Shared | None:
         """The shared library of a search and the number of its variant; None if it needs its own library."""

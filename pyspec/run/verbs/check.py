@@ -15,7 +15,7 @@ from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import only_searched
 from pyspec.run.reports.schema import FlawGroup, JsonObject, ModelReport
 from pyspec.run.reports.scope import join_reports, write_scope
-from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.reports.text import Line, OnLine, Transcript, wrap
 from pyspec.run.search import discovery, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.files import searched
@@ -166,15 +166,15 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     shard = plan.shard
     mine = shard.share(paths) if shard else paths
     coming = searched(mine, plan.base, not progress, plan.budgets, plan.with_flaws)
-    reports, flawed = gathered(coming, paths, out, strict)
+    reports, flawed = gathered(coming, paths, out, strict, len(mine))
     known_properties(() if shard or plan.changed else tuple(plan.budgets.items()), reports)
     drift = snapshot_drift(snapshot, reports, flawed, update=plan.update)
     compared = outcomes.of_snapshot(snapshot, drift, update=plan.update)
     checks = (*outcomes.of_check(reports, flawed, strict=strict), *compared)
     of_run = VerdictScope(skipped=(*_list_unchecked_files(names, paths, plan), *_list_uncompared(reports, snapshot)))
     result = RunResult.of(checks, of_run, "check")
-    summary.show_table(out, reports, flawed, result, strict)
     write_scope(out, of_run)
+    summary.show_table(out, reports, flawed, result, strict)
     if snapshot:
         summary.write_drift(out, snapshot, drift, reports, update=plan.update)
     if plan.scenario_file:
@@ -231,17 +231,22 @@ def _list_uncompared(reports: Sequence[ModelReport], path: str | None) -> list[S
 
 
 def gathered(
-    coming: Iterator[tuple[list[ModelReport], FlawGroup | None]], paths: Sequence[str], out: Transcript, strict: bool
+    coming: Iterator[tuple[list[ModelReport], FlawGroup | None]],
+    paths: Sequence[str],
+    out: Transcript,
+    strict: bool,
+    total: int | None = None,
 ) -> tuple[list[ModelReport], list[FlawGroup]]:
     """Collects the reports on models and on flaws, in the order of the paths. Each is written as it comes."""
     reports: list[ModelReport] = []
     flawed: list[FlawGroup] = []
-    for of_file, group in coming:
+    total = len(paths) if total is None else total
+    for number, (of_file, group) in enumerate(coming, 1):
         reports += of_file
         if group:
             flawed.append(group)
         if len(paths) > 1 and (short := summary.in_short(of_file, group, strict)):
-            out.print(short)
+            out.print(wrap(Line.assemble((f"[{number:>{len(str(total))}}/{total}] ", "dim"), short)))
         else:
             for report in of_file:
                 summary.write(out, report, strict)

@@ -17,7 +17,7 @@ from pyspec.refine.strategies.campaign import Found
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.reports.text import OnLine, Transcript, wrap
 from pyspec.run.verbs.arguments import PathLike
 from pyspec.run.verbs.cores.claims import find_scope
 from pyspec.run.verbs.results import Result
@@ -68,7 +68,7 @@ def conclude(
     data = data | dict(scope.to_json())
     if failure is None:
         out = Transcript()
-        out.print("\n".join([data["summary"], *(f"    {note}" for note in notes)]))
+        out.print("\n".join([*map(wrap, data["summary"].splitlines()), *(wrap(f"    {note}", 6) for note in notes)]))
         # The notes and the summary name what is excused.
         write_scope(out, replace(scope, skipped=scope.unexcused))
         text = out.text.rstrip("\n")
