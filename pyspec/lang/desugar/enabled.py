@@ -30,6 +30,7 @@ from pyspec.lang.typing.names import Env, FunctionSig, Names
 
 #: The name prefix of the generated `enabled` functions. It contains a space, so no declared name can clash.
 PREFIX = "enabled "
+_SHARE_GUARD = "put that action's guard in a function, `def can_go(): ...`, and call it in both actions"
 TAKEN = "taken "
 #: The prefix of the functions that say whether a step is enabled without the help of a Byzantine node.
 UNAIDED = "unaided "
@@ -130,7 +131,7 @@ def _find(func: s.Expr, env: Env) -> tuple[tuple[c.Action, ...], c.Expr | None]:
     """Resolve the actions in `enabled(...)`, and their node if one is given or implied."""
     known = env.names.actions
     if not known:
-        raise error("E0424", "`enabled` is only for properties and the functions they call", func.span)
+        raise error("E0424", "`enabled` is only for properties and the functions they call", func.span, _SHARE_GUARD)
     name = qualified(func, env)
     here = env.role if env.self_expr is not None else None
     if name is not None and here is not None and (own := find_role_actions(known, here.name, name)):
@@ -196,7 +197,7 @@ def refuse_in_actions(out: Lowered) -> None:
     for node in (n for a in out.actions for part in (*a.params, *a.body) for n in descendants(part)):
         if isinstance(node, c.Call) and node.name in asking:
             message = f"an action cannot use `{node.name}`, which uses `enabled`"
-            raise error("E0424", message, node.span, "write the condition itself")
+            raise error("E0424", message, node.span, _SHARE_GUARD)
 
 
 def _function(name: str, sig: FunctionSig, action: c.Action, completion: Completion, names: Names) -> c.Function:

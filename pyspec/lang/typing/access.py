@@ -141,7 +141,12 @@ def _index(e: s.Index, env: Env, want: Want) -> c.Expr:
 def _element(every: c.Domain, key: s.Expr, env: Env, span: Span) -> c.Expr:
     """`Node[i]`: the member of an enum or the element of an ordered sort at a position."""
     if isinstance(every.of, t.Sort) and not every.of.ordered:
-        hint = f"only an `ordered sort {every.of.name}` has positions"
+        sort = every.of.name
+        hint = f"only an `ordered sort {sort}` has positions"
+        if sort in env.names.roles:
+            hint = (
+                f"write `n.field` for a field of the node n; for positions, `ordered sort Id` and `role {sort} of Id`"
+            )
         raise error("E0319", f"{article(every.type)} cannot be indexed", span, hint)
     return op("set.at", every.of, span, every, place_in(every, key, env, "the index"))
 

@@ -334,6 +334,8 @@ def declare(decls: tuple[s.Decl, ...], found: list[Diagnostic], imports: ImportG
     functions = (d for d in decls if isinstance(d, s.DefDecl) and short(d.name) not in BUILTINS)
     names.undeclared = {d.name: partial(declare_function, d, names, d.name, None) for d in functions}
     decls = _known(decls)
+    names.role_names = {d.name for d in decls if isinstance(d, s.RoleDecl)}
+    names.property_names = {d.name for d in decls if isinstance(d, s.PropertyDecl)}
     names.variables = {name.name for d in decls if isinstance(d, s.VarDecl) for name in d.names}
     names.top_actions = frozenset(d.name for d in decls if isinstance(d, s.ActionDecl))
     for model in (d for d in decls if isinstance(d, s.ModelDecl)):

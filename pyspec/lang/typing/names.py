@@ -128,6 +128,8 @@ class Names:
     )
 
     imports: ImportGraph = field(default_factory=ImportGraph)
+    role_names: set[str] = field(default_factory=set)  # these two are known before anything is declared, for hints
+    property_names: set[str] = field(default_factory=set)
 
     def declare(self, name: str, span: Span) -> None:
         """Record a declared name.
@@ -140,6 +142,8 @@ class Names:
             hint = (
                 None if first.file == span.file else "two imports declare it: rename one, or import a module with `as`"
             )
+            if name in self.sorts and name in self.role_names:
+                hint = f"a role declares its own sort; to use an existing one, write `role NAME of {name}`"
             raise SpecError([Diagnostic("E0201", f"`{name}` is declared twice", span, hint, notes=note)])
         if short(name) in RESERVED:
             raise error("E0202", f"`{short(name)}` is a built-in name", span, "choose another name")
@@ -174,6 +178,8 @@ class Names:
     def unknown(self, name: str, span: Span, extra: tuple[str, ...] = (), what: str = "name") -> SpecError:
         """The error for an unknown name, with a suggestion."""
         hint = closest(name, [*extra, *self.known()])
+        if name in self.property_names:
+            hint = f"`{name}` is a property, not a value: write `def {name}(): ...`, and call `{name}()` in both places"
         if name in self.model_elements:
             where = self.model_elements[name]
             hint = f"this element is named in model `{where}` and is visible only there; declare a constant instead"
