@@ -3,13 +3,17 @@ next to the receiver."""
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Final
 
 from pyspec.draw.diagrams.chart import Arrow, Chart, Row
+from pyspec.draw.diagrams.short_names import shorten_labels
 from pyspec.draw.measures.metrics import GLUE, longest_word, widest, width, wrap
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import HEAD, MARGIN, foot, head
+from pyspec.draw.output.routes import FIRST_TRACK, Obstacle, Tracks, is_clear, reads_its_own
 
 TEXT: Final = 12.5  # font sizes
 SMALL: Final = 11.0
@@ -43,6 +47,9 @@ class Drawing:
     def __init__(self, chart: Chart) -> None:
         self.chart = chart
         self.column = {lane.name: number for number, lane in enumerate(chart.lanes)}
+        self._tracks = Tracks(chart, self.column)
+        self._obstacles: list[tuple[int, Obstacle]] = []  # in the order of their rows, with the row's number
+        self._boxes: dict[tuple[int | None, str], Obstacle] = {}  # by row and lane
         gaps = self._gaps()
         room = (PAGE - MARGIN - GUTTER - sum(gaps)) / len(chart.lanes)
         self.box = max(NARROW, min(WIDE, room)) if len(chart.lanes) > 1 else 320.0
@@ -78,13 +85,16 @@ class Drawing:
 
     def _gaps(self) -> list[float]:
         """The gap between each pair of adjacent lanes, wide enough for the labels of the messages that arrive there."""
-        found = [APART] * (len(self.chart.lanes) - 1)
+        tracks = [
+            self._tracks.measure(a.name, 1) + self._tracks.measure(b.name, -1) for a, b in pairwise(self.chart.lanes)
+        ]
+        found = [max(APART, room) for room in tracks]
         for row in self.chart.rows:
             for arrow in row.arrows:
                 source, target = self.column[arrow.source], self.column[arrow.target]
                 at = target - 1 if source < target else target
-                if at < len(found) and not _reads_its_own(arrow):
-                    found[at] = max(found[at], widest(self._label(arrow), SMALL) + 38)
+                if at < len(found) and not reads_its_own(arrow):
+                    found[at] = max(found[at], widest(self._label(arrow), SMALL) + tracks[at] + 6)
         return found
 
     def _x(self, lane: str) -> float:
@@ -107,30 +117,35 @@ class Drawing:
         """Draws one row from `y` on; returns where it ends. Equal messages from several nodes share a line."""
         groups: dict[tuple[str, str], list[Arrow]] = {}
         for arrow in row.arrows:
-            if not _reads_its_own(arrow):
+            if not reads_its_own(arrow):
                 groups.setdefault((arrow.kind, arrow.text), []).append(arrow)
         labels = [self._label(group[0]) for group in groups.values()]
-        top = y + (max(0.0, len(labels[0]) * SMALL_LINE - 12) if labels else 0.0)
-        cells = self._cells(row)
-        bottom = top + max((cell.height for cell in cells.values()), default=20.0)
-        forged = self._forgeries(row, top)
+        # The arriving lines cross other lanes, so forgeries stand above them, and changes to other nodes below.
+        top = max(y + (len(labels[0]) * SMALL_LINE - 12 if labels else 0.0), self._forgeries(row, y))
+        lines: list[tuple[Arrow, float, float]] = []
         at = top + 14
         for number, (group, label) in enumerate(zip(groups.values(), labels)):
             at += (len(label) - 1) * SMALL_LINE + 6 if number else 0.0
-            sides = [self._x(arrow.source) < self._x(arrow.target) for arrow in group]
-            for place, arrow in enumerate(group):
-                self._arrow(arrow, label, at, labelled=sides[place] not in sides[:place])
+            elbows: dict[tuple[str, int], float] = {}
+            for arrow in group:
+                end = arrow.target, self._find_arrival_side(arrow)
+                if end not in elbows:
+                    elbows[end] = self._write_label(row, arrow, label, at)
+                lines.append((arrow, elbows[end], at))
             at += SMALL_LINE
-        lowest = at - 4 + (8 if len(labels) > 1 else 0) if labels else 0.0
-        bottom = max(bottom, lowest)
-        self.bottoms[row.number] = bottom
-        for lane, cell in cells.items():
-            low = top + cell.height
+        lowest = at - 4 + (8 if len(labels) > 1 else 0) if labels else top
+        bottom = self.bottoms[row.number] = max(top + 20, lowest)
+        for lane, cell in self._cells(row).items():
+            high = top if lane == row.lane else lowest
+            low = max(high + cell.height, lowest)
             if lane == row.lane:
-                low = self.bottoms[row.number] = max(low, lowest)
-            self._cell(row, lane, cell, top, low)
+                self.bottoms[row.number] = low
+            self._cell(row, lane, cell, high, low)
+            bottom = max(bottom, low)
+        for arrow, elbow, height in lines:
+            self._arrow(arrow, elbow, height)
         self.above.append(sc.Text(MARGIN + GUTTER - 14, top + 17, str(row.number), SMALL, "muted", anchor="end"))
-        return max(bottom, forged)
+        return bottom
 
     def _cells(self, row: Row) -> dict[str, Cell]:
         cells: dict[str, Cell] = {}
@@ -139,7 +154,7 @@ class Drawing:
         for lane, text in row.changes:
             changed.setdefault(lane, []).extend((*line, "") for line in change_lines(text, room))
         own = changed.pop(row.lane, [])
-        for arrow in filter(_reads_its_own, row.arrows):
+        for arrow in filter(reads_its_own, row.arrows):
             own += [(*line, "muted") for line in change_lines(f"reads its own {arrow.text}", room)]
         for text in row.unreceived:
             own += [(*line, "muted") for line in change_lines(f"sends {text}", room)]
@@ -159,6 +174,8 @@ class Drawing:
         left = x - self.box / 2
         dash = "" if lane == row.lane else "3 3"
         self.above.append(sc.Box(left, top, self.box, bottom - top, fill, line, 6, 1.2, dash))
+        self._boxes[row.number, lane] = Obstacle(left, top, left + self.box, bottom)
+        self._obstacles.append((row.number, self._boxes[row.number, lane]))
         y = top + PAD - 3
         for text in cell.heading:
             y += LINE
@@ -174,52 +191,58 @@ class Drawing:
         most = {2: 170.0, 3: 116.0}.get(len(self.chart.lanes), 94.0)
         return wrap(f"{arrow.text} is lost" if arrow.kind == "lost" else arrow.text, SMALL, most)
 
-    def _arrow(self, arrow: Arrow, label: list[str], y: float, labelled: bool) -> None:
-        if arrow.source == arrow.target:
-            self._own(arrow, label, y)
-            return
-        direction = 1.0 if self._x(arrow.source) < self._x(arrow.target) else -1.0
+    def _find_arrival_side(self, arrow: Arrow) -> int:
+        """1 if a line arrives from the right, as a node's message to itself does, and -1 if from the left."""
+        return 1 if arrow.source == arrow.target else -self._tracks.find_side(arrow)
+
+    def _write_label(self, row: Row, arrow: Arrow, label: list[str], y: float) -> float:
+        """Writes a label beside its receiver, above `y`. Returns the x of its far end."""
+        side = self._find_arrival_side(arrow)
+        near = self._x(arrow.target) + side * (self.box / 2 + self._tracks.measure(arrow.target, side))
+        far = near + side * widest(label, SMALL)
+        ink = "bad" if arrow.kind == "lost" else "text"
+        for number, text in enumerate(reversed(label)):
+            place = y - 5 - number * SMALL_LINE
+            self.above.append(sc.Text((near + far) / 2, place, text, SMALL, ink, anchor="middle", halo=True))
+        extent = Obstacle(min(near, far), y - len(label) * SMALL_LINE, max(near, far), y)
+        self._obstacles.append((row.number, extent))
+        self.right = max(self.right, far)
+        return far + side * 5
+
+    def _arrow(self, arrow: Arrow, elbow: float, y: float) -> None:
+        """Draws the line of a message. From `elbow` on it is level, under its label."""
+        direction = self._tracks.find_side(arrow)
         start = self._start(arrow, direction)
-        edge = self._x(arrow.target) - direction * self.box / 2
-        room = widest(label, SMALL) + 16
-        elbow = edge - direction * room
+        beside = self._x(arrow.source) + direction * self.box / 2
+        bend = (beside + direction * FIRST_TRACK / 2, start[1])
+        first = bisect_left(self._obstacles, arrow.sent_in or 0, key=lambda entry: entry[0])
+        passed = (obstacle for _, obstacle in self._obstacles[first:])
+        is_wide = arrow.source != arrow.target and abs(elbow - bend[0]) > max(2 * APART, (y - start[1]) / 2)
+        if is_wide and is_clear(bend, (elbow, y), passed):
+            points = (start, bend, (elbow, y))
+        else:
+            track = beside + direction * self._tracks.find_offset(arrow)
+            points = (start, (track, start[1]), (track, y))
         lost = arrow.kind == "lost"
         ink = "bad" if lost or arrow.forged else f"{self.hues[arrow.source]}.line"
         sent = arrow.sent_in is not None or arrow.forged
         dash = "6 4" if not sent else "2 3" if arrow.kind == "read" else ""
-        bend = start[0] + direction * 7  # the corner of a line that has no room to slant
-        points = (start, (elbow, y)) if (elbow - bend) * direction > 0 else (start, (bend, start[1] + 7), (bend, y))
-        end = (edge - direction * (16 if lost else 9), y)
+        side = self._find_arrival_side(arrow)
+        edge = self._x(arrow.target) + side * self.box / 2
+        end = (edge + side * (5 if lost else 9), y)
         self.below.append(sc.Stroke((*points, end), ink, arrow=None if lost else (edge, y), dash=dash))
         self.above += cross(*end) if lost else []
-        self.below += [sc.Dot(*start, 2.6, ink)] if sent else []
-        self._beside(label if labelled else [], edge - direction * (room / 2 + 2), y, arrow.kind)
+        self.above += [sc.Dot(*start, 2.6, ink)] if sent else []
 
     def _start(self, arrow: Arrow, direction: float) -> sc.Point:
         """The start of a message's line: the bottom of the sending step's box."""
+        beside = self._x(arrow.source) + direction * self.box / 2
         if arrow.sent_in is None and arrow.forged:
-            return self._x(arrow.source) + direction * self.box / 2, self.forged[arrow.source, arrow.text]
-        low = self.bottoms.get(arrow.sent_in) if arrow.sent_in is not None else None
-        if low is None:
+            return beside, self.forged[arrow.source, arrow.text]
+        box = self._boxes.get((arrow.sent_in, arrow.source))
+        if box is None:
             return self._x(arrow.source), self.top + 4
-        return self._x(arrow.source) + direction * self.box / 2, low - 9
-
-    def _beside(self, label: list[str], x: float, y: float, kind: str) -> None:
-        for number, text in enumerate(reversed(label)):
-            ink = "bad" if kind == "lost" else "text"
-            place = y - 5 - number * SMALL_LINE
-            self.above.append(sc.Text(x, place, text, SMALL, ink, anchor="middle", halo=True))
-
-    def _own(self, arrow: Arrow, label: list[str], y: float) -> None:
-        """Draws a message from a node to itself as a loop on the right."""
-        ink = f"{self.hues[arrow.source]}.line"
-        x, start = self._start(arrow, 1.0)
-        edge = self._x(arrow.target) + self.box / 2
-        out = edge + 16
-        self.below.append(sc.Stroke(((x, start), (out, start), (out, y), (edge + 9, y)), ink, arrow=(edge, y)))
-        self.right = max(self.right, out + widest(label, SMALL) + 12)
-        for number, text in enumerate(label):
-            self.above.append(sc.Text(out + 6, y + number * SMALL_LINE, text, SMALL, "text", halo=True))
+        return beside, box.bottom - 6
 
     # ---------------------------------------------------------------------------------------------- frame
 
@@ -278,14 +301,10 @@ class Drawing:
         return y + height + 8
 
 
-def _reads_its_own(arrow: Arrow) -> bool:
-    return arrow.kind == "read" and arrow.source == arrow.target
-
-
 def _least_box(chart: Chart) -> float:
     """The width that a box needs for the longest word in any box, or for the name of a lane."""
     small = [text for row in chart.rows for text in (*row.unreceived, *(text for _, text in row.changes))]
-    small += [arrow.text for row in chart.rows for arrow in row.arrows if arrow.forged or _reads_its_own(arrow)]
+    small += [arrow.text for row in chart.rows for arrow in row.arrows if arrow.forged or reads_its_own(arrow)]
     headings = longest_word((row.text for row in chart.rows), TEXT, bold=True)
     names = widest((lane.title for lane in chart.lanes), TEXT, bold=True)
     return max(longest_word(small, SMALL) + 10 + width("→ ", SMALL), headings, names) + 2 * PAD
@@ -322,4 +341,4 @@ def cross(x: float, y: float) -> list[sc.Mark]:
 
 def draw(chart: Chart) -> sc.Scene:
     """The drawing of a chart."""
-    return Drawing(chart).scene()
+    return Drawing(shorten_labels(chart)).scene()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 from itertools import pairwise
 
 from pyspec.lang import core
@@ -17,7 +18,7 @@ from pyspec.model.traces.charts.fields import Fields
 from pyspec.model.traces.charts.flights import Flights, Message
 from pyspec.model.traces.charts.parties import GLOBAL, Parties, action_text, actors, nodes, parties
 from pyspec.model.traces.steps import Step, TraceData
-from pyspec.model.traces.text import changes, label, message_of
+from pyspec.model.traces.text import changes, group_ticks, label, message_of
 
 
 class ChartBuilder:
@@ -47,8 +48,9 @@ class ChartBuilder:
         steps = self.trace.steps
         self.flights.begin(steps[0].state)
         drafts = [*self._start(steps[0].state, first)]
-        for number, step in enumerate(steps[1:], 1):
-            drafts += self._rows(number, steps[number - 1], step)
+        for start, end in list(group_ticks(self.trace))[1:]:
+            for row in self._rows(end, steps[start - 1], steps[end]):
+                drafts.append(row if start == end else replace(row, text=f"tick, {end - start + 1:,} times"))
         rows = [self._with_unreceived(row) for row in drafts]
         verdict: tuple[str, ...] = ()
         if self.trace.failing is not None:
