@@ -62,7 +62,7 @@ jobs:
           .venv/bin/python -m pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
           npm --prefix docs/editors/vscode run vsix
           npm --prefix /opt/node install redlock@5.0.0-beta.2 ioredis
-          npm install --no-save pyodide@314.0.8
+          npm install --no-save pyodide@314.0.8 ace-builds@1.45.2
           echo NODE_PATH=/opt/node/node_modules >> "$GITHUB_ENV"
       - name: make nightly
         env:

@@ -7,6 +7,7 @@ Use the first with `pygmentize -l pspec`. The second is for editors and code hos
 from __future__ import annotations
 
 import json
+import re
 from typing import Final
 
 from pygments.lexer import RegexLexer, bygroups
@@ -18,7 +19,13 @@ from pyspec.lang.text.lexer import HARD, SOFT, STATEMENT_WORDS, WITHIN
 STATEMENTS: Final = STATEMENT_WORDS | {"case"}
 CONSTANTS: Final = frozenset(["false", "none", "true"])
 #: Soft keywords that are also recognized in the middle of a line.
-INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) | {"free", "until", "assuming"}
+INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) | {
+    "free",
+    "until",
+    "assuming",
+    "check",
+    "skip",
+}
 DECLARATIONS: Final = sorted(SOFT - STATEMENTS)
 WORDS: Final = sorted((HARD - CONSTANTS) | STATEMENTS)
 TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")
@@ -62,6 +69,28 @@ class SpecLexer(RegexLexer):  # type: ignore[misc]  # which has no types
             (r"\s+?", Text),
             (r".", Text),
         ]
+    }
+
+
+def list_ace_rules() -> dict[str, list[dict[str, str]]]:
+    """The states and rules of the editor Ace, for a static site. There, a rule with one token may have no groups."""
+    patterns = {
+        "comment": ["#.*$"],
+        "string": ['"[^"]*"'],
+        "keyword": [_BEGINS, _STATEMENT, _INSIDE, _WORD],
+        "constant": [_CONSTANT, _NUMBER],
+        "type": [_TYPE, _CAPITAL],
+        "name": [r"\w+"],
+    }
+    rules = [
+        {"token": token, "regex": re.sub(r"\((?!\?)", "(?:", pattern)}
+        for token in patterns
+        for pattern in patterns[token]
+    ]
+    quotes = {"token": "string", "regex": '"""'}
+    return {
+        "start": [{**quotes, "next": "doc"}, *rules],
+        "doc": [{**quotes, "next": "start"}, {"defaultToken": "string"}],
     }
 
 

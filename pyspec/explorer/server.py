@@ -46,9 +46,9 @@ HEADERS: Final = {
 
 def palette() -> str:
     """The style sheet with the diagrams' colours, for the system's light or dark mode or the user's choice."""
+    inks = (*INKS, "blue.line", "blue.fill", "purple.line", "orange.line", "green.line")
     light, dark = (
-        "".join(f"--{ink.replace('.', '-')}:{colour(ink, shade)};" for ink in (*INKS, "blue.line", "blue.fill"))
-        for shade in (False, True)
+        "".join(f"--{ink.replace('.', '-')}:{colour(ink, shade)};" for ink in inks) for shade in (False, True)
     )
 
     def scoped(where: str, shade: bool) -> str:

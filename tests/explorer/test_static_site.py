@@ -78,10 +78,11 @@ def check(answers: BrowserAnswers, text: str, **choice: Any) -> Any:
 
 def test_the_page_uses_only_files_of_its_folder_and_a_pinned_pyodide(site: Path) -> None:
     used = re.findall(r'(?:src|href)="(?!data:)(.*?)"', (site / "index.html").read_text())
-    assert len(used) == 5 and all(not name.startswith("/") and (site / name).is_file() for name in used)
+    assert len(used) == 6 and all(not name.startswith("/") and (site / name).is_file() for name in used)
     data = read_script(site / "pyspec-data.js")
     assert re.fullmatch(r"https://cdn.jsdelivr.net/pyodide/v[\d.]+/full/pyodide.mjs", data["pyodide"]["loader"])
     assert data["first"] == 1
+    assert "<span>invariant one_winner</span><span>holds (exhaustive)</span>" in data["overview"]
     assert "&lt;img" in data["overview"] and "<img" not in data["overview"]
 
 

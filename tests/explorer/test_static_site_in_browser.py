@@ -1,4 +1,4 @@
-"""A static site in a real browser, with a local Pyodide: `npm install pyodide` in the checkout, or $PYSPEC_PYODIDE."""
+"""A static site in a real browser, with local copies of Pyodide and Ace (docs/contributing.md)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 import pyspec
-from pyspec.run.verbs.site import runtime
+from pyspec.run.verbs.site import editor, runtime
 from tests.explorer.specs import MARKUP, SCENARIOS
 from tests.repository import ROOT
 from tests.waiting import WAIT_LIMIT
@@ -101,8 +101,15 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return made
 
 
+def type_text(page: Any, text: str) -> None:
+    page.click("#text")
+    page.keyboard.press("Control+a")
+    page.keyboard.insert_text(text)
+
+
 def step_through_stored_runs(page: Any) -> None:
     assert MARKUP in page.locator("#overview").inner_text()
+    assert "holds: every property" in page.locator("#verdicts").inner_text()
     assert page.locator("#overview svg").count() == 2
     page.click("[aria-label='greedy: chart']")
     page.wait_for_selector("#chart svg")
@@ -134,16 +141,21 @@ def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
             page.click("text=Save as scenario")
         scenario = Path(saved.value.path()).read_text()
         page.click("nav >> text=Edit")
-        assert page.input_value("#text") == TEXT
-        page.fill("#text", TEXT + scenario)
+        page.wait_for_selector("#text .ace_keyword:text('protocol')")
+        assert page.locator("#text").evaluate("box => box.env.editor.getValue()") == TEXT
+        type_text(page, "protocol votes\n\nvar count: bool = tru\n")
+        assert page.locator("#text .ace_gutter-cell.ace_error").inner_text().strip() == "3"
+        page.wait_for_selector("#text .mistake")
+        page.wait_for_selector("#mistake:has-text('votes.pspec:3: unknown name')")
+        type_text(page, TEXT + scenario)
         page.click("#check button")
         page.wait_for_selector("#checked:has-text('holds: every property')")
         assert "scenario explored" in page.locator("#checked").inner_text()
 
-        page.fill("#text", f"{TEXT}{MARKUP}\n")
+        type_text(page, f"{TEXT}{MARKUP}\n")
         page.click("#apply")
         page.wait_for_selector("#checked:has-text('E01')")
-        page.fill("#text", TEXT.replace("when not voted or greedy", "when true or greedy"))
+        type_text(page, TEXT.replace("when not voted or greedy", "when true or greedy"))
         page.click("#check button")
         page.click("text=Step through the counterexample")
         page.locator("#path button").last.click()
@@ -186,11 +198,14 @@ def test_stored_runs_work_from_disk(browser: Any, root: Path) -> None:
 def test_pyodide_loads_from_another_origin(browser: Any, root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     gate = threading.Event()
     gate.set()
-    with serve(DistributionHost, PYODIDE, gate) as distribution, serve(PlainHost, root, gate) as host:
-        monkeypatch.setattr(runtime, "PYODIDE_URL", distribution)
+    with serve(DistributionHost, PYODIDE.parent, gate) as distribution, serve(PlainHost, root, gate) as host:
+        monkeypatch.setattr(runtime, "PYODIDE_URL", f"{distribution}{PYODIDE.name}/")
+        monkeypatch.setattr(editor, "ACE_URL", f"{distribution}ace-builds/")
         assert pyspec.run.site(root / "votes.pspec", root / "remote")
         with visit(browser, f"{host}remote/#m=ci&c=Node%3D2&p=0.1", host, distribution) as page:
             page.wait_for_selector("#position:has-text('Step 1: Node2.ask(Node1)')")
+            page.click("nav >> text=Edit")
+            page.wait_for_selector("#text .ace_keyword")
 
 
 def test_the_pinned_address_is_the_one_that_pyodide_names() -> None:

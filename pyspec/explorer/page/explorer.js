@@ -258,7 +258,7 @@ const KEYS = {
 };
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || find("keys").open) return;
-  if (event.target.closest("input, select, textarea")) {
+  if (event.target.closest("input, select, textarea, #text")) {
     if (event.key === "Escape") event.target.blur();
     return;
   }

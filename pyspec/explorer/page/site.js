@@ -5,6 +5,7 @@
 globalThis.static_site = (() => {
   const find = (name) => document.getElementById(name);
   const WORKER = new URL("worker.js", document.currentScript.src);
+  const TYPING_PAUSE = 500;               // milliseconds without a key, after which errors are sought
   const ORIGINAL = SITE.files.texts;
   const drafts = { ...ORIGINAL };         // the texts in the editor
   let applied = ORIGINAL;                 // the texts that are explored
@@ -129,17 +130,35 @@ globalThis.static_site = (() => {
   // ---------------------------------------------------------------------------------------------- editor
 
   function set_up_editor() {
-    const [file, text] = [find("file"), find("text")];
-    const open = () => { text.value = drafts[file.value]; };
+    const file = find("file");
+    let pause = null;
+    const editor = new SpecEditor(find("text"), (text) => {
+      drafts[file.value] = text;
+      clearTimeout(pause);
+      pause = setTimeout(diagnose, TYPING_PAUSE);
+    });
+    const open = () => {
+      editor.open(drafts[file.value]);
+      diagnose();
+    };
     const apply = () => act("edit", { texts: { ...drafts } });
+
+    async function diagnose() {
+      const texts = { ...drafts };
+      // Without Python nothing is marked; the page says elsewhere that it has not loaded.
+      const { errors = [] } = differs(texts, applied) ? await enqueue("diagnose", { texts }).catch(() => ({})) : {};
+      if (differs(texts, drafts)) return;  // the places are out of date, and another call follows
+      editor.mark(errors.filter((error) => error.file === file.value));
+      find("mistake").textContent = errors.length ? `${errors[0].file}:${errors[0].line}: ${errors[0].text}` : "";
+    }
+
     file.append(...Object.keys(drafts).map((name) => new Option(name, name)));
     file.addEventListener("change", open);
-    text.addEventListener("input", () => { drafts[file.value] = text.value; });
-    text.addEventListener("selectionchange", () => {
-      find("line").textContent = `line ${text.value.slice(0, text.selectionStart).split("\n").length}`;
-    });
+    // If Ace does not load, the plain text area stays.
+    const load_ace = () => SITE.editor && editor.load(SITE.editor).then(diagnose, () => {});
+    document.querySelector('nav [data-view="edit"]').addEventListener("click", load_ace, { once: true });
     find("apply").addEventListener("click", apply);
-    find("save-text").addEventListener("click", () => download(file.value.split("/").at(-1), text.value));
+    find("save-text").addEventListener("click", () => download(file.value.split("/").at(-1), drafts[file.value]));
     find("original").addEventListener("click", () => {
       if (differs(drafts, ORIGINAL) && !confirm("Discard your edits?")) return;
       Object.assign(drafts, ORIGINAL);

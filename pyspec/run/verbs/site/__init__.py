@@ -1,7 +1,8 @@
 """`pyspec.run.site`: writes the explorer for one specification as a static site, which runs pyspec in the browser.
 
 `texts.py` gathers the specification's files, `stored.py` finds and renders the runs that show without Python,
-`pages.py` and `runtime.py` make the site's files, and `folder.py` writes them. `browser.py` answers the page.
+`pages.py`, `runtime.py` and `editor.py` make the site's files, and `folder.py` writes them.
+`browser.py` answers the page.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ def site(
     The page opens at `trace` or `scenario`, if one is given. `pyodide` is a folder with a copy of Pyodide to include.
     """
     from pyspec.explorer.choice import Choice
-    from pyspec.run.verbs.site import folder, pages, runtime, stored
+    from pyspec.run.verbs.site import editor, folder, pages, runtime, stored
 
     path = locate(spec, folders=False)
     if tla.is_tla(path):
@@ -57,8 +58,9 @@ def site(
         raise UsageError("a scenario has its own model and run; leave out -m, -c and --trace")
     shared = runtime.make_runtime(None if pyodide is None else Path(pyodide))
     found = stored.store_runs(path, Choice(model, as_constants(consts), as_names(flaws)), trace, scenario)
-    files = pages.make_pages(found, runtime.FOLDER, has_pyodide=pyodide is not None)
-    files |= {f"{runtime.FOLDER}/{name}": content for name, content in shared.items()}
+    ace = {} if pyodide is None else editor.read_editor(Path(pyodide))
+    files = pages.make_pages(found, runtime.FOLDER, has_pyodide=pyodide is not None, has_editor=bool(ace))
+    files |= {f"{runtime.FOLDER}/{name}": content for name, content in (shared | ace).items()}
     written = folder.write_site(files, Path(output))
 
     name = found.session.spec.name
@@ -67,6 +69,10 @@ def site(
     out.print(plain(f"{name}: wrote {written[0]}, with {plural(len(runs), 'stored run')}"))
     for omission in found.omitted:
         out.print(plain(f"  not stored: {omission}"))
+    if pyodide is not None and not ace:
+        out.print(
+            f"  the editor is plain: `npm install ace-builds@{editor.ACE_VERSION}` beside Pyodide adds highlighting"
+        )
     out.print("Copy the folder to a web host, or serve it from there with `python -m http.server -b 127.0.0.1`.")
     report = {"file": path, "protocol": name, "files": list(map(str, written)), "runs": runs, "omitted": found.omitted}
     return SiteRun.conclude(

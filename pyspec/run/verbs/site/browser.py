@@ -6,6 +6,7 @@ There is no C compiler there, so every search uses the interpreter.
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -19,9 +20,10 @@ from pyspec.explorer.choice import Choice
 from pyspec.explorer.html import join, tag
 from pyspec.explorer.searching import InterpretingSearcher
 from pyspec.explorer.session import Session
+from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.run.reports import diagnostics
-from pyspec.run.reports.report import only_searched
+from pyspec.run.reports.report import only_searched, place
 from pyspec.run.verbs.arguments import UsageError
 from pyspec.run.verbs.check import check
 from pyspec.run.verbs.site.texts import SpecFiles
@@ -41,7 +43,28 @@ class BrowserAnswers(Answers):
 
     def answer_json(self, verb: str, asked: str) -> str:
         """Like `answer`, with the request and the response as JSON."""
+        if verb == "diagnose":  # asked while the reader types, so it renders nothing
+            return json.dumps({"errors": self._diagnose(json.loads(asked)["texts"])})
         return json.dumps(self.answer(verb, json.loads(asked)))
+
+    def _diagnose(self, texts: dict[str, str]) -> list[dict[str, Any]]:
+        """The errors in other texts, each with its place. The session keeps its own texts."""
+        try:
+            replace(self._files, texts={name: str(texts[name]) for name in self._files.texts}).install(Path.cwd())
+            load_spec(self._files.main)
+        except SpecError as wrong:
+            return [
+                {
+                    **place(problem.span),
+                    "file": os.path.relpath(problem.span.file),
+                    "text": "; ".join(filter(None, (problem.message, problem.hint))),
+                }
+                for problem in wrong.diagnostics
+                if problem.span.line
+            ]
+        finally:
+            self._files.install(Path.cwd())
+        return []
 
     def _open_stored(self, session: Session, asked: Asked) -> None:
         session.open(asked["trace"], choice=_to_choice(asked["choice"])).goto(int(asked["at"]))

@@ -16,13 +16,18 @@ from typing import Any, Final
 from pyspec import draw
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.library import home
+from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.draw.output.svg import svg
 from pyspec.explorer import views
 from pyspec.explorer.answers import Answers, draw_chart
 from pyspec.explorer.html import Html, join, tag
 from pyspec.explorer.session import Session
-from pyspec.run.verbs.site import runtime
+from pyspec.run.reports import story
+from pyspec.run.reports.schema import Report
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Transcript
+from pyspec.run.verbs.site import editor, runtime
 from pyspec.run.verbs.site.stored import RunKind, StoredRun, StoredRuns
 from pyspec.run.verbs.site.texts import gather_files
 
@@ -35,13 +40,15 @@ HEADINGS: Final[dict[RunKind, str]] = {
 }
 #: Of a longer run, the steps between the first and these last ones are shown only once Python has loaded.
 MAX_FRAMES = 100
-#: The page runs only its own scripts. Pyodide runs in a worker, to which this does not apply.
+#: The page runs only its own scripts and the editor. Pyodide runs in a worker, to which this does not apply.
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'"
 )
 
 
-def make_pages(found: StoredRuns, runtime_url: str, *, has_pyodide: bool = False) -> dict[str, bytes]:
+def make_pages(
+    found: StoredRuns, runtime_url: str, *, has_pyodide: bool = False, has_editor: bool = False
+) -> dict[str, bytes]:
     """The files by their path in the site. `runtime_url` leads from the page to the files of `make_runtime`."""
     session = found.session
     files, root = gather_files(session.source.file)
@@ -50,6 +57,8 @@ def make_pages(found: StoredRuns, runtime_url: str, *, has_pyodide: bool = False
     data = {
         "files": asdict(files),
         "pyodide": runtime.locate_pyodide(has_pyodide),
+        # A site with its own Pyodide contacts no other host.
+        "editor": editor.describe_editor(has_editor) if has_editor or not has_pyodide else None,
         "overview": _hide_paths(join(_list_runs(found), diagrams), root),
         "fields": views.choice_fields(session.spec, session.choice, session.instance.model.name),
         "start": _render_run(session, root),
@@ -57,19 +66,21 @@ def make_pages(found: StoredRuns, runtime_url: str, *, has_pyodide: bool = False
         "first": found.runs.index(found.first) if found.first else None,
     }
     return {
-        "index.html": _write_index(session.spec.name, runtime_url).encode(),
+        "index.html": _write_index(session.spec.name, runtime_url, has_pyodide).encode(),
         "pyspec-data.js": f"const SITE = {json.dumps(data)};\nSITE.runs = [];\n".encode(),
         **{f"pyspec-runs/{n}.js": f"SITE.runs[{n}] = {json.dumps(run)};\n".encode() for n, run in enumerate(runs)},
     }
 
 
-def _write_index(title: str, runtime_url: str) -> str:
+def _write_index(title: str, runtime_url: str, has_pyodide: bool) -> str:
     """The explorer's page, with the scripts that take the place of the server."""
     page = runtime.read_page("index.html").decode().replace('="./', f'="{runtime_url}/')
+    policy = POLICY if has_pyodide else POLICY.replace("'self';", f"'self' {editor.ACE_URL};")
     head = [
         tag("title", title),
-        Html(f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">'),
+        Html(f'<meta http-equiv="Content-Security-Policy" content="{policy}">'),
         tag("script", src="pyspec-data.js", defer=True),
+        tag("script", src=f"{runtime_url}/editor.js", defer=True),
         tag("script", src=f"{runtime_url}/site.js", defer=True),
     ]
     page = page.replace("<title>pyspec explore</title>", "\n  ".join(head))
@@ -104,7 +115,7 @@ def _hide_paths(fragment: str, root: Path) -> str:
 
 
 def _list_runs(found: StoredRuns) -> Html:
-    sections = []
+    sections = [_show_verdicts(found.report)] if found.report else []
     for kind, heading in HEADINGS.items():
         rows = [_describe_run(number, run) for number, run in enumerate(found.runs) if run.kind == kind]
         if rows:
@@ -114,6 +125,20 @@ def _list_runs(found: StoredRuns) -> Html:
     doc = found.session.spec.doc or ""
     paragraphs = [tag("p", paragraph) for paragraph in doc.split("\n\n")]
     return join(tag("section", paragraphs, tag("p", views.instance(found.session), class_="note")), sections)
+
+
+def _show_verdicts(report: Report) -> Html:
+    """What `pyspec check` says of the original text, without the times, so that a site is reproducible."""
+    rows = []
+    for prop in report["properties"]:
+        label, _, verdict = story.property_line(prop, 0).strip().partition("  ")
+        rows.append(tag("li", tag("span", label), tag("strong" if prop["verdict"] == "violated" else "span", verdict)))
+    scope = Transcript()
+    write_scope(scope, VerdictScope.from_json(report), report["constants"])
+    conclusion = story.conclusion({**report, "cached": False}, strict=False)
+    details = [tag("p", line, class_="note") for line in scope.text.replace("\n    ", " ").splitlines()]
+    parts = (tag("h2", "Verdicts"), tag("p", tag("b", str(conclusion))), tag("ul", rows, class_="properties"), details)
+    return tag("section", *parts, id="verdicts")
 
 
 def _describe_run(number: int, run: StoredRun) -> Html:

@@ -41,7 +41,7 @@ def read_page(name: str) -> bytes:
 def make_runtime(pyodide: Path | None = None) -> dict[str, bytes]:
     """The files by name. `pyodide` is a folder to copy Pyodide from. Raises UnusableInput if it is not there."""
     files = {} if pyodide is None else _read_pyodide(pyodide)
-    files |= {name: read_page(name) for name in ("explorer.css", "explorer.js", "site.js", "worker.js")}
+    files |= {name: read_page(name) for name in ("explorer.css", "explorer.js", "editor.js", "site.js", "worker.js")}
     return {**files, "colours.css": palette().encode(), "python.zip": _pack_python()}
 
 

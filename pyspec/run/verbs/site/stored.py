@@ -13,7 +13,7 @@ from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.session import Session
 from pyspec.lang.modules.link import read
-from pyspec.run.reports.schema import TraceReport
+from pyspec.run.reports.schema import Report, TraceReport
 from pyspec.run.search import runner
 from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.request import Request
@@ -42,6 +42,7 @@ class StoredRuns:
     runs: list[StoredRun] = field(default_factory=list)
     omitted: list[str] = field(default_factory=list)
     first: StoredRun | None = None
+    report: Report | None = None  # of the chosen model, with its scenarios
 
     def add(self, kind: RunKind, name: str, doc: str | None, trace: TraceReport, choice: Choice, outcome: str) -> None:
         """Stores a trace of a report."""
@@ -69,6 +70,7 @@ def store_runs(path: str, choice: Choice, trace: PathLike | None = None, scenari
 def _add_properties(found: StoredRuns, path: str, choice: Choice) -> None:
     request = Request(path, choice.model, choice.consts, choice.flaws, max_seconds=MAX_SECONDS)
     report = runner.cached_or_search(request, None, None)
+    found.report = runner.with_scenarios(request, report, None, None)
     docs = {prop.name: prop.doc for prop in found.session.spec.properties}
     if report["error_trace"]:
         outcome = f"this run ends at an evaluation error: {report['errors'][0]['message']}"
