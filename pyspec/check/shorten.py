@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 
+from pyspec.base.deadline import is_overdue
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
@@ -21,6 +22,7 @@ from pyspec.model.traces.trace import Step, Trace
 IsEnd = Callable[[State, State], bool]
 
 MOST_STEPS = 10_000  #: the total number of steps to try; not a time limit, so that a seed always gives the same result
+OVERTIME = 0.25  #: seconds past --max-seconds, at which a search that kept going hands over its counterexamples
 MOST_STATES = 8  #: the outcomes to follow when an action is nondeterministic
 
 
@@ -57,10 +59,10 @@ def shorten_to_error(machine: Machine, error: EvaluationError, trace: Trace) -> 
 def _shorten(machine: Machine, steps: tuple[Step, ...], is_end: IsEnd) -> tuple[Step, ...]:
     left = MOST_STEPS
     size = max(1, len(steps) // 2)
-    while left > len(steps):
+    while left > len(steps) and not is_overdue(OVERTIME):
         at = 1
         before = len(steps)
-        while at < len(steps) and left > 0:
+        while at < len(steps) and left > 0 and not is_overdue(OVERTIME):
             left -= len(steps) - at
             shorter = _replay_to_violation(machine, is_end, steps[:at], steps[at + size :])
             steps, at = (shorter, at) if shorter else (steps, at + size)

@@ -38,7 +38,7 @@ from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, 
 from pyspec.native.search.outcome import outcome
 from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
-from pyspec.native.search.sampling import take_sample
+from pyspec.native.search.sampling import read_sample
 from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
 
 __all__ = [
@@ -222,10 +222,13 @@ def _search(
                 result = audit_search(instance, asked, search, result)
             # Sampling, freeing a large table and deleting its log may outlast the time limit, and must keep the result.
             ending.enter_context(uninterrupted())
+            unpack_sample = None
             if asked.explain and result.stopped_by and not search.abandoned:
-                result = replace(result, sample=take_sample(search))
+                unpack_sample = read_sample(search)
             state = search.progress()
             code.end()
+        if unpack_sample:
+            result = replace(result, sample=unpack_sample())
         if asked.checkpoint and not stopped:
             discard(Path(asked.checkpoint))
         return qualified(result, asked, state), state

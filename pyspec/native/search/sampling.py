@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from pyspec.model.traces.sample import SAMPLE_SIZE, StateSample, spread
 from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.search.library import NO_PARENT, Search
 
 #: How many chunks of a level are read. Neighbours in a chunk have the same parent, so one chunk would be no sample.
 CHUNKS = 40
+#: Of very wide states fewer are unpacked: a word can become some kilobytes of Python objects.
+MAX_WORDS = 20_000
 
 
 def take_sample(search: Search) -> StateSample:
     """The sample of a search whose threads have ended."""
+    return read_sample(search)()
+
+
+def read_sample(search: Search) -> Callable[[], StateSample]:
+    """Reads the packed states. Call the result once the search has given its memory back, to unpack them."""
     last, following = (_read_level(search, is_next=is_next) for is_next in (False, True))
     others = spread(following, SAMPLE_SIZE // 2)
     # The levels of a deep and narrow search have few states, so the runs to them fill the sample.
@@ -27,12 +36,22 @@ def take_sample(search: Search) -> StateSample:
                 seen.add(parent)
                 parents.append(parent)
     made = search.made
-    known: Known = {}
-    level, rest = (
-        tuple(decode_state(made.em, made.layout, list(words), known) for _, words in records)
-        for records in (last, others)
-    )
-    return StateSample(search.list_totals(), level, rest)
+    totals = search.list_totals()
+
+    def unpack() -> StateSample:
+        known: Known = {}
+        level, rest = (
+            tuple(decode_state(made.em, made.layout, list(words), known) for _, words in _thin_out(records))
+            for records in (last, others)
+        )
+        return StateSample(totals, level, rest)
+
+    return unpack
+
+
+def _thin_out(records: list[tuple[int, tuple[int, ...]]]) -> list[tuple[int, tuple[int, ...]]]:
+    words = sum(len(state) for _, state in records)
+    return records if words <= MAX_WORDS else spread(records, max(2, len(records) * MAX_WORDS // words))
 
 
 def _read_level(search: Search, *, is_next: bool) -> list[tuple[int, tuple[int, ...]]]:
