@@ -216,7 +216,10 @@ class ModelNode(pytest.Collector):
 
     def properties(self) -> list[Any]:
         """The properties that a search checks."""
-        return [prop for prop in self.spec.properties if prop.kind not in ("terminal", "assume", "hint")]
+        from pyspec.check.claims import claims_of
+        from pyspec.model.instances.instance import choose_model
+
+        return [prop for prop in claims_of(self.spec) if prop.name not in choose_model(self.spec, self.model).left_out]
 
     def outcomes(self, *, strict: bool = False) -> list[Outcome]:
         """The checks of the search, as every report has them."""

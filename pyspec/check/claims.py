@@ -21,6 +21,7 @@ from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.lang.queries.vacuous import list_vacuous
 from pyspec.model.data.domains import cardinality
+from pyspec.model.instances.chosen import list_unchosen
 from pyspec.model.instances.given import DEFAULT_CAPACITY
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
 from pyspec.model.traces.result import CheckResult, PropertyResult
@@ -65,8 +66,11 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             continue
         if prop.kind == "reachable" and prop.verdict == "violated" and (bounds := _name_bounds(result)):
             skipped.append(SkippedClaim(f"{prop.name} beyond {bounds}", "it may be reached there", excused=True))
+        if prop.reduced_states:
+            reduced = replace(result, distinct=prop.reduced_states, properties=(replace(prop, reduced_states=0),))
+            checked.append(_checked(prop, instance, *_coverage(instance, reduced)))
         # A sample tests a claim about all states, but says nothing about a goal that it did not reach.
-        if prop.verdict in ("holds", "violated") or (prop.evidence == "sampled" and prop.kind != "reachable"):
+        elif prop.verdict in ("holds", "violated") or (prop.evidence == "sampled" and prop.kind != "reachable"):
             checked.append(_checked(prop, instance, evidence, extent))
         else:
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
@@ -86,6 +90,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     searched = {prop.name for prop in result.properties}
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
+    skipped += list_unchosen(instance)
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
     skipped += list_untried_values(instance, searched)
@@ -144,6 +149,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
         skipped.append(SkippedClaim("the expect lines", "they are about `pyspec check`", excused=True))
     if result.stopped_by:
         skipped.append(SkippedClaim(rest, BUDGETS[result.stopped_by]))
+    skipped += list_unchosen(instance)
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
     skipped += [replace(values, excused=True) for values in list_untried_values(instance)]  # runs claim no coverage
@@ -174,7 +180,7 @@ def _name_bounds(result: CheckResult) -> str:
 
 
 def _may_have_ended_early(result: CheckResult) -> bool:
-    if any(p.evidence.startswith("exhaustive") and p.kind != "law" for p in result.properties):
+    if any(p.evidence.startswith("exhaustive") and p.kind != "law" and not p.reduced_states for p in result.properties):
         return False
     return bool(result.stopped_by or result.partial or result.error or ended_at_violation(result))
 

@@ -14,6 +14,7 @@ from pyspec.check.ask import Asker
 from pyspec.check.between_ticks import confirm_search
 from pyspec.check.claims import scope_of_walks
 from pyspec.check.options import SearchOptions
+from pyspec.check.safety_first import search_safety_first
 from pyspec.check.stepping import GrowingMachine
 from pyspec.check.widening import Widening
 from pyspec.lang import core
@@ -21,6 +22,7 @@ from pyspec.lang.core.action_names import find_actions
 from pyspec.model.data.domains import describe
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
+from pyspec.model.instances.chosen import keep_chosen
 from pyspec.model.instances.given import parse_value
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.interpreter.machine import Args, Runner
@@ -189,13 +191,14 @@ class StateModel:
         Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
         """
         asked, engines = self._plan_search(engine, options)
-        result = confirm_search(driver.search(self.instance, asked, engines), asked, engines)
+        chosen = keep_chosen(self.instance, asked.only)
+        result = confirm_search(search_safety_first(chosen, asked, engines), asked, engines)
         engine = engine if self._native else "python"
         return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
-        result, instance = driver.walk(self.instance, runs, depth, SearchOptions(seed=seed))
+        result, instance = driver.walk(keep_chosen(self.instance), runs, depth, SearchOptions(seed=seed))
         scope = scope_of_walks(instance, result, runs, seed)
         return replace(
             result, assess=partial(Assessment, result.verdict != "violated" and scope.is_complete, (), scope)

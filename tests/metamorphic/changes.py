@@ -156,6 +156,7 @@ CHANGES = (
     Change("export", _export, "text", PYSPEC, partners=("text", "search", "history", "relation")),
     _relation(relations.merge_shards, ("text", "search"), 1.0, "check.shard"),
     _relation(relations.run_flaws, ("text", "search"), 1.0, "check.with_flaws", "check.named_only", "check.flaws"),
+    _relation(relations.choose_in_model, ("text", "search"), 1.0),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(scenarios.restate_as_scenarios, ("text", "search"), 1.5),
     _relation(scenarios.replay_counterexample, ("text", "search"), 1.0, "check.save_scenario"),

@@ -96,6 +96,26 @@ def meet_expectations(session: Session, question: Question) -> None:
         raise Disagreement("the expectations that the plain result meets are not met")
 
 
+def choose_in_model(session: Session, question: Question) -> None:
+    """A `check` or `skip` line removes verdicts, and changes none."""
+    plain = session.reference
+    if question.exported or session.subject.language != "pyspec" or "only" in question.options or plain.errors:
+        raise NotCompared("the model's choice does not apply")
+    subject = session.rewrite(question)
+    name = session.random.choice(subject.claims).name
+    word = session.random.choice(["check", "skip"])
+    path = session.write(replace(subject, settings=(*subject.settings, f"{word} {name}")))
+    answer = session.check(path, **session.options_for(question))
+    if answer.refused and (question.may_refuse or question.must_not_pass or "budgets" in question.options):
+        raise NotCompared("refused")
+    if answer.refused or (name in answer.verdicts) != (word == "check"):
+        raise Disagreement(f"`{word} {name}` gives {answer.errors or answer.verdicts}")
+    if not answer.viewed and not question.must_not_pass:
+        for kept in answer.verdicts.keys() - answer.counted_as_sent - plain.counted_as_sent:
+            if {answer.verdicts[kept], plain.verdicts.get(kept)} == {"holds", "violated"}:
+                raise Disagreement(f"`{word} {name}` changes the verdict of {kept}")
+
+
 def _choose_provable(session: Session) -> Subject:
     """Keeps one property that `prove` covers: with several, a false one would hide a wrong proof of another."""
     claims = [claim for claim in session.subject.claims if claim.provable]

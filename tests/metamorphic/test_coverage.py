@@ -11,6 +11,7 @@ from tests.metamorphic.templates import PART_NAMES
 
 _SLASH = "only there to report that the language has no `/`"
 _EXPECT = "made from the plain result, by the change `meet_expectations`"
+_CHOICE = "added by the change `choose_in_model`"
 _SCENARIO = "made from properties and counterexamples, by the changes in `scenarios.py`"
 EXCUSED_CONSTRUCTS = {
     "rule slash": _SLASH,
@@ -19,6 +20,7 @@ EXCUSED_CONSTRUCTS = {
     "rule expect_count": _EXPECT,
     "rule expect_violated": _EXPECT,
     "word expect": _EXPECT,
+    **dict.fromkeys(("rule check_properties", "rule skip_properties", "word check", "word skip"), _CHOICE),
     **{f"rule {rule}": _SCENARIO for rule in ("scenario", "claim", "scenario_step", "scenario_steps")},
     **dict.fromkeys(("rule scenario_gap", "rule scenario_condition", "word scenario", "word ..."), _SCENARIO),
 }

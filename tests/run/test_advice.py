@@ -121,10 +121,9 @@ def test_a_set_network_is_not_said_to_keep_a_claim_about_progress(tmp_path: Path
 
 
 @pytest.mark.parametrize("more", ["", "step steady: all n in Node: n.a' <= 2\n"])
-def test_leaving_out_liveness_says_what_else_it_leaves_out(tmp_path: Path, more: str) -> None:
+def test_leaving_out_liveness_keeps_the_other_properties(tmp_path: Path, more: str) -> None:
     text = NODES + "liveness moves: always eventually true\n" + more
-    (why,) = explain(check(tmp_path, text)[0], "symmetry")
-    assert why.startswith("without liveness and 1 other property, " if more else "without liveness, ")
+    assert "add to the model: skip moves" in check(tmp_path, text)[1]
 
 
 def test_the_estimate_of_a_search_that_is_near_its_end(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from pyspec.check.sizing import traitors
+from pyspec.check.sizing import coverage
 from pyspec.lang import load_text
 
 ACKS = """protocol acks
@@ -84,14 +84,16 @@ def test_a_changed_specification_is_not_read_from_the_text_again() -> None:
     assert spec.reforge is not None and replace(spec, actions=()).reforge is None
 
 
-@pytest.mark.parametrize("budget", [1, traitors.GOAL_STATES])
-def test_an_unfinished_search_warns_and_its_advice_keeps_the_attack(tmp_path: Path, monkeypatch, budget: int) -> None:
-    monkeypatch.setattr(traitors, "GOAL_STATES", budget)
+@pytest.mark.parametrize(("budget", "advice"), [(1, []), (coverage.PYTHON_STATES, ["-c Peer=4"])])
+def test_an_unfinished_search_warns_and_its_advice_keeps_the_attack(
+    tmp_path: Path, monkeypatch, budget, advice
+) -> None:
+    monkeypatch.setattr(coverage, "PYTHON_STATES", budget)
     text = ACKS.replace("Peer = 2", "Peer = 5") + "reachable far: exists p in Peer: p.round == 2\n" + CAUSES[4][0]
     report = check(tmp_path, text, max_states=12).reports[0]
     assert [warning["line"] for warning in report["warnings"] if warning["code"] == "W0711"] == [10]
     shrinking = [hint["line"] for hint in report["growth"]["suggestions"] if hint["kind"] in ("constants", "limit")]
-    assert shrinking == ["-c Peer=4"]
+    assert shrinking == advice
 
 
 @pytest.mark.parametrize(

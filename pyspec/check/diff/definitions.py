@@ -236,6 +236,8 @@ class Definitions:
         for expect in model.expects:
             if expect.kind == "violated":
                 yield Definition("expect", "expect violated", expect.name, {})
+        for name in model.left_out:  # like an expected violation, it lets a violation pass
+            yield Definition("expect", "skip", name, {})
         for name, value in self.instance.constants.items():
             if name.startswith("budget.") and isinstance(value, int) and value > 0:
                 yield Definition("budget", "budget", name.removeprefix("budget."), {"its size": value})

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.check.sizing.durations import read_duration_constants
 from pyspec.check.sizing.explosion import Contribution
 from pyspec.check.sizing.gauges import Gauge, list_gauges, read_initial_sizes
 from pyspec.check.sizing.growth import pick_unused_name
@@ -142,11 +144,25 @@ def lower_constants(
             continue
         before = {var.name: cardinality(var.type) for var in instance.spec.vars}
         is_smaller = all(cardinality(var.type) <= before.get(var.name, 0) for var in smaller.spec.vars)
-        if is_smaller and keeps_attack(spec, instance, smaller, settings, name):
+        if is_smaller and keeps_attack(instance, smaller):
             lowered[name] = value
         if len(lowered) == MAX_SETTINGS:
             break
     return lowered
+
+
+def list_smaller_models(
+    spec: core.Spec, instance: Instance, overrides: Mapping[str, Override], lowered: Mapping[str, int]
+) -> Iterator[tuple[dict[str, int], Instance]]:
+    """The models with all lowered settings, and then with ever fewer. The smallest is the quickest to try out."""
+    for size in range(len(lowered), 0, -1):
+        for settings in map(dict, itertools.combinations(lowered.items(), size)):
+            try:
+                smaller = instantiate(spec, instance.model, {**overrides, **settings}, instance.flaws)
+            except SpecError:  # an assumption ties the values together
+                continue
+            if keeps_attack(instance, smaller):
+                yield settings, smaller
 
 
 def _weigh_constants(
@@ -162,9 +178,10 @@ def _weigh_constants(
         weight = sum(bits.get(var.name, 0) for var in instance.spec.vars if name in sorts_in(var.type))
         if 2 <= lower < size and weight:
             yield size > USUAL_SIZE, weight * (1 - lower / size), name, lower
+    durations = read_duration_constants(spec, instance)  # lowering one alone would change the protocol
     for name, value in instance.constants.items():
         least = 0 if name.startswith("budget.") else 1
-        if type(value) is int and value > least:
+        if type(value) is int and value > least and name not in durations:
             is_large = value > least + 1
             lower = max(least + 1, int(share * value)) if is_large else least
             weight = sum(bits.get(var, 0) for var in _list_bounded(spec, instance.model, name))

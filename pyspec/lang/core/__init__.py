@@ -279,6 +279,7 @@ class Model:
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     module: str | None = field(default=None, compare=False, repr=False, kw_only=True)  # that declares it, if imported
+    left_out: tuple[str, ...] = field(default=(), repr=False, kw_only=True)  # properties, by `check` and `skip` lines
 
 
 def find_default_model(models: Collection[Model]) -> Model | None:

@@ -46,7 +46,7 @@ from pyspec.lang.desugar.lower import (
 from pyspec.lang.desugar.module_arguments import check_argument
 from pyspec.lang.desugar.refine import mapped_values, refinement
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
-from pyspec.lang.desugar.settings import flaw_of, model_of
+from pyspec.lang.desugar.settings import choose_properties, flaw_of, model_of
 from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
 from pyspec.lang.desugar.spelling import spell_spec
 from pyspec.lang.desugar.taken import expand_taken
@@ -312,7 +312,9 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
 def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str, c.Model]) -> None:
     if d.name in models:
         raise SpecError([Diagnostic("E0201", f"model `{d.name}` is declared twice", d.span)])
-    models[d.name] = model_of(d, out.names, known, models)
+    model = model_of(d, out.names, known, models)
+    claims = [prop.name for prop in out.properties if prop.kind not in ("assume", "hint", "terminal")]
+    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims)
 
 
 def _describe_message(m: Message) -> c.MessageInfo:

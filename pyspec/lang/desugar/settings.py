@@ -56,7 +56,7 @@ def settings_of(
         for d in decls:
             if d.kind in ("count", "violated"):
                 expects.append(_type_expectation(d))
-            else:
+            elif d.kind not in ("check", "skip"):
                 settings.append(_SETTING[d.kind](d, names))
         return settings, expects
     finally:
@@ -186,6 +186,29 @@ def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[s
     replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
     kept = [x for x in base.settings if (x.kind, x.name) not in replaced]
     return c.Model(d.name, (*kept, *settings), _inherit_expects(base, settings, expects), d.doc, span=d.span)
+
+
+def choose_properties(d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str]) -> c.Model:
+    """Applies a model's `check` lines, which replace the choice of its base, and its `skip` lines, which add to it."""
+    named: dict[str, set[str]] = {"check": set(), "skip": set()}
+    for line in d.settings:
+        if line.kind in named:
+            named[line.kind].add(_resolve_property(line.words[1], line.span, claims))
+            if both := named["check"] & named["skip"]:
+                raise error("E0508", f"`{min(both)}` is both checked and skipped", line.span)
+    left_out = set(base.left_out if base else ())
+    if named["check"]:
+        left_out = set(claims) - named["check"]
+    left_out |= named["skip"]
+
+    expects = model.expects
+    has_own_expects = any(line.kind in ("count", "violated") for line in d.settings)
+    if not has_own_expects and any(named.values()):  # where a search ends, and so its counts, depend on the properties
+        expects = tuple(expect for expect in expects if expect.kind == "violated" and expect.name not in left_out)
+    for expect in expects:
+        if expect.name in left_out:
+            raise error("E0502", f"cannot expect a violation of `{expect.name}`: the model leaves it out", expect.span)
+    return replace(model, expects=expects, left_out=tuple(dict.fromkeys(name for name in claims if name in left_out)))
 
 
 def _inherit_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:

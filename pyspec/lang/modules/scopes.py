@@ -29,7 +29,7 @@ ACTION: Final = "action"  # a use of an action
 CASE: Final = "case"  # a case or a record with patterns for its fields
 OTHER: Final = "other"  # a use of a property or a model
 PATTERN: Final = "pattern"  # a new name, or a member or case of what is matched: the type decides
-EXPECTED: Final = "expected"  # `violated NAME`, `288 states`, `off`
+EXPECTED: Final = "expected"  # `violated NAME`, `skip NAME`, `288 states`, `off`
 SETTING: Final = "setting"  # what a line of a model sets: `Server.crashes`, `log`
 WORD: Final = "word"  # not a declared name: a field, an argument's name, an operator, text
 
@@ -268,7 +268,7 @@ class Renaming:
         return _named(x, self.declared)
 
     def _expected(self, x: tuple[str, ...], here: Local) -> tuple[str, ...]:
-        return (x[0], self.declared.get(x[1], x[1])) if x[:1] == ("violated",) else x
+        return (x[0], self.declared.get(x[1], x[1])) if len(x) == 2 else x
 
     def _setting(self, x: str, here: Local) -> str:
         first, dot, rest = x.partition(".")

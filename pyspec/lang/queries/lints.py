@@ -24,7 +24,7 @@ def lint(spec: c.Spec) -> list[Diagnostic]:
     found = [*_unread(spec), *_messages(spec), *_unused(spec), *_constant(spec), *_idle(spec), *_unclaimed(spec)]
     found += _unsigned(spec)
     main = spec.files[0] if spec.files else ""
-    here = [d for d in found if d.span.file == main] + list(spec.shadowings)
+    here = [d for d in found if d.span.file == main] + [*spec.shadowings, *_unchosen(spec)]
     return sorted(dict.fromkeys(here), key=lambda d: (d.span.line, d.span.column, d.code))
 
 
@@ -245,6 +245,14 @@ def _own_parameters(f: c.Function, spec: c.Spec) -> tuple[tuple[str, t.Type], ..
 
 def _reading_functions(spec: c.Spec) -> set[str]:
     return {name for name, read in tabulate_reads(spec.functions).items() if read}
+
+
+def _unchosen(spec: c.Spec) -> Iterator[Diagnostic]:
+    models = [model for model in spec.models if model.module is None] or spec.models
+    for prop in spec.properties:
+        if models and all(prop.name in model.left_out for model in models):
+            hint = f"add a model, which may be smaller, with `check {prop.name}`"
+            yield _warn("W0712", f"no model checks `{prop.name}`", prop.span, hint)
 
 
 def _constant(spec: c.Spec) -> Iterator[Diagnostic]:

@@ -338,7 +338,7 @@ class DeadlockDecl(Decl):
 
 @tree_node
 class SettingDecl(Node):
-    """`kind`: "=", "<=", "in", "limit", "view", "capacity", "symmetry", "count", "violated"."""
+    """`kind`: "=", "<=", "in", "limit", "view", "capacity", "symmetry", "count", "violated", "check", "skip"."""
 
     kind: str
     name: str = ""

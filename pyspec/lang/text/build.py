@@ -313,6 +313,10 @@ def _setting(kind: str) -> Rule:
     return lambda sp, c: s.SettingDecl(kind, c[0], c[1], span=sp)
 
 
+def _choice(kind: str) -> Rule:
+    return lambda sp, c: [s.SettingDecl(kind, words=(kind, name), span=sp) for name in c]
+
+
 def _expect_count(sp: Span, c: Items) -> Items:
     pairs = zip(c[0::2], c[1::2], strict=True)
     return [s.SettingDecl("count", words=(w.name,), number=int(n.name.replace("_", "")), span=sp) for n, w in pairs]
@@ -427,6 +431,8 @@ DECLARATIONS: dict[str, Rule] = {
     "set_view": lambda sp, c: s.SettingDecl("view", value=c[0], span=sp),
     "set_capacity": _setting("capacity"),
     "set_symmetry": lambda sp, c: s.SettingDecl("symmetry", words=(c[0].name,), span=sp),
+    "check_properties": _choice("check"),
+    "skip_properties": _choice("skip"),
     "expect_count": _expect_count,
     "expect_violated": lambda sp, c: s.SettingDecl("violated", words=(c[0].name, c[1].name), span=sp),
     "scenario": _scenario,

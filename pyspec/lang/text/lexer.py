@@ -173,6 +173,34 @@ def _mark_scenario_line(tokens: list[Token]) -> list[Token]:
     return [new if new.kind in HARD or new.kind == "when" else old for old, new in zip(tokens, marked, strict=True)]
 
 
+def _mark_choices(tokens: list[Token]) -> list[Token]:
+    """Mark `check` and `skip` where they begin a list of properties, and drop a comma that ends such a list."""
+    kinds = [token.kind for token in tokens] + [""]
+
+    def is_property(at: int) -> bool:
+        while kinds[at : at + 2] == ["name", "."]:
+            at += 2
+        return kinds[at] == "name" and kinds[at + 1] not in ("=", "<=", "in")
+
+    def begins_list(at: int) -> bool:
+        may_begin = at == 0 or kinds[at - 1] in (",", ":", *_ENDS_OPERAND)
+        return may_begin and kinds[at] == "name" and tokens[at].text in ("check", "skip") and is_property(at + 1)
+
+    marked: list[Token] = []
+    is_in_list = False
+    for at, token in enumerate(tokens):
+        if begins_list(at):
+            is_in_list = True
+            token = Token(token.text, token.text, token.span)
+        elif is_in_list and token.kind == "," and kinds[at + 1] and (begins_list(at + 1) or not is_property(at + 1)):
+            is_in_list = False
+            continue  # settings need no comma between them, and the parser would expect another property
+        elif token.kind not in ("name", ".", ","):
+            is_in_list = False
+        marked.append(token)
+    return marked
+
+
 def _mark_temporal(tokens: list[Token], functions: set[str]) -> list[Token]:
     """Mark temporal keywords, but only where a name could not stand. `functions` are those of the file."""
     out: list[Token] = []
@@ -242,6 +270,8 @@ def lex(source: Source, first: int = 1) -> Lexed:
             head = line.tokens[0].text
         is_scenario_line = head == "scenario" and line.indent > 0
         line.tokens = _mark_scenario_line(line.tokens) if is_scenario_line else _mark(line.tokens, within)
+        if head == "model":
+            line.tokens = _mark_choices(line.tokens)
         if head in ("liveness", "assume"):
             line.tokens = _mark_temporal(line.tokens, functions)
         for at in () if is_scenario_line or head == "model" else find_timer_words(line.tokens):
@@ -253,7 +283,22 @@ def _opens(line: Line) -> bool:
     first, last = line.tokens[0], line.tokens[-1]
     if first.text == "scenario":
         return last.kind == ":" and line.indent == 0
+    if last.kind == ":" and _ends_with_binder(line.tokens):
+        return False
     return last.kind == ":" and (first.text in OPENERS or (first.text == "restart" and line.tokens[1].text == "action"))
+
+
+def _ends_with_binder(tokens: list[Token]) -> bool:
+    """Whether the last colon of a line is that of a quantifier, whose body continues the line."""
+    depth = 0
+    waiting = 0
+    for token in tokens[:-1]:
+        depth += (token.kind in "([{") - (token.kind in ")]}")
+        if depth == 0 and token.text in ("all", "exists", "fold"):
+            waiting += 1
+        elif depth == 0 and token.kind == ":" and waiting:
+            waiting -= 1
+    return waiting > 0
 
 
 def _continues(line: Line, indent: int, raw: list[Token]) -> bool:

@@ -33,6 +33,7 @@ class PropertyResult:
     trace: Trace | None = None
     span: Span = field(default=NOWHERE, compare=False)
     stranded: int = 0  # of liveness that holds: the states that lie on no fair behaviour within the limit
+    reduced_states: int = 0  # those of a search with symmetry, if that decided it and the result's own search did not
 
 
 @dataclass(frozen=True)

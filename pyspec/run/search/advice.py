@@ -5,20 +5,34 @@ from __future__ import annotations
 import itertools
 import math
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from pyspec.base.words import count, plural
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.source import NOWHERE
+from pyspec.base.words import count
+from pyspec.check.driver import INTERPRETER, EngineChoice
+from pyspec.check.sizing.coverage import SmallerModelTrials
+from pyspec.check.sizing.durations import find_longest, scale_down
 from pyspec.check.sizing.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
 from pyspec.check.sizing.gauges import Gauge, write_limit
-from pyspec.check.sizing.shrinking_lines import SampledLimit, choose_limit, lower_constants, write_view
+from pyspec.check.sizing.shrinking_lines import (
+    SampledLimit,
+    choose_limit,
+    list_smaller_models,
+    lower_constants,
+    write_view,
+)
 from pyspec.check.sizing.unbounded import Climb, find_growing
 from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.widening import Widening
 from pyspec.lang import core
+from pyspec.lang.queries.phrases import load_vocabulary, phrase
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.symmetry import symmetric_sorts
-from pyspec.model.traces.result import CheckResult, names_of_harm
+from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.sample import StateSample
 from pyspec.run.reports.progress import Growth
 from pyspec.run.reports.schema import GrowthReport, SuggestionReport, VariableReport
@@ -40,10 +54,15 @@ STEEP = 2.5
 MAX_EXTRAPOLATION = 10
 #: A variable with this many times the values of the next is the cause of the growth.
 DOMINANCE = 8
+#: From so many ticks on, the unit of time is the first thing to change.
+LONG_DURATION = 20
+MAX_LOOSENINGS = 3
 
 
-def explain_growth(request: Request, spec: core.Spec, instance: Instance, result: CheckResult) -> GrowthReport | None:
-    """The explanation of a result that has a sample."""
+def explain_growth(
+    request: Request, spec: core.Spec, instance: Instance, result: CheckResult, engines: EngineChoice = INTERPRETER
+) -> GrowthReport | None:
+    """The explanation of a result that has a sample. The `engines` try out each smaller model."""
     sample = result.sample
     if sample is None or not sample.level:
         return None
@@ -60,7 +79,12 @@ def explain_growth(request: Request, spec: core.Spec, instance: Instance, result
         estimate = None
     if spec.origin is not None:
         parts = [part for part in parts if part.var.name in spec.origin.variables]
-    suggestions = list(_suggest(request, spec, instance, result, sample, parts, growing, estimate))
+    if result.stopped_by == "interrupt":
+        is_useful = SmallerModelTrials(INTERPRETER, max_seconds=0).exercises_properties
+    else:
+        is_useful = SmallerModelTrials(engines, request.max_seconds).exercises_properties
+    suggestions = list(_suggest_unit(spec, instance, is_useful))
+    suggestions += _suggest(request, spec, instance, result, sample, parts, growing, estimate, is_useful)
     return {
         "levels": levels,
         "factor": factor and round(factor, 2),
@@ -110,10 +134,15 @@ def _suggest(
     parts: Sequence[Contribution],
     growing: Mapping[Gauge, Climb],
     estimate: int | None,
+    is_useful: Callable[[Instance], bool],
 ) -> Iterator[SuggestionReport]:
     """First what makes the model finite, then what loses nothing, what searches less, and what helps only some."""
     largest = [part for part in parts[:MAX_VARIABLES] if DOMINANCE * part.values > parts[0].values]
     limit = choose_limit(spec, instance, sample, largest, growing)
+    constants = []
+    if spec.origin is None:  # a translation has no goals, and its constants are in a configuration
+        constants = list(_suggest_constants(request, spec, instance, sample, parts, is_useful))
+        limit = limit and _loosen(limit, request.path, instance, is_useful, MAX_LOOSENINGS if growing else 0)
     limits = list(_suggest_limit(spec, instance, limit, growing))
     hidden = [part.var.name for part in parts if not part.is_observed and part.values > 2]
     views = list(_suggest_view(spec, instance, hidden))
@@ -129,15 +158,15 @@ def _suggest(
     is_limit_first = has_one_cause and limit is not None and limit.is_closing
     is_untranslated = spec.origin is None  # the other lines are not written in TLA+
     symmetries = [*_suggest_symmetry(request, instance, result), *_suggest_rewriting(request, instance)]
-    yield from (symmetry for symmetry in symmetries if is_untranslated and symmetry["where"] == "remove")
+    yield from (symmetry for symmetry in symmetries if is_untranslated and symmetry["where"] != "rewrite")
     if is_view_first:
         yield from views
     yield from _suggest_budget(result, estimate)
     if is_limit_first:
         yield from limits
     if is_untranslated:
-        yield from _suggest_constants(request, spec, instance, sample, parts)
-        yield from (symmetry for symmetry in symmetries if symmetry["where"] != "remove")
+        yield from constants
+        yield from (symmetry for symmetry in symmetries if symmetry["where"] == "rewrite")
     if not is_limit_first:
         yield from limits
     if not is_view_first:
@@ -147,18 +176,57 @@ def _suggest(
 
 
 def _suggest_constants(
-    request: Request, spec: core.Spec, instance: Instance, sample: StateSample, parts: Sequence[Contribution]
+    request: Request,
+    spec: core.Spec,
+    instance: Instance,
+    sample: StateSample,
+    parts: Sequence[Contribution],
+    is_useful: Callable[[Instance], bool],
 ) -> Iterator[SuggestionReport]:
     is_steep = (_find_factor(sample) or STEEP) >= STEEP
-    if lowered := lower_constants(spec, instance, dict(request.consts), parts, is_steep=is_steep):
-        options = " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in lowered.items())
-        why = f"the largest variables depend on these{_warn_of_goals(instance)}"
-        yield {"kind": "constants", "where": "command", "line": options, "why": why}
+    lowered = lower_constants(spec, instance, dict(request.consts), parts, is_steep=is_steep)
+    for settings, smaller in list_smaller_models(spec, instance, dict(request.consts), lowered):
+        if is_useful(smaller):
+            why = "the largest variables depend on these"
+            yield {"kind": "constants", "where": "command", "line": _write_options(settings), "why": why}
+            return
 
 
-def _warn_of_goals(instance: Instance) -> str:
-    has_goal = any(prop.kind == "reachable" for prop in instance.spec.properties)
-    return "; a goal may then be out of reach" if has_goal else ""
+def _write_options(constants: Mapping[str, int]) -> str:
+    return " ".join(f"-c {shlex.quote(f'{name}={value}')}" for name, value in constants.items())
+
+
+def _suggest_unit(
+    spec: core.Spec, instance: Instance, is_useful: Callable[[Instance], bool]
+) -> Iterator[SuggestionReport]:
+    longest = find_longest(instance)
+    if longest < LONG_DURATION or instance.recipe is None:
+        return
+    why = "each tick is a state, so scale all durations down"
+    scaled = scale_down(spec, instance)
+    with suppress(SpecError):  # an assumption may rule the values out
+        if scaled and is_useful(replace(instance.recipe, overrides={**instance.recipe.overrides, **scaled}).make()):
+            yield {"kind": "constants", "where": "command", "line": _write_options(scaled), "why": why}
+            return
+    yield {"kind": "constants", "where": "rewrite", "line": f"durations of up to {count(longest)} ticks", "why": why}
+
+
+def _loosen(
+    limit: SampledLimit, path: str, instance: Instance, is_useful: Callable[[Instance], bool], times: int
+) -> SampledLimit | None:
+    """The limit, doubled up to so many `times` until the properties are exercised within it."""
+    recipe = instance.recipe
+    if recipe is None:
+        return None
+    with suppress(SpecError, OSError):  # the file may have changed during the search
+        vocabulary = load_vocabulary(path)
+        for _ in range(times + 1):
+            condition = phrase(write_limit(limit.bounds).removeprefix("limit "), NOWHERE, vocabulary, {})
+            model = replace(recipe.model, settings=(*recipe.model.settings, core.Setting("limit", value=condition)))
+            if is_useful(replace(recipe, model=model).make()):
+                return limit
+            limit = SampledLimit({gauge: most + max(abs(most), 1) for gauge, most in limit.bounds.items()}, False)
+    return None
 
 
 def _suggest_budget(result: CheckResult, estimate: int | None) -> Iterator[SuggestionReport]:
@@ -183,13 +251,10 @@ def _suggest_symmetry(request: Request, instance: Instance, result: CheckResult)
         return
     why = f"symmetry of {', '.join(sorts)} leaves up to {count(factor)} times fewer states"
     if any(prop.kind in LIVENESS for prop in result.properties):
-        harm = names_of_harm(instance.spec, instance.flaws)
-        safety = sorted((p.name for p in result.properties if p.kind == "invariant"), key=lambda name: name not in harm)
-        if safety and request.symmetry and switch is None:
-            line = " ".join(f"--property {shlex.quote(name)}" for name in safety[:MAX_PROPERTIES])
-            others = sum(prop.kind not in LIVENESS for prop in result.properties) - len(safety[:MAX_PROPERTIES])
-            also = f" and {plural(others, 'other property', 'other properties')}" if others else ""
-            yield {"kind": "symmetry", "where": "command", "line": line, "why": f"without liveness{also}, {why}"}
+        liveness = [prop.name for prop in result.properties if prop.kind in LIVENESS]
+        if len(liveness) < len(result.properties) and request.symmetry and switch is None and request.only is None:
+            why += "; check liveness in a smaller model"
+            yield {"kind": "symmetry", "where": "model", "line": f"skip {', '.join(liveness)}", "why": why}
     elif switch is not None:
         yield {"kind": "symmetry", "where": "remove", "line": "symmetry off", "why": why}
     elif not request.symmetry:
@@ -241,7 +306,6 @@ def _suggest_limit(
         return
     why = f"{'all' if limit.is_closing else 'many'} of the deepest states in the sample are beyond it"
     why = f"it bounds what keeps growing, and {why}" if growing else why
-    why += _warn_of_goals(instance)
     if any(prop.kind in LIVENESS for prop in instance.spec.properties):
         why += "; liveness may then be unknown"
     if spec.origin is None:

@@ -107,7 +107,9 @@ class Campaign:
         The control leaves out expected violations, and goals that the bounds may put out of reach. With overrides it
         also leaves out liveness, unless the flaw names it: liveness rules out symmetry reduction.
         """
+        from pyspec.check.claims import claims_of
         from pyspec.check.temporal.graph import LIVENESS
+        from pyspec.model.instances.instance import choose_model
 
         model = self.base.model or flaw.model
         request = replace(self.base, model=model, bounds_of=flaw.name if flaw.overrides else None)
@@ -116,6 +118,10 @@ class Campaign:
         without = tuple(sorted(left_out - set(flaw.violates)))
         flawed = replace(request, flaws=(flaw.name,), only=flaw.violates, keep_going=len(flaw.violates) > 1)
         control = replace(request, flaws=(), only=None)
+        unchosen = set(choose_model(self.spec, model).left_out)
+        if not unchosen.isdisjoint(flaw.violates):  # it must hold without the flaw, whatever the model chooses
+            names = (claim.name for claim in claims_of(self.spec) if claim.name not in unchosen | left_out)
+            return flawed, replace(control, only=tuple(sorted({*names, *flaw.violates})))
         if control in self._models and not self._expected(model):
             return flawed, control
         if not self._named_only:

@@ -163,9 +163,11 @@ def _compared(request: Request, plain: Plain, spec: Spec, mutants: dict[int, Mut
 def _instantiate(request: Request, spec: Spec, widened: tuple[tuple[str, int], ...] = ()) -> Instance:
     """The instance that a request asks for, with these default capacities. Raises SpecError."""
     from pyspec.check.widening import Widening
+    from pyspec.model.instances.chosen import keep_chosen
     from pyspec.model.instances.instance import instantiate
 
-    return Widening.of(instantiate(spec, request.model, dict(request.consts), request.flaws)).widen(dict(widened))
+    instance = keep_chosen(instantiate(spec, request.model, dict(request.consts), request.flaws))
+    return Widening.of(instance).widen(dict(widened))
 
 
 def _plain(request: Request, spec: Spec) -> Plain:

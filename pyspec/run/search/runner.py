@@ -215,6 +215,7 @@ def search_and_report(
     from pyspec.check.between_ticks import confirm_search
     from pyspec.check.claims import add_recheck, scope_of_search, warn_of_no_traitor
     from pyspec.check.rounds import SearchedInstance
+    from pyspec.check.safety_first import search_safety_first
     from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.widening import Widening
     from pyspec.lang.queries.forging_notes import list_forging_notes, warn_of_forging
@@ -223,14 +224,15 @@ def search_and_report(
 
     spec = spec or load(request.path)
     given = request
+    lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
     request = in_generated_names(request, spec)
     if done is None:
         spec = narrow_to_request(request, spec)
     instance, first, expects = (together and together.prepared.get(request)) or prepare_search(request, spec)
-    request = apply_without(request, spec)
+    request = apply_without(request, instance.spec)
     full_only = request.symmetry and not first.symmetry
     if done is None or (full_only and done.symmetry):  # a reduced search has other counts
-        searched = driver.search(instance, replace(first, progress=progress), choose_engines(first, together))
+        searched = search_safety_first(instance, replace(first, progress=progress), choose_engines(first, together))
     else:
         searched = SearchedInstance(done, Widening.of(instance).widen(dict(done.widened)))
     searched = driver.search_beyond(searched, first, choose_engines(first), _list_expected(expects))
@@ -238,7 +240,6 @@ def search_and_report(
     instance = searched.instance
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
-    lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
     context: ContextFields = {
         "known_mistakes": find_known_mistakes(request, result),
         "asked": list(given.only or ()),
@@ -253,7 +254,7 @@ def search_and_report(
         from pyspec.run.search.advice import explain_growth
 
         with uninterrupted():  # the time limit may be what ended the search
-            if growth := explain_growth(request, spec, instance, result):
+            if growth := explain_growth(request, spec, instance, result, choose_engines(request)):
                 context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
@@ -293,7 +294,13 @@ def _list_notes(
     if result.stopped_by and not (result.sample and result.sample.level):  # a sample gives better advice
         with uninterrupted():  # the time limit may be what ended the search
             notes += endless(spec, instance)
-    if request.symmetry and not full_only and instance.symmetric and asks_liveness(spec, request):
+    if (
+        request.symmetry
+        and not full_only
+        and instance.symmetric
+        and not result.symmetry
+        and asks_liveness(instance.spec, request)
+    ):
         notes += ["no reduction by symmetry: liveness is decided on the graph of all states"]
     if result.stopped_by and (folder := request.folder) and (Path(folder) / "checkpoint").exists():
         notes += [f"the search is saved: continue with --resume {folder}"]
@@ -358,18 +365,24 @@ def is_pristine(request: Request) -> bool:
 
 def narrow_to_request(request: Request, spec: core.Spec) -> core.Spec:
     """The specification without the steps of forging that only other properties and models need."""
+    from pyspec.check.claims import claims_of
     from pyspec.lang.queries.forged import narrow_forging
     from pyspec.model.instances.instance import choose_model
 
-    return narrow_forging(spec, bounds(spec, choose_model(spec, request.model), request.bounds_of), request.only)
+    model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
+    only = request.only
+    if only is None and model.left_out:
+        only = tuple(claim.name for claim in claims_of(spec) if claim.name not in model.left_out)
+    return narrow_forging(spec, model, only)
 
 
 def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     """The instance, the request for the first search, and the `expect` lines that apply."""
+    from pyspec.model.instances.chosen import keep_chosen
     from pyspec.model.instances.instance import choose_model, instantiate
 
     model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
-    instance = instantiate(spec, model, dict(request.consts), request.flaws)
+    instance = keep_chosen(instantiate(spec, model, dict(request.consts), request.flaws), request.only)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
     if request.partial_order or request.bitstate or request.guided:  # these change the counts
@@ -377,8 +390,8 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     wanted = {needs_symmetry(e) for e in expects}
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
     full_only = request.symmetry and False in wanted and True not in wanted and bool(instance.symmetric)
-    request = apply_without(request, spec)
-    if expects and asks_liveness(spec, request):  # they are about the whole graph, so no fair cycle may end the search
+    request = apply_without(request, instance.spec)
+    if expects and asks_liveness(instance.spec, request):  # they are about the whole graph: no cycle may end the search
         request = replace(request, whole=True)
     return instance, replace(request, symmetry=request.symmetry and not full_only), expects
 

@@ -32,7 +32,7 @@ from pyspec.run.verbs.arguments import (
 from pyspec.run.verbs.results import Result, Search, failing_as
 
 if TYPE_CHECKING:
-    from pyspec.model.instances.instance import Instance
+    pass
 
 FEW = 10_000  #: the steps that the interpreter takes in the time that compiling a model needs
 #: The defaults of `runs` and `steps`. For a cover they are upper bounds, which most small models stay far below.
@@ -144,6 +144,7 @@ def walk_model(
 def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
     from pyspec.check import driver
     from pyspec.check.claims import scope_of_walks
+    from pyspec.model.instances.chosen import drop_properties, keep_chosen
     from pyspec.model.instances.instance import describe_constants, instantiate
 
     engines = driver.INTERPRETER
@@ -153,7 +154,7 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
         engines = driver.EngineChoice(partial(take_walks, runs, steps), is_required=request.engine == "native")
     spec = load(request.path)
     instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
-    instance = instance.derive(partial(_drop_properties, request.without))
+    instance = keep_chosen(instance).derive(partial(drop_properties, request.without))
     result, instance = driver.walk(instance, runs, steps, request, engines)
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result)
@@ -165,8 +166,3 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
         "each": True,
     }
     return {**of_result(result, request.path), **context, **scope.to_json()}
-
-
-def _drop_properties(names: tuple[str, ...], instance: Instance) -> Instance:
-    kept = tuple(prop for prop in instance.spec.properties if prop.name not in names)
-    return replace(instance, spec=replace(instance.spec, properties=kept))

@@ -100,7 +100,7 @@ class DefinitionComparison:
         for model in version.spec.models:
             if model.name != version.instance.model.name:
                 forms = NormalForms(version.spec, model, other.spec, self._given, self._numbers)
-                yield model.name, frozenset(map(forms.of, (*model.settings, *model.expects)))
+                yield model.name, (frozenset(map(forms.of, (*model.settings, *model.expects))), model.left_out)
 
 
 def _define_ghosts(old: Definitions, new: Definitions) -> Iterator[list[Definition]]:

@@ -1,0 +1,100 @@
+"""A model's `check` and `skip` lines, and safety with symmetry before liveness."""
+
+import pytest
+
+import pyspec
+from pyspec import run
+from pyspec.base.diagnostics import SpecError
+from pyspec.check import safety_first
+from pyspec.lang import load_text
+
+KETTLES = """protocol kettles
+role Kettle:
+    heat: 0..3 = 0
+    fair action warm:
+        when heat < 2 or (stuck and heat < 3)
+        heat += 1
+flaw stuck violates whole
+invariant whole: all k in Kettle: k.heat < 3
+invariant tepid: exists k in Kettle: k.heat < 2
+liveness boils: eventually all k in Kettle: k.heat >= 2
+"""
+
+
+@pytest.fixture
+def write(tmp_path):
+    def write(models, text=KETTLES):
+        (tmp_path / "kettles.pspec").write_text(f"{text}{models}\n")
+        return tmp_path / "kettles.pspec"
+
+    return write
+
+
+@pytest.mark.parametrize(
+    ("models", "left_out"),
+    [
+        ("model ci: Kettle = 2, skip tepid, boils", "tepid boils"),
+        ("model ci: check whole, boils, Kettle = 2", "tepid"),
+        ("model ci: Kettle = 2  skip tepid, skip boils, expect 9 states", "tepid boils"),
+        ("model ci:\n    check whole\n    check tepid\n    Kettle = 2", "boils"),
+        ("model a: Kettle = 2, skip tepid\nmodel ci from a: skip boils", "tepid boils"),
+        ("model a: Kettle = 2, skip tepid\nmodel ci from a: check tepid", "whole boils"),
+        ("const skip: int\nconst check: int\nmodel ci: skip = 1  check = skip  Kettle = check", ""),
+    ],
+)
+def test_what_a_model_leaves_out(models, left_out):
+    assert load_text(f"{KETTLES}{models}\n").models[-1].left_out == tuple(left_out.split())
+
+
+@pytest.mark.parametrize(
+    ("lines", "code"),
+    [("skip tepi", "E0509"), ("check tepid skip tepid", "E0508"), ("skip tepid expect violated tepid", "E0502")],
+)
+def test_a_slip_is_refused(lines, code):
+    with pytest.raises(SpecError, match=code):
+        load_text(f"{KETTLES}model ci: Kettle = 2  {lines}\n")
+
+
+def test_what_is_left_out_is_listed_and_symmetry_returns(write):
+    path = write("model ci: Kettle = 3, check whole\nmodel small: Kettle = 1, check boils")
+    checked = run.check(path, engine="python")
+    model = pyspec.load(path)
+    for result in (checked, run.simulate(path, runs=5), model.check(engine="python"), model.simulate(runs=5)):
+        assert result.ok
+        assert [claim.claim for claim in result.skipped if claim.reason == "left out by the model"] == [
+            "tepid",
+            "boils",
+        ]
+    assert checked.reports[0]["distinct"] == 10
+    assert [warning["message"] for warning in checked.reports[0]["warnings"]] == ["no model checks `tepid`"]
+    assert checked.text.splitlines()[-1].startswith("holds: every chosen property")
+    assert run.check(path, engine="python", only="tepid").exit_code == 1
+
+
+@pytest.mark.parametrize(("violates", "verdict"), [("whole", "caught"), ("tepid", "not clean")])
+def test_a_flaw_is_compared_on_its_own_property(write, violates, verdict):
+    path = write("model ci: Kettle = 2, check boils", KETTLES.replace("violates whole", f"violates {violates}"))
+    assert [flaw.verdict for flaw in run.check(path, engine="python", with_flaws=True).flaws] == [verdict]
+
+
+def test_safety_is_decided_where_liveness_is_too_large(write):
+    result = run.check(write("model ci: Kettle = 5, skip tepid"), engine="python", max_states=60)
+    assert result.exit_code == 3
+    assert [(claim.claim, claim.evidence) for claim in result.checked] == [
+        ("whole", "exhaustive"),
+        ("evaluation", "bounded"),
+    ]
+    assert result.checked[0].extent.startswith("21 states")
+
+
+@pytest.mark.parametrize("keep_going", [False, True])
+@pytest.mark.parametrize("choice", ["", "skip tepid"])
+def test_a_long_search_has_the_verdicts_of_one_without_symmetry(write, monkeypatch, choice, keep_going):
+    monkeypatch.setattr(safety_first, "LONG_SEARCH", 10)
+    path = write(f"model ci: Kettle = 4  {choice}")
+    reduced, plain = (
+        run.check(path, engine="python", cache=False, symmetry=symmetry, keep_going=keep_going).reports[0]
+        for symmetry in (True, False)
+    )
+    assert [prop["verdict"] for prop in reduced["properties"]] == [prop["verdict"] for prop in plain["properties"]]
+    assert reduced["distinct"] == (81 if choice or keep_going else 15)
