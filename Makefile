@@ -1,4 +1,4 @@
-# `make check`, `make test`, `make test-installed` and `make test-long` must pass. Each sets everything up in .venv first.
+# `make verify`, `make check`, `make test`, `make test-installed` and `make test-long` must pass. Each sets everything up in .venv first.
 PYTHON_BIN := .venv/bin/python
 # These tests run against the installed wheel, and not in the checkout.
 INSTALLED  := tests/installed tests/sim tests/codecheck tests/plugin tests/ext tests/refinement/test_own.py tests/conform/test_docs.py \
@@ -9,6 +9,7 @@ PYTEST     := PYTHONDONTWRITEBYTECODE= $(PYTHON_BIN) -m pytest $(INSTALLED:%=--i
 test: WORKERS ?= 2
 test-long test-installed nightly-tests nightly-installed: WORKERS ?= 3
 SPECS      ?= specs
+PROTOCOL   := raft
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 # For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the seeds of tests/sweeps.py, and
@@ -18,7 +19,7 @@ NIGHT      := $(shell date -u +%F)
 SCALE      := 1
 SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
 
-.PHONY: help setup check test test-long test-installed prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
+.PHONY: help setup verify check test test-long test-installed prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-tests lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
@@ -27,7 +28,10 @@ help:            ## this list
 setup:           ## make .venv with the pinned dependencies (repeats only when they change)
 	@sh .ci/setup
 
-check: setup     ## check every specification (models named ci...) and run every flaw; one table at the end
+verify: setup    ## check, prove, test and draw one protocol in about a minute; PROTOCOL=zab chooses another
+	@bash .ci/verify '$(PROTOCOL)'
+
+check: setup     ## check every specification (models named ci...) and run every flaw; a line for each, in some minutes
 	@$(PYTHON_BIN) -m pyspec check --flaws --named-only -m 'ci*' $(SPECS)
 
 test: setup lint ## lint, types and the quick tests

@@ -12,7 +12,7 @@ jobs:
         with: {fetch-depth: 0} # the compatibility tests read earlier releases
       - uses: actions/setup-python@v5
         with: {python-version: "${{ matrix.python }}"}
-      - run: bash .ci/run  # make check, make test, make test-installed, make test-long
+      - run: bash .ci/run  # make verify, make check, make test, make test-installed, make test-long
   wheel:
     runs-on: ubuntu-latest
     timeout-minutes: 15
