@@ -23,6 +23,16 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: always()
         with: { name: pyspec, path: pyspec.xml }
+  prove:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.12" }
+      - run: pip install git+https://github.com/OWNER/pyspec
+      # If only some specifications have their lemmas, name these files in place of the folder.
+      - run: pyspec prove specs --github --max-seconds 600
   diff:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest

@@ -6,16 +6,21 @@ docs/exploring.md (from the specifications), and the editors' grammar (from the 
 
 from __future__ import annotations
 
+import inspect
+import pkgutil
 import re
 from collections.abc import Callable, Iterator
 from functools import partial
+from importlib import import_module
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import click
 
 from pyspec.base.library import manual_folder
 from tests.docs import library
+from tests.docs.steps import Edit, commands
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -64,7 +69,7 @@ CLI_HEAD = """# The command line
 | 0 | every expectation met |
 | 1 | a property failed, a flaw was not caught, an expected count differs (`--strict`: or an action can never fire) |
 | 2 | the specification or the command line is wrong |
-| 3 | a budget (time, memory, states) ran out before an answer, or the run was interrupted |
+| 3 | something [was not checked](verdicts.md): a budget ran out, a claim was skipped, or the run was interrupted |
 | 4 | engines disagree, or another fault of the tool |
 
 Environment: `PYSPEC_CACHE` (where compiled engines and verdicts are kept), `PYSPEC_CACHE_MB` (its size limit, 512),
@@ -98,16 +103,73 @@ def state_picture() -> str:
     return session.take("Server1.timeout").take("Server2 receives RequestVote").picture().svg()
 
 
-#: The diagrams of docs/diagrams.md and docs/exploring.md.
+def draw_readme_counterexample() -> str:
+    """The counterexample of the README's specification."""
+    from pyspec.ext.blocks import Block
+
+    edit = next(step for step in commands((ROOT / "README.md").read_text(encoding="utf-8")) if isinstance(step, Edit))
+    with TemporaryDirectory() as name:
+        edit.apply(Path(name))
+        return Block("lock.pspec", {"property": "exclusive"}, Path(name), Path(name)).figure().svg
+
+
+def write_api_page() -> str:
+    """docs/site/api.md: an entry for each name in the `__all__` of the public modules, and the classes of results."""
+    parts = ["# Python interface", "Generated from the docstrings. [python.md](python.md) has examples."]
+    sections = {name: [f"{name}.{entry}" for entry in import_module(name).__all__] for name in PUBLIC_MODULES}
+    for title, names in (sections | {"Models, results and traces": RETURNED_CLASSES}).items():
+        entries = []
+        for name in names:
+            if inspect.isclass(value := pkgutil.resolve_name(":".join(name.rsplit(".", 1)))):
+                entries += [f".. autoclass:: {name}", "   :members:"]
+            elif inspect.isfunction(value):
+                entries.append(f".. autofunction:: {name}")
+        parts += [f"## {title}", "\n".join(["```{eval-rst}", *entries, "```"])]
+    return "\n\n".join(parts) + "\n"
+
+
+PUBLIC_MODULES = ("pyspec", "pyspec.run", "pyspec.draw", "pyspec.sim")
+RETURNED_CLASSES = [
+    *(f"pyspec.check.statemodel.{name}" for name in ("StateModel", "Choice", "NotEnabled")),
+    "pyspec.model.data.state.State",
+    *(f"pyspec.model.traces.result.{name}" for name in ("CheckResult", "PropertyResult")),
+    *(f"pyspec.model.traces.trace.{name}" for name in ("Trace", "Step")),
+    *(f"pyspec.check.walker.{name}" for name in ("Walk", "Move", "WalkError")),
+    "pyspec.check.ask.Answer",
+    "pyspec.base.diagnostics.Diagnostic",
+    "pyspec.model.data.errors.EvaluationError",
+]
+
+
+def write_architecture_page() -> str:
+    """docs/architecture.md, with the rows and the imports of its table of layers taken from the test of structure."""
+    from tests.test_structure import LAYERS
+
+    text = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
+    purposes = dict(re.findall(r"^\| `pyspec/(\w+)` \| (.*) \| .* \|$", text, re.MULTILINE))
+    rows = []
+    for layer, allowed in LAYERS.items():
+        above = list(LAYERS)[: len(rows)]
+        imports = ", ".join(name for name in above if name in allowed) or "nothing"
+        if 2 * len(allowed) > len(LAYERS):
+            imports = " but ".join(filter(None, ["all above", ", ".join(n for n in above if n not in allowed)]))
+        rows.append(f"| `pyspec/{layer}` | {purposes[layer]} | {imports} |\n")
+    return re.sub(r"(^\| `pyspec/.*\n)+", "".join(rows), text, count=1, flags=re.MULTILINE)
+
+
+#: The diagrams of the README, docs/diagrams.md and docs/exploring.md.
 PICTURES: dict[str, Callable[[], str]] = {
     **figures(ROOT / "docs" / "diagrams.md"),
     "docs/images/raft-state.svg": state_picture,
+    "docs/images/lock-counterexample.svg": draw_readme_counterexample,
 }
 
 #: file -> the function that returns its text
 PAGES: dict[str, Callable[[], str]] = {
     "docs/cli.md": cli_page,
     "docs/library.md": library.page,
+    "docs/site/api.md": write_api_page,
+    "docs/architecture.md": write_architecture_page,
     "docs/editors/vscode/syntaxes/pspec.tmLanguage.json": grammar,
     **PICTURES,
 }
