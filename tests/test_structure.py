@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.layers import LAYERS
 from tests.repository import ROOT, assert_no_cycle, imported, imports_among, modules_of, nodes, parsed, sources, tracked
 
 TOP_LEVEL = {"specs", "pyspec", "impl", "refinement", "tests", "docs", "Makefile", "README.md"}
@@ -21,30 +22,6 @@ EXPECTED_BY_TOOLS = {
     ".pre-commit-hooks.yaml",
 }
 
-#: package of pyspec -> packages of pyspec it may import besides itself. `pyspec/__init__.py` may use all but cli.
-LAYERS: dict[str, set[str]] = {
-    "base": set(),
-    "lang": {"base"},
-    "model": {"base", "lang"},
-    "check": {"base", "lang", "model"},
-    "native": {"base", "lang", "model", "check"},
-    "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
-    "inference": {"base", "lang", "model"},
-    "conform": {"base", "lang", "model", "check", "inference"},
-    "histories": {"base", "native"},  # native compiles its search in C
-    "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
-    "editor": {"base", "lang"},
-    "observe": {"base", "histories"},
-    "runtime": {"base"},
-    "sim": {"base"},
-    "codecheck": {"base", "lang", "model", "inference", "conform", "histories", "draw", "sim"},
-    "refine": {"base", "lang", "model", "inference", "conform", "histories", "runtime"},
-    "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
-    "tla": {"base", "lang", "model", "check", "native"},
-}
-LAYERS["run"] = set(LAYERS)
-LAYERS["lsp"] = LAYERS["mcp"] = LAYERS["ext"] = set(LAYERS)
-LAYERS["cli"] = set(LAYERS) - {"refine", "histories", "codecheck"}  # their verdicts come through pyspec.run
 MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "setdefault", "update"}
 MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Counter", "OrderedDict"}
 

@@ -21,6 +21,7 @@ import click
 from pyspec.base.library import manual_folder
 from tests.docs import library
 from tests.docs.steps import Edit, commands
+from tests.layers import LAYERS
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -142,9 +143,7 @@ RETURNED_CLASSES = [
 
 
 def write_architecture_page() -> str:
-    """docs/architecture.md, with the rows and the imports of its table of layers taken from the test of structure."""
-    from tests.test_structure import LAYERS
-
+    """docs/architecture.md, with the rows and the imports of its table of layers taken from `LAYERS`."""
     text = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
     purposes = dict(re.findall(r"^\| `pyspec/(\w+)` \| (.*) \| .* \|$", text, re.MULTILINE))
     rows = []
