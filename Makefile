@@ -81,7 +81,7 @@ nightly-tests: setup
 
 PROVED := fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core
 # These are proved without refinement: they refine nothing, or `make check` checks it on their models.
-LOGS   := raft_membership_core multi_voting replica_set zab_core redis_lock redlock galera crdt_counter crdt_set crdt_map multi_value_register pbft_core proofs/binlog_durability proofs/pbft_agreement
+LOGS   := raft_membership_core multi_voting replica_set zab_core redis_lock redlock galera crdt_counter crdt_set crdt_map crdt_register causal_crdt_core multi_value_register pbft_core proofs/binlog_durability proofs/pbft_agreement proofs/crdt_op_convergence proofs/vector_clock_causality proofs/xdcr_convergence
 
 prove: setup     ## prove what is claimed for any number of nodes (docs/decisions/proofs.md)
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(PROVED:%=specs/%.pspec)

@@ -25,7 +25,7 @@ SYSTEMS = {
     "MongoDB": r"replica_set.*|raft_mongo|mongodb.*",
     "MySQL": r"binlog.*",
     "Galera": r"galera.*",
-    "Couchbase XDCR": r"xdcr",
+    "Couchbase XDCR": r"xdcr.*",
     "Vector clocks and Dynamo": r"vector_clock.*|dynamo.*",
     "CRDTs": r".*crdt.*|tombstones",
     "Two-phase commit": r"two_phase_commit.*",

@@ -55,6 +55,22 @@ SLOW = {
     "zab_core": {"primary_uniqueness", "primary_integrity", "agreement", "primary_order", "integrity"},
     "galera": {"same_verdicts", "equal_at_equal_seqno", "no_lost_update", "durability"},
     "crdt_set": {"observed_remove", "strong_convergence"},
+    "crdt_register": {"strong_convergence", "no_causal_loss", "inflationary"},
+    "causal_crdt_core": {"causal_reads", "read_your_writes", "monotonic_reads", "same_changes"},
+    "proofs/crdt_op_convergence": {"strong_convergence", "counter_value"},
+    "proofs/vector_clock_causality": {
+        "no_lost_update",
+        "no_false_concurrency",
+        "clock_soundness",
+        "strong_convergence",
+    },
+    "proofs/xdcr_convergence": {
+        "strong_convergence",
+        "most_updates_win",
+        "last_writer_wins",
+        "no_lost_causal_update",
+        "no_resurrection",
+    },
     "multi_value_register": {"nothing_is_lost", "only_current", "strong_convergence"},
     "replica_set": {"never_roll_back_committed", "never_roll_back_before_commit_point", "leader_completeness"},
 }
@@ -109,6 +125,8 @@ def test_a_flaw_is_not_proved(name: str, flaw: str, broken: str) -> None:
         ("zab_core", "minority_commits"),
         ("voting", "asks_one_ballot_back"),
         ("paxos", "ignores_promises"),
+        ("crdt_register", "no_tie_break"),
+        ("causal_crdt_core", "applies_out_of_order"),
     ],
 )
 def test_a_flaw_has_a_counterexample_to_induction(name: str, flaw: str) -> None:
@@ -117,7 +135,13 @@ def test_a_flaw_has_a_counterexample_to_induction(name: str, flaw: str) -> None:
 
 
 #: A proof in its own file -> the protocol that it imports.
-IMPORTED = {"proofs/raft_safety": "raft", "proofs/pbft_agreement": "pbft_messages"}
+IMPORTED = {
+    "proofs/raft_safety": "raft",
+    "proofs/pbft_agreement": "pbft_messages",
+    "proofs/crdt_op_convergence": "crdt_op",
+    "proofs/vector_clock_causality": "vector_clock",
+    "proofs/xdcr_convergence": "xdcr",
+}
 #: proof -> each safety flaw of its protocol -> a property, and the action that no longer preserves it, if there is one.
 BROKEN = {
     "proofs/raft_safety": {
@@ -143,6 +167,35 @@ BROKEN = {
         "accepts_again": ("one_prepare_a_view", "on_PrePrepare"),
         "invents_requests": ("prepares_were_asked_for", "pre_prepare"),
         "log_not_synced": ("prepares_are_remembered", "crash"),
+    },
+    "proofs/crdt_op_convergence": {
+        "delivers_early": ("past_is_delivered", "apply"),
+        "orders_each_sender": ("past_is_delivered", "apply"),
+        "delivers_twice": ("counter_follows_one_entry", "apply"),
+        "keeps_the_greatest": ("only_overwritten_is_dropped", "apply"),
+        "deletes_unseen": ("only_overwritten_is_dropped", "apply"),
+        "puts_over_unseen": ("only_overwritten_is_dropped", "apply"),
+        "counts_again": ("counter_follows_one_entry", "apply"),
+        "clock_not_synced": ("stamps_are_issued", "crash"),
+    },
+    "proofs/vector_clock_causality": {
+        "no_dots": ("past_is_history", "put"),
+        "drops_context": ("past_is_history", "put"),
+        "prunes_clocks": ("past_is_history", "put"),
+        "last_write_wins": ("seen_is_covered", "put"),
+        "drops_siblings": ("seen_is_covered", "put"),
+        "sync_overwrites": ("seen_is_covered", "receive"),
+        "trusts_own_write": ("context_is_known", "put"),
+        "reuses_dots": ("seen_is_issued", "crash"),
+    },
+    "proofs/xdcr_convergence": {
+        "no_tie_break": ("strong_convergence", None),
+        "metadata_tie": ("strong_convergence", None),
+        "wall_clock": ("mutations_are_updates", "update"),
+        "source_wins": ("nothing_seen_wins", "on_Mutation"),
+        "purges_tombstones": ("document_was_seen", "purge"),
+        "restarts_revisions": ("clocks_and_revisions_increase", "update"),
+        "write_not_synced": ("document_was_seen", "crash"),
     },
 }
 #: Flaws that only block progress.
