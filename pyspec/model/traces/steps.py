@@ -41,13 +41,14 @@ class Failing:
 @dataclass(frozen=True)
 class TraceData:
     """Steps from an initial state on. `loop_start` is the number of the step that the last one goes back to, if any.
-    `start` says what the first state is, if it is not known to be reachable."""
+    `start` says what the first state is, if it is not known to be reachable. The text omits the `hidden` variables."""
 
     steps: tuple[Step, ...] = ()
     loop_start: int | None = None
     failing: Failing | None = None
     instance: Instance | None = field(default=None, compare=False, repr=False)
     start: str = "initial state"
+    hidden: frozenset[str] = frozenset()
 
     def __len__(self) -> int:
         """How many steps there are after the initial state."""

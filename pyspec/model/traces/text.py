@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 
 from pyspec.base.origin import Origin
 from pyspec.lang import core
@@ -40,9 +40,10 @@ def trace_text(trace: TraceData) -> str:
         elif instead:
             lines += [margin + line for line in instead[number]]
         else:
-            news = (
-                initial(step.state, trace.instance) if before is None else changes(before, step.state, trace.instance)
-            )
+            if before is None:
+                news = initial(step.state, trace.instance, trace.hidden)
+            else:
+                news = changes(before, step.state, trace.instance, trace.hidden)
             lines += [margin + line for line in news or ["(nothing changes)"]]
         before = step.state or before
     if trace.loop_start is not None:
@@ -250,12 +251,14 @@ _LABELS: dict[str, Callable[[core.Action, Shown], str]] = {
 # ---------------------------------------------------------------------------------------------- changes
 
 
-def initial(state: State, instance: Instance | None) -> list[str]:
+def initial(state: State, instance: Instance | None, hidden: Container[str] = ()) -> list[str]:
     """One line for each variable of the first state. A map with one value for all keys is abbreviated."""
     if _origin(instance):
         return [f"{name} = {text}" for name, text in state.rows()]
     lines = []
     for name, value in state.values().items():
+        if name in hidden:
+            continue
         kind = state.TYPES.get(name)
         if isinstance(value, Map) and len(value) > 1 and len(set(value.values())) == 1 and isinstance(kind, ty.Map):
             text = f"{show(next(iter(value.values())), kind.value)} for all"
@@ -265,7 +268,7 @@ def initial(state: State, instance: Instance | None) -> list[str]:
     return lines
 
 
-def changes(before: State, after: State, instance: Instance | None) -> list[str]:
+def changes(before: State, after: State, instance: Instance | None, hidden: Container[str] = ()) -> list[str]:
     """The changes made by a step, one line for each changed location."""
     old, new = before.values(), after.values()
     if origin := _origin(instance):
@@ -273,7 +276,7 @@ def changes(before: State, after: State, instance: Instance | None) -> list[str]
     kinds = {var.name: var.kind for var in instance.spec.vars} if instance is not None else {}
     lines: list[str] = []
     for name in old:
-        if old[name] != new[name]:
+        if old[name] != new[name] and name not in hidden:
             lines += _change(name, old[name], new[name], after.TYPES.get(name), kinds.get(name, "var"))
     return lines
 
