@@ -30,6 +30,7 @@ SWEEPS = {
     "encoding_any_size": Sweep(range(24), 2400),  # 0.13
     "bounded_search": Sweep(range(16), 400),  # 0.35
     "proofs": Sweep(range(50), 600),  # 0.3
+    "counting": Sweep(range(30), 600),  # 0.1
     "ground_instances": Sweep(range(40), 300),  # 0.074
     "cubes": Sweep(range(30), 1000),  # 0.0033
     # the model checkers

@@ -104,7 +104,20 @@ def is_fast(s: set[Node]): 4 * len(s) >= 3 * len(Node)
 invariant meet: is_fast(first) and is_fast(second) and majority(slow) implies first & second & slow != {}
 model ci: Node = 3
 """
+PAIR = """sort Node
+const K: int = 2
+assume several: K >= 2
+var signed: set[Node] = {}
+var valid: bool = false
+action sign(n: Node): signed += {n}
+action seal:
+    when len(signed) >= K
+    valid = true
+invariant two_signatures: valid implies len(signed) >= 2
+model ci: Node = 3
+"""
 CASES = {
+    "pair": (PAIR, "len(signed) >= 2", "len(signed) >= 3"),
     "read_write": (READ_WRITE, "R <= len(asked)", "R - 1 <= len(asked)"),
     "echo": (ECHO, ">= len(Node) - F", ">= len(Node) - F - 1"),
     "barrier": (BARRIER, "when w not in arrived", "when tally < 5"),
@@ -114,9 +127,9 @@ CASES = {
 }
 
 
-def prove(folder, text):
+def prove(folder, text, **options):
     (folder / "p.pspec").write_text(f"protocol p\n{text}")
-    return run.prove(folder / "p.pspec", search=False, threads=1, max_seconds=40)
+    return run.prove(folder / "p.pspec", search=False, threads=1, max_seconds=40, **options)
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -130,6 +143,13 @@ def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
     text, right, wrong = CASES[name]
     result = prove(tmp_path, text.replace(right, wrong))
     assert result.exit_code == 1, result.text
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name != "pair")) for name in CASES])
+def test_cvc5_confirms_the_proof(tmp_path, name):
+    pytest.importorskip("cvc5")
+    result = prove(tmp_path, CASES[name][0], recheck=True)
+    assert result.exit_code == 0, result.text
 
 
 def test_a_counterexample_may_need_a_single_node(tmp_path):

@@ -53,6 +53,7 @@ def list_false(universe, count, entries):
 @pytest.mark.parametrize("count", [1, 2, 3, 4, 5])
 def test_the_facts_about_sizes_are_true(count):
     universe = Universe(finite=False)
+    universe.few[NODE] = {2, 3, 4, 5}
     sizes = SetSizes(universe, NODE)
     sizes.assume_overlaps()
     sizes.assume_steps()

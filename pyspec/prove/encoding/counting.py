@@ -131,6 +131,14 @@ def _declare_sizes(e: Encoder, sort: ty.Sort) -> SetSizes:
     return sizes
 
 
+def link_few(e: Encoder, items: SetVal, count: int) -> None:
+    """Relates "has `count` different elements" to sizes, as soon as any set of the sort has one."""
+    if not e.finite and count > 1 and isinstance(items.item, ty.Sort):
+        e.u.few.setdefault(items.item, set()).add(count)
+        if items.item in e.u.measured:
+            e.u.fact(_declare_sizes(e, items.item).measure(items) >= 0)  # the facts apply only to a set with an ident
+
+
 def match_sum(fold: core.Fold) -> core.Expr | None:
     """What a fold over a sort's elements adds for each of them; None if it is no such sum."""
     return _find_addend(fold.body, fold.acc) if find_sort(fold.domain) else None

@@ -26,6 +26,22 @@ def _joined(make: Any, parts: list[Truth]) -> Truth:
     return z3.BoolRef(make(ctx.ctx, len(parts), array(parts)), ctx)
 
 
+def quantified(is_universal: bool, variables: list[Term], body: Truth) -> Truth:
+    """A quantifier over constants of the body."""
+    ctx = body.ctx
+    unnamed = z3.Z3_mk_string_symbol(ctx.ctx, "")
+    bound = (len(variables), array(variables))
+    made = z3.Z3_mk_quantifier_const_ex(ctx.ctx, is_universal, 1, unnamed, unnamed, *bound, 0, None, 0, None, body.ast)
+    return z3.QuantifierRef(made, ctx)
+
+
+def _apply_to_numbers(make: Any, a: Term, b: Term) -> Truth:
+    """A comparison of a term with a term or a number."""
+    if _plain(b):
+        b = z3.IntNumRef(z3.Z3_mk_numeral(a.ctx.ctx, str(int(b)), z3.Z3_get_sort(a.ctx.ctx, a.ast)), a.ctx)
+    return z3.BoolRef(make(a.ctx.ctx, a.ast, b.ast), a.ctx)
+
+
 def conj(parts: Iterable[Truth]) -> Truth:
     """The conjunction."""
     kept = []
@@ -78,6 +94,8 @@ def ite(cond: Truth, a: Term, b: Term) -> Term:
         return _truth_ite(cond, a, b)
     if not _plain(a) and not _plain(b) and a.eq(b):
         return a
+    if type(a) is type(b) and type(a) in (z3.BoolRef, z3.ArithRef, z3.ExprRef, z3.DatatypeRef):
+        return type(a)(z3.Z3_mk_ite(a.ctx.ctx, cond.ast, a.ast, b.ast), a.ctx)
     return z3.If(cond, a, b)
 
 
@@ -115,12 +133,16 @@ def _member(a: Term) -> bool:
 
 def less(a: Term, b: Term) -> Truth:
     """a < b, of integers."""
-    return a < b
+    if not _plain(a):
+        return _apply_to_numbers(z3.Z3_mk_lt, a, b)
+    return a < b if _plain(b) else _apply_to_numbers(z3.Z3_mk_gt, b, a)
 
 
 def at_most(a: Term, b: Term) -> Truth:
     """a <= b, of integers."""
-    return a <= b
+    if not _plain(a):
+        return _apply_to_numbers(z3.Z3_mk_le, a, b)
+    return a <= b if _plain(b) else _apply_to_numbers(z3.Z3_mk_ge, b, a)
 
 
 def add(a: Term, b: Term) -> Term:

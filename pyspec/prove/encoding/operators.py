@@ -15,7 +15,7 @@ from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type, widen_maps
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
-from pyspec.prove.encoding.counting import encode_size, encode_threshold, find_sort
+from pyspec.prove.encoding.counting import encode_size, encode_threshold, find_sort, link_few
 from pyspec.prove.encoding.halves import more_than_half, subset
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
 from pyspec.prove.encoding.structure import (
@@ -96,6 +96,8 @@ def _compare_with_few(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     items = e.value(left.args[0], env)
     if e.finite and isinstance(items.item, ty.Sort) and bound > 1:  # counting is cheaper
         return None
+    for count in (bound, bound + 1) if op in ("eq", "ne") else _AT_LEAST[op](bound)[:1]:
+        link_few(e, items, count)
     if op in ("eq", "ne"):
         exactly = conj((_at_least(e, items, bound), neg(_at_least(e, items, bound + 1))))
         return exactly if op == "eq" else neg(exactly)

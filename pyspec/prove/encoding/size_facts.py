@@ -7,6 +7,7 @@ every map has an ident, and a sort is finite.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from pyspec.lang.core import types as ty
 from pyspec.prove.encoding import order
@@ -30,6 +31,7 @@ class SetSizes:
 
     def assume_overlaps(self) -> None:
         """Adds the facts that large sets have elements, and share some."""
+        self._u.measured.add(self._sort)
         size = self.measure
         total = self._total
 
@@ -51,6 +53,16 @@ class SetSizes:
         self._assume("overlap", 2, lambda p, q: self._overlap([p, q], []))
         self._assume("overlap outside a third", 3, lambda p, q, r: self._overlap([p, q], [r]))
         self._assume(f"{COSTLY} overlap of three", 3, lambda p, q, r: self._overlap([p, q, r], []))
+        for count in sorted(self._u.few.get(self._sort, ())):
+            self._assume(f"at least {count}", 1, partial(self._has_distinct, count))
+
+    def _has_distinct(self, count: int, p: SetVal) -> Truth:
+        def continue_with(*chosen: Term) -> Truth:
+            if len(chosen) == count:
+                return True
+            return p.each("exists", lambda x: conj((*(neg(same(x, y)) for y in chosen), continue_with(*chosen, x))))
+
+        return same(self.measure(p) >= count, continue_with())
 
     def assume_steps(self) -> None:
         """Adds the facts that one more element makes a set larger by exactly 1."""

@@ -23,7 +23,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.prove.encoding import flat
 from pyspec.prove.encoding.kinds import kind_name, kind_of, require_same_keys
-from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg
+from pyspec.prove.encoding.logic import Term, Truth, array, conj, disj, implies, ite, neg, quantified
 from pyspec.prove.encoding.structure import choice, equal, fits, plain
 from pyspec.prove.encoding.symbols import FIELD, symbol
 from pyspec.prove.encoding.values import (
@@ -62,6 +62,8 @@ class Universe:
         self.finite = finite
         self.counted: set[str] = set()  # ordered sorts that need integer positions
         self.configurations: set[ty.Type] = set()  # sorts whose sets are stored as idents, for majorities of them
+        self.measured: set[ty.Type] = set()  # sorts whose sets have sizes
+        self.few: dict[ty.Type, set[int]] = {}  # by sort, the small numbers that sizes are compared with
         self.ctx = z3.Context()
         self.axioms: dict[str, Axiom] = {}
         self.facts: list[Truth] = []
@@ -69,6 +71,7 @@ class Universe:
         self.number: Callable[[core.Expr | int], Term] = _literal_bound
         self.names: dict[str, object] = {}
         self._applied: dict[str, tuple[Term, type]] = {}
+        self._variables: dict[tuple[int, ty.Type], Term] = {}
         self._sorts: dict[str, Term] = {}
         self._members: dict[str, tuple[Term, ...]] = {}
         self._fresh: Counter[str] = Counter()
@@ -250,7 +253,7 @@ class Universe:
             if value is None:
                 # Named by depth, so that it differs from every variable in scope, and equal formulas have equal text
                 # for the cache.
-                value = z3.Const(f"%{depth + len(variables)}", self.sort(leaf))
+                value = self._variable(depth + len(variables), leaf)
                 variables.append(value)
             leaves.append(value)
         self.bound += variables
@@ -260,11 +263,16 @@ class Universe:
             del self.bound[depth:]
         return self.close(kind, tuple(variables), inner)
 
+    def _variable(self, depth: int, of: ty.Type) -> Term:
+        if (depth, of) not in self._variables:
+            self._variables[depth, of] = z3.Const(f"%{depth}", self.sort(of))
+        return self._variables[depth, of]
+
     def close(self, kind: str, variables: tuple[Term, ...], inner: Truth) -> Truth:
         """A quantifier over variables that are z3 constants in `inner`."""
         if not variables or isinstance(inner, bool):
             return inner
-        return (z3.ForAll if kind == "all" else z3.Exists)(list(variables), inner)
+        return quantified(kind == "all", list(variables), inner)
 
     def guarded(self, kind: str, guard: Truth, body: Callable[[], Truth]) -> Truth:
         """Guards a quantifier's body: an implication for `all`, a conjunction for `exists`."""
