@@ -1,6 +1,6 @@
 """Runs a proof, from a specification to verdicts.
 
-Every obligation gets a quick attempt first. A conjunct that an action does not preserve may still follow from the
+The obligations of each action are first tried together. A conjunct that stays open may still follow from the
 others. For the remaining ones, small instances are searched for counterexamples, and only obligations without a
 counterexample get the full time limit.
 
@@ -12,6 +12,7 @@ state before a step, but what it assumes about the same state or step must not r
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass, replace
@@ -31,6 +32,7 @@ from pyspec.prove.conditions.parts import EVALUATION, keep_claims
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import (
+    BRIEF,
     DERIVING,
     GUIDED,
     LIKELY,
@@ -46,6 +48,7 @@ from pyspec.prove.conditions.solve import (
     solve_all,
     solver_version,
 )
+from pyspec.prove.conditions.together import solve_together
 from pyspec.prove.counterexamples.finder import FLAWED as FLAWED
 from pyspec.prove.counterexamples.finder import Finder
 from pyspec.prove.counterexamples.induction import Cti, Target
@@ -57,6 +60,9 @@ from pyspec.prove.verdicts import of_proof, of_properties
 
 #: Seconds to search for counterexamples before the longer proof attempts.
 GLANCE = 2.0
+FEW_INVARIANTS = 3
+#: Seconds for the other properties, once a proof for any size has a counterexample and has made its short attempts.
+AFTER_A_COUNTEREXAMPLE = 3.0
 Progress = Callable[[int, int, str], None]
 
 
@@ -117,6 +123,7 @@ class _Item:
 
     obligation: Obligation
     result: ObligationResult
+    witnessed: list[Obligation] | None = None
 
     @property
     def open(self) -> bool:
@@ -146,7 +153,8 @@ class _Proof:
         self.writer = Writer(self.problem.encoder.u)
         self.items: list[_Item] = []
         self.ctis: dict[str, Cti] = {}
-        self.until = cpu_time() + self.options.max_seconds
+        self.latest = cpu_time() + self.options.max_seconds
+        self.until = self.latest
         self.complete = True  # whether all obligations were generated
         self.quick: tuple[Attempt, ...] = QUICK if instance is None else WRITTEN_OUT
         if self.problem.encoder.u.configurations:
@@ -155,6 +163,8 @@ class _Proof:
             self.quick = (*GUIDED, *self.quick)
         self.attempts: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
         self.lacks_lemmas = instance is None and not any(prop.kind == "lemma" for prop in spec.properties)
+        # Among many invariants, some usually serve as lemmas.
+        self.is_first_try = self.lacks_lemmas and len({part.prop.name for part in self.problem.parts}) <= FEW_INVARIANTS
         self.finder = Finder(spec, flaws, instance, options.cti_seconds)
 
     def run(self) -> ProofResult:
@@ -180,20 +190,17 @@ class _Proof:
         tasks = list(self._tasks())
         built = cpu_time() - started
         self.problem.encoder.u.now_and_then = None
-        self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
-        brief = 6 if self.quick[0] in GUIDED else 4
-        deriving = (*self.quick[:brief], *(DERIVING if self.instance is None else ()))
-        following = self._following(deriving, self._unknown(tasks))
-        follow = {item.result.part for item in following}
-        left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
-        if self.lacks_lemmas:
-            left = [(one, replace(task, attempts=self.quick[:1])) for one, task in left]
-        self.items = [*following, *self._solved(left), *self.items]
-        if self.lacks_lemmas:
-            self._glance()
-        self._refine()
         if self.instance is None:
+            self.items = self._solve_easy(tasks)
+            self._try_quickly()
             self._in_turns()
+        else:
+            self.items = self._solved([(one, task) for one, task in tasks if _of_a_conjunct(one)])
+            following = self._following(self.quick, self._unknown(tasks))
+            follow = {item.result.part for item in following}
+            left = [(one, task) for one, task in tasks if not _of_a_conjunct(one) and not self._follows(one, follow)]
+            self.items = [*following, *self._solved(left), *self.items]
+            self._refine((*QUICK, *LIKELY, *SELECTIVE))
         if not self._enough():
             self._decide()
             self._avoid_cycles()
@@ -213,19 +220,38 @@ class _Proof:
         safe = all(one.status == "proved" and one.rests_on <= inductive for one in defined)
         return safe and bool(results) and self.complete and not self.problem.unsupported
 
-    def _glance(self) -> None:
-        """Without lemmas, what is not proved at once is seldom inductive, and a small instance shows that sooner."""
-        unproved = [item.obligation for item in self._as_written() if item.open]
-        if cti := self.finder.glance(unproved, 2 * GLANCE, self.until):
-            self.ctis[cti.target.prop] = cti
+    def _try_quickly(self) -> None:
+        """Makes the short attempts. Only a conjunct that the briefest ones leave open is derived from the others."""
+        self._again(self.quick, _of_a_conjunct)  # what these proofs use decides what may be derived
+        is_guided = self.quick[0] in GUIDED
+        self._refine(QUICK[:1])
+        if not is_guided:
+            self._again(BRIEF)
+        if self.is_first_try:
+            self._follow_after_all((self.quick[0], LIKELY[0]))
+            self._again(self.quick[:1])
+            self._glance(2 * GLANCE)
         if not self._enough():
-            self._again(self.quick[1:])
+            first = self.quick[:6] if is_guided else (self.quick[0], LIKELY[0], *self.quick[1:4])
+            self._follow_after_all((*first, *DERIVING))
+            self._again(self.quick)
+            self._refine((*QUICK[1:], *LIKELY, *SELECTIVE))
+
+    def _glance(self, seconds: float) -> None:
+        """What is not proved at once is often not inductive, and a small instance shows that sooner."""
+        unproved = [item.obligation for item in self._as_written() if item.open]
+        if not self.ctis and (cti := self.finder.glance(unproved, seconds, self.until)):
+            self.ctis[cti.target.prop] = cti
 
     def _in_turns(self) -> None:
         """Alternates proof attempts and counterexample searches, with increasing limits."""
         if any(item.result.status == "refuted" for item in self.items):
             self._refute(quick=True, seconds=GLANCE)
+        elif not self.is_first_try:
+            self._glance(GLANCE / 2)
         for attempts, seconds in ((LIKELY[:4], GLANCE), (LIKELY[4:], math.inf)):
+            if self.ctis:  # the lemmas must change, so the other verdicts are not worth a long wait
+                self.until = min(self.until, cpu_time() + AFTER_A_COUNTEREXAMPLE)
             if not self._enough():
                 self._follow_after_all(attempts[:1])
                 self._again(attempts)
@@ -288,7 +314,7 @@ class _Proof:
             tuple(name for name in lemmas if name in used),
             self.flaws,
             not_covered(self.spec),
-            cpu_time() > self.until,
+            cpu_time() > self.latest,
             satisfiable,
             skipped(self.spec, finite=self.instance is not None),
         )
@@ -324,6 +350,20 @@ class _Proof:
         latest = min(until, self.until)
         near, digests = self.problem.near(one), self.writer.digests(one)
         return Task(one.name, text, labels, self.options.seconds, attempts, near, latest, digests, one.claimed)
+
+    def _solve_easy(self, tasks: list[tuple[Obligation, Task]]) -> list[_Item]:
+        """Tries the obligations of each action together, unless their outcomes are cached."""
+        items = []
+        for _, group in itertools.groupby(tasks, lambda pair: (pair[0].action, pair[0].kind == "initial")):
+            rows = [(obligation, task, self._known(task)) for obligation, task in group]
+            fresh = iter(solve_together([task for _, task, known in rows if known is None]))
+            for obligation, task, known in rows:
+                outcome = known or next(fresh)
+                store.store(task, outcome)
+                items.append(self._item(obligation, outcome))
+                if self.progress is not None:
+                    self.progress(len(items), len(tasks), task.name)
+        return items
 
     def _solved(self, tasks: list[tuple[Obligation, Task]]) -> list[_Item]:
         """Solves obligations, using cached outcomes where possible."""
@@ -366,10 +406,10 @@ class _Proof:
             if not solved.open:
                 self._settle([item], solved)
 
-    def _derivable(self, item: _Item) -> bool:
+    def _derivable(self, item: _Item, kinds: Container[str] = ("step",)) -> bool:
         """Whether an obligation is worth deriving. One whose property has a counterexample is not."""
         late = cpu_time() > self.until
-        return item.open and item.result.kind == "step" and item.result.prop not in self.ctis and not late
+        return item.open and item.result.kind in kinds and item.result.prop not in self.ctis and not late
 
     def _retry_without_errors(self) -> None:
         """Retries refuted obligations without the steps that end in an evaluation error, which may be the cause."""
@@ -387,12 +427,12 @@ class _Proof:
         several = self.problem.evaluated(self._action_of(item), part)
         return next(one for one in several if one.name == item.result.name)
 
-    def _refine(self) -> None:
+    def _refine(self, attempts: tuple[Attempt, ...]) -> None:
         """Retries the open refinement obligations with witnesses."""
         parts = {part.label: part for part in self.problem.step_parts if part.prop.kind == "refines"}
         left = [item for item in self.items if item.open and item.result.kind == "step" and item.result.part in parts]
         found = [(item, self._witnessed(item, parts[item.result.part])) for item in left]
-        tasks = [(one, self._task(one, (*QUICK, *LIKELY, *SELECTIVE))) for _, several in found for one in several]
+        tasks = [(one, self._task(one, attempts)) for _, several in found for one in several]
         solved = iter(self._solved(tasks))
         for item, several in found:
             for _ in several:
@@ -401,7 +441,10 @@ class _Proof:
                     item.result = replace(by.result, by="witnesses")
 
     def _witnessed(self, item: _Item, part: Part) -> list[Obligation]:
-        return [one for one in self.problem.witnessed(self._action_of(item), part) if one.name == item.result.name]
+        if item.witnessed is None:
+            of_action = self.problem.witnessed(self._action_of(item), part)
+            item.witnessed = [obligation for obligation in of_action if obligation.name == item.result.name]
+        return item.witnessed
 
     def _action_of(self, item: _Item) -> core.Action:
         return next(a for a in self.spec.actions if a.name == Target.of(item.obligation).action)
@@ -441,18 +484,18 @@ class _Proof:
     def _of(self, label: str) -> list[_Item]:
         return [item for item in self.items if item.result.part == label]
 
-    def _again(self, attempts: tuple[Attempt, ...]) -> None:
+    def _again(self, attempts: tuple[Attempt, ...], is_wanted: Callable[[Obligation], bool] = bool) -> None:
         """Retries, with other attempts, the unknown obligations whose property has no counterexample."""
         left = [item for item in self.items if item.open and item.result.prop not in self.ctis]
-        unknown = [item for item in left if item.result.status == "unknown"]
+        unknown = [item for item in left if item.result.status == "unknown" and is_wanted(item.obligation)]
         solved = self._solved([(item.obligation, self._task(item.obligation, attempts)) for item in unknown])
         for item, again in zip(unknown, solved, strict=True):
             item.result = again.result
 
     def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
-        """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses a quarter of the
+        """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses half of the
         remaining time, since they can still be proved by induction."""
-        until = cpu_time() + self._left() / 4
+        until = cpu_time() + self._left() / 2
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         known = [item.result for item in self.items if item.result.kind == "follows" or _of_a_conjunct(item.obligation)]
         labels = frozenset(part.label for part in self.problem.parts)
@@ -461,8 +504,11 @@ class _Proof:
         while left:
             derived = derived_from(known)
             without = {label: unused | derived.get(label, frozenset()) for label, unused in left.items()}
-            several = (one for one in self.problem.following(without) if one.part and one.part.label in left)
-            solved, left = self._solved([(one, self._task(one, attempts, until)) for one in several]), {}
+            several = self.problem.following(without)
+            solved = self._solved([(one, self._task(one, attempts, until)) for one in several])
+            # Where the rest of a core did not suffice, all that closes no cycle may.
+            proved = {item.result.part for item in solved if not item.open}
+            left = {label: frozenset() for label, unused in left.items() if unused and label not in proved}
             # Of two that follow from each other, the one that needs more help is the stronger, and harder by induction.
             for item in sorted((item for item in solved if not item.open), key=lambda item: -len(item.result.core)):
                 if derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
@@ -474,7 +520,7 @@ class _Proof:
 
     def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
         """Tries again, with other attempts, to derive from the lemmas what induction left open."""
-        left = {item.result.part for item in self.items if self._derivable(item)}
+        left = {item.result.part for item in self.items if self._derivable(item, ("step", "initial"))}
         if left:
             found = self._following(attempts, left)
             follow = {item.result.part for item in found}

@@ -59,6 +59,9 @@ var failed: bool = false
 action fail(n: Node):
     up -= {n}
     failed = true
+action forget:
+    when up == Node
+    failed = false
 lemma intact: not failed implies up == Node
 invariant available: not failed implies majority(up)
 """

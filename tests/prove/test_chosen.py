@@ -56,3 +56,12 @@ def test_a_name_that_no_proof_covers_is_an_error(tmp_path, name):
     result = prove(tmp_path, RELAY, only=name)
     assert result.exit_code == 2
     assert "E0720" in result.text
+
+
+def test_one_counterexample_is_shown_with_the_variables_that_matter(tmp_path):
+    result = prove(tmp_path, RELAY.replace("invariant middle: c implies a", ""), search=False)
+    assert result.text.count("Counterexample to induction") == 1
+    assert "--property NAME shows the counterexample for goal" in result.text
+    trace = result.to_json()["properties"][0]["trace"]
+    assert [name for name in trace["steps"][0]["state"] if f" {name} = " not in trace["text"]] == ["b", "noise"]
+    assert max(map(len, result.text.splitlines())) <= 120

@@ -72,6 +72,7 @@ step stays_low: x' <= 0
         unused = {"zero": {"stays_low"}, "low": {"clean"}, "stays_low": {"clean", "zero"}}
         return make_task(proof, obligation.without(unused.get(obligation.name.split()[0], ())), attempts, *until)
 
+    monkeypatch.setattr("pyspec.prove.conditions.together.SwitchedSolver.refute", lambda *_: None)
     monkeypatch.setattr(_Proof, "_task", choose_hypotheses)
     result = prove(load_text(text), options=replace(OPTIONS, cti_seconds=0.0))
     assert [prop.name for prop in result.properties if prop.fate == "proved"] == []

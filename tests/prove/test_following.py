@@ -16,6 +16,14 @@ pytestmark = pytest.mark.solver
 QUICK = Options(seconds=2, cti_seconds=1, threads=1)
 
 
+@pytest.fixture
+def hard_induction(monkeypatch, tmp_path):
+    """No obligation is proved by the briefest attempts, as in a large protocol."""
+    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path))
+    monkeypatch.setattr("pyspec.prove.conditions.together.SwitchedSolver.refute", lambda *_: None)
+    monkeypatch.setattr("pyspec.prove.engine.BRIEF", ())
+
+
 def _spec(body: str) -> core.Spec:
     return load_text("protocol p\n" + body)
 
@@ -31,7 +39,7 @@ model ci: Node = 2 int in 0..9 limit top < 5
 """
 
 
-def test_an_invariant_that_follows_has_no_obligation_of_its_own() -> None:
+def test_an_invariant_that_follows_has_no_obligation_of_its_own(hard_induction) -> None:
     spec = _spec(
         COUNTERS + "invariant apart: all n in Node: seen[n] <= top + 1\nlemma below: all n in Node: seen[n] <= top\n"
     )
@@ -89,7 +97,7 @@ def _proved(body: str, finite: bool) -> tuple[PropertyProof, ...]:
     return result.properties
 
 
-def test_an_invariant_follows_from_a_later_one() -> None:
+def test_an_invariant_follows_from_a_later_one(hard_induction) -> None:
     claims = "invariant apart: all n in Node: seen[n] <= top + 1\ninvariant below: all n in Node: seen[n] <= top\n"
     result = prove(_spec(COUNTERS + claims), options=QUICK)
     assert result.verdict == "proved"
@@ -101,7 +109,7 @@ def test_a_false_invariant_that_implies_a_true_one_does_not_hold_it_back() -> No
     assert [prop.fate for prop in result.properties[:2]] == ["proved", "refuted"]
 
 
-def test_a_conjunct_that_makes_the_next_one_defined_still_follows() -> None:
+def test_a_conjunct_that_makes_the_next_one_defined_still_follows(hard_induction) -> None:
     claims = "lemma same: log == copy\ninvariant alike: all i in 0..len(log) - 1: i < len(copy) and copy[i] == log[i]\n"
     steps = "action write(s: S):\n    when len(log) < 2\n    log += [s]\n    copy = log\n"
     text = "sort S\nvar log, copy: seq[S, 2] = []\n" + steps + claims

@@ -82,6 +82,7 @@ def test_vocabularies_grow_from_the_goal_and_the_step():
     ids=["outside", "inside"],
 )
 def test_an_undecided_proof_says_what_leaves_the_fragment(text, said, tmp_path, monkeypatch):
+    monkeypatch.setattr("pyspec.prove.conditions.together.SwitchedSolver.refute", lambda *_: None)
     monkeypatch.setattr(solve, "solve", lambda _: Outcome("unknown", 0.0))
     monkeypatch.setattr("pyspec.prove.engine._Proof._refute", lambda *_, **__: None)
     monkeypatch.setattr("pyspec.prove.engine._Proof._look_nearby", lambda _: None)

@@ -17,7 +17,7 @@ import z3
 
 from pyspec.base.lazy import cached_property
 from pyspec.prove.conditions.parts import STEP
-from pyspec.prove.conditions.smtlib import TOKEN, anonymous
+from pyspec.prove.conditions.smtlib import anonymous, split_at_symbols, split_script
 from pyspec.prove.encoding.symbols import name_of
 from pyspec.prove.encoding.universe import COSTLY
 
@@ -44,12 +44,10 @@ class Hypotheses:
     @cached_property
     def named(self) -> list[frozenset[str]]:
         """The symbols in each formula."""
-        head, *asserts = self.text.split("(assert ")
-        declared = set(re.findall(rf"\(declare-fun\s+({TOKEN.pattern})", head))
-        return [
-            frozenset(_CASE.sub("", name_of(name)) for name in declared & {*TOKEN.findall(assertion)})
-            for assertion in asserts
-        ]
+        head, assertions = split_script(self.text)
+        functions = (split_at_symbols(line)[1][0] for line in head if line.startswith("(declare-fun"))
+        names = {symbol: _CASE.sub("", name_of(symbol)) for symbol in functions}
+        return [frozenset(names[symbol] for symbol in names.keys() & split_at_symbols(text)[1]) for text in assertions]
 
     @cached_property
     def parsed(self) -> Sequence[Any]:
@@ -115,9 +113,8 @@ class Hypotheses:
 
     def anonymous(self, numbers: Sequence[int]) -> tuple[str, list[str]]:
         """The declarations and these formulas as a solver gets them, without the user's names."""
-        head, *asserts = self.text.split("(assert ")
-        declarations = [f"(declare-{rest}" for rest in head.split("(declare-")[1:]]
-        return anonymous(declarations, [asserts[number].rstrip()[:-1] for number in numbers])
+        declarations, assertions = split_script(self.text)
+        return anonymous(declarations, [assertions[number] for number in numbers])
 
 
 @dataclass(frozen=True)

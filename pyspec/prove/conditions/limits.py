@@ -83,6 +83,13 @@ def _interrupt_if_late(number: int, frame: FrameType | None) -> None:
 
 def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: float = math.inf) -> Any:
     """Asks z3. The answer is unknown after the work of `seconds`, or when `cpu_time` reaches `until`."""
+    with limited(solver, seconds, until):
+        return solver.check(*assumptions)
+
+
+@contextmanager
+def limited(solver: Any, seconds: float, until: float) -> Iterator[None]:
+    """Applies the limits of `check` to the one call of the solver in the block."""
     # z3 takes 0 to mean no limit.
     solver.set("rlimit", max(1, int(min(WORK * seconds, _MOST_WORK))))
     done = threading.Event()
@@ -91,7 +98,7 @@ def check(solver: Any, *assumptions: Any, seconds: float = math.inf, until: floa
         token = _deadline.set((math.inf, cpu_time))  # an interruption would leave the watchdog running
         watchdog.start()
         try:
-            return solver.check(*assumptions)
+            yield
         finally:
             done.set()
             watchdog.join()

@@ -73,6 +73,7 @@ class Obligations:
         self.law_parts = self._parts(("law",))
         self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
         self._encoded: dict[str, Truth] = {}
+        self._reads: dict[int, tuple[core.Expr, frozenset[str]]] = {}  # the expression keeps its id from being reused
         self._written = {
             node.var for action in spec.actions for node in descendants(action) if isinstance(node, core.Assign)
         }
@@ -186,7 +187,11 @@ class Obligations:
         """The invariants and lemmas in a post-state, except those in `without`."""
         hypotheses = []
         for part in self.parts:
-            if part.label not in without:
+            if part.label in without:
+                continue
+            if all(state[name] is self.before[name] for name in self.reads(part.body)):
+                hypotheses.append(self._hypothesis(part.label, partial(self._premise, part, Env(self.before))))
+            else:
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, Env(state))
                 hypotheses.append((part.label, conj((*facts, formula))))
@@ -223,9 +228,12 @@ class Obligations:
 
     def following(self, without: Mapping[str, frozenset[str]] | None = None) -> Iterator[Obligation]:
         """The obligations that each invariant follows from the other conjuncts, so needs no induction. The caller must
-        reject circular derivations. `without` has, by label, the conjuncts not to derive it from."""
+        reject circular derivations. `without` has, by label, the conjuncts not to derive it from. If it is given,
+        only its labels get an obligation."""
         env = Env(self.before)
         for part in self.parts:
+            if without is not None and part.label not in without:
+                continue
             if part.prop.kind != "lemma" and (
                 others := self.induction((without or {}).get(part.label, frozenset()) | {part.label})
             ):
@@ -488,7 +496,9 @@ class Obligations:
 
     def reads(self, expr: core.Expr) -> frozenset[str]:
         """The variables that an expression reads."""
-        return variables_read(expr, self.functions)
+        if id(expr) not in self._reads:
+            self._reads[id(expr)] = (expr, variables_read(expr, self.functions))
+        return self._reads[id(expr)][1]
 
 
 def has_initial_value(var: core.Var) -> core.Expr | None:

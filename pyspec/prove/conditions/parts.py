@@ -7,6 +7,7 @@ from collections.abc import Collection, Container
 from dataclasses import dataclass
 from typing import Literal
 
+from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.prove.encoding.logic import Truth
@@ -36,7 +37,7 @@ class Part:
     number: int
     body: core.Expr
 
-    @property
+    @cached_property
     def label(self) -> str:
         """`name`, or `name.2` for the second conjunct."""
         return f"{self.prop.name}.{self.number}" if self.number else self.prop.name

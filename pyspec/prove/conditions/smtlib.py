@@ -6,6 +6,7 @@ import hashlib
 import re
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any
 
 from pyspec.prove.conditions.obligations import Obligation
@@ -16,7 +17,7 @@ from pyspec.prove.encoding.universe import Universe
 #: The label of the negated goal.
 GOAL = "the goal is false"
 TOKEN = re.compile(r"\|[^|]*\||[^\s()]+")
-_SYMBOL = re.compile(r"\|[smf]_[^|]*\||(?<![^\s(])[smf]_[^\s()]+")
+_SYMBOL = re.compile(r"(\|[smf]_[^|]*\||(?<![^\s(])[smf]_[^\s()]+)")
 
 
 @dataclass
@@ -65,7 +66,7 @@ class Writer:
         body, names = self._formula(formula)
         if isinstance(formula, bool):
             return digest(body)
-        key = formula.get_id()
+        key = formula.ast.value
         if key not in self._digests:
             self._digests[key] = digest("\n".join([*self._declarations(set(names)), body]))
         return self._digests[key]
@@ -73,11 +74,11 @@ class Writer:
     def _formula(self, formula: Truth) -> tuple[str, frozenset[str]]:
         if isinstance(formula, bool):
             return str(formula).lower(), frozenset()
-        key = formula.get_id()
+        key = formula.ast.value
         if key not in self._texts:
             body = formula.sexpr()
-            # The entry keeps the formula alive, or z3 would give its id to another one.
-            self._texts[key] = (formula, body, frozenset(TOKEN.findall(body)))
+            # The entry keeps the formula alive, or z3 would give its address to another one.
+            self._texts[key] = (formula, body, frozenset(split_at_symbols(body)[1]))
         return self._texts[key][1:]
 
     def _declarations(self, used: set[str]) -> list[str]:
@@ -107,26 +108,39 @@ def _assertions(obligation: Obligation) -> Iterator[tuple[str, Truth]]:
     yield GOAL, neg(obligation.goal)
 
 
+def split_script(text: str) -> tuple[list[str], list[str]]:
+    """The declarations and the asserted formulas of `Writer.text`."""
+    head, *asserts = text.split("(assert ")
+    return [f"(declare-{rest}" for rest in head.split("(declare-")[1:]], [rest.rstrip()[:-1] for rest in asserts]
+
+
+@lru_cache(maxsize=512)  # the obligations of an action share most of their formulas
+def split_at_symbols(text: str) -> tuple[str, tuple[str, ...]]:
+    """A text without its layout as a template for `%`, and the symbols to fill in."""
+    pieces = _SYMBOL.split(text)
+    template = "%s".join(piece.replace("%", "%%") for piece in pieces[::2])
+    return " ".join(template.split()), tuple(pieces[1::2])
+
+
 def anonymous(declarations: Sequence[str], assertions: Sequence[str]) -> tuple[str, list[str]]:
     """Numbers the symbols in the order of their first use, and drops unused declarations and all layout. Solvers order
     and hash terms by their names, so a name could otherwise decide whether a proof is found."""
     numbers: dict[str, str] = {}
 
-    def numbered(match: re.Match[str]) -> str:
-        # Different symbols get different numbers, so the script stays equally satisfiable.
-        if match[0] not in numbers:
-            numbers[match[0]] = f"|{numbered_symbol(match[0], len(numbers))}|"
-        return numbers[match[0]]
-
     def renamed(text: str) -> str:
-        return " ".join(_SYMBOL.sub(numbered, text).split())
+        template, symbols = split_at_symbols(text)
+        # Different symbols get different numbers, so the script stays equally satisfiable.
+        for name in dict.fromkeys(symbols):
+            if name not in numbers:
+                numbers[name] = f"|{numbered_symbol(name, len(numbers))}|"
+        return template % tuple(map(numbers.__getitem__, symbols))
 
     bodies = [renamed(assertion) for assertion in assertions]
     declares = {
         name: declaration
         for declaration in declarations
         if declaration.startswith("(declare-fun")
-        for name in _SYMBOL.findall(declaration)[:1]
+        for name in split_at_symbols(declaration)[1][:1]
     }
     functions = [renamed(declares[name]) for name in list(numbers) if name in declares]
     declares = {

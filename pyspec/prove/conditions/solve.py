@@ -50,8 +50,20 @@ class Attempt:
     skolems: bool = False  # let z3 choose triggers with Skolem functions
 
 
-#: The first attempts. The first one decides nine obligations in ten. Solving times of the rest are heavy-tailed, so
-#: several short attempts work better than a long one.
+#: The first attempts on what `together.py` leaves open.
+BRIEF = (
+    Attempt("neighbours briefly", 0.0006, Selection(0.0, "goal", 12, costly=False)),
+    Attempt(
+        "matching briefly",
+        0.0006,
+        Selection(costly=False),
+        (("smt.mbqi", False), ("smt.pull_nested_quantifiers", True)),
+        skolems=True,
+    ),
+    Attempt("near briefly", 0.0006, Selection(0.5, "goal", costly=False)),
+    Attempt("all briefly", 0.0008),
+)
+#: Solving times are heavy-tailed, so several short attempts work better than a long one.
 QUICK = (
     Attempt("all at once", 0.002),
     Attempt("skolems at once", 0.003, skolems=True),

@@ -16,6 +16,7 @@ from typing import Any
 
 from pyspec.base.cache import added, cache_dir, used
 from pyspec.base.program import identity
+from pyspec.prove.conditions.parts import STEP
 from pyspec.prove.conditions.smtlib import digest
 from pyspec.prove.conditions.solve import Outcome, Task, solver_version
 
@@ -55,11 +56,12 @@ def store(task: Task, outcome: Outcome) -> None:
         return
     record = {"status": outcome.status, "seconds": round(outcome.seconds, 3), "by": outcome.by}
     core = [number for number, label in enumerate(task.labels) if label in outcome.core]
-    _write(task.text, {**record, "core": core})
     if outcome.status == "proved" and task.digests and set(outcome.core) <= set(task.labels):
         proof = {**record, "core": [task.digests[number] for number in core]}
         others = [other for other in _alternatives(task) if other.get("core") != proof["core"]]
         _write(_goal(task), [proof, *others][:ALTERNATIVES])
+    else:
+        _write(task.text, {**record, "core": core})
 
 
 def _alternatives(task: Task) -> list[dict[str, Any]]:
@@ -72,12 +74,14 @@ def _alternatives(task: Task) -> list[dict[str, Any]]:
 
 
 def _goal(task: Task) -> str:
-    return f"goal {task.digests[-1]}"
+    """The key of a goal's proofs. Many steps can have the same goal, and must not displace each other."""
+    step = task.digests[task.labels.index(STEP)] if STEP in task.labels else ""
+    return f"goal {task.digests[-1]} {step}"
 
 
 def _file(key: str) -> Path:
     name = digest(f"{identity()}\n{solver_version()}\n{key}")
-    return cache_dir() / "proofs" / name[:2] / f"{name}.json"
+    return cache_dir() / f"proofs/{name[:2]}/{name}.json"
 
 
 def _read(key: str) -> Any:

@@ -31,6 +31,7 @@ from pyspec.prove.conditions.obligations import NAMED, STEP, Given, Obligation, 
 from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
 from pyspec.prove.counterexamples.extensional import state_extensionality
 from pyspec.prove.counterexamples.initial import first_initial
+from pyspec.prove.counterexamples.relevance import list_irrelevant
 from pyspec.prove.counterexamples.sizes import (
     Sizes,
     fewest,
@@ -64,6 +65,13 @@ class Cti:
     trace: Trace
     instance: Instance
     error: EvaluationError | None = None
+
+    @property
+    def focused(self) -> Trace:
+        """The trace, whose text has only the variables that matter."""
+        if self.error is not None or self.instance.spec.origin is not None:
+            return self.trace
+        return replace(self.trace, hidden=list_irrelevant(self.instance.spec, self.target))
 
 
 class Place:

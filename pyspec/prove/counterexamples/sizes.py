@@ -237,3 +237,16 @@ def larger(sizes: Sizes, spec: core.Spec, flaws: tuple[str, ...]) -> list[Sizes]
     ints = Sizes(tuple((n, v if kept(n, v) else v + 1) for n, v in sizes.values), sizes.free)
     both = Sizes(tuple((n, min(v + 1, max(v, LARGEST)) if n in spec.sorts else v) for n, v in ints.values), sizes.free)
     return [step for step in dict.fromkeys((ints, fitted(spec, both, ints, flaws))) if step != sizes]
+
+
+def roomy(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
+    """These sizes with three elements per sort and each constant 1 raised to 2, as far as the assumptions allow; none
+    if that changes nothing. Thresholds and the number of nodes can often only grow together."""
+    grown = sizes
+    for name, value in sizes.values:
+        is_one = name not in (*spec.sorts, *_FAULTS) and type(value) is int and value == 1
+        if is_one and instance(spec, grown.but(name, 2), ()) is not None:
+            grown = grown.but(name, 2)
+    wanted = replace(grown, values=tuple((n, max(3, v) if n in spec.sorts else v) for n, v in grown.values))
+    grown = fitted(spec, wanted, grown, ())
+    return [grown] if grown != sizes else []

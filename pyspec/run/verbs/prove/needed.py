@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.verbs.prove.schema import LemmaNeedReport, ProofReport
+from pyspec.run.verbs.prove.scope import write_wrapped
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -49,9 +50,8 @@ def write(out: Printer, report: ProofReport) -> None:
     """Writes which lemmas are needed."""
     lemmas = report["needs"]
     if lemmas is None:
-        unused = ", ".join(map(plain, report["lemmas_not_used"]))
-        if unused:
-            out.print(Line.assemble(("  used by no proof: ", "yellow"), unused, ("  (--needed tries all)", "dim")))
+        if unused := ", ".join(report["lemmas_not_used"]):
+            write_wrapped(out, f"used by no proof: {unused}  (--needed tries all)", "yellow")
         return
     for one in lemmas:
         if one["needed"]:
@@ -59,7 +59,7 @@ def write(out: Printer, report: ProofReport) -> None:
     for word, state in (("not needed (each removed alone)", False), ("undecided, out of time", None)):
         names = [plain(one["name"]) for one in lemmas if one["needed"] is state]
         if names:
-            out.print(Line.assemble((f"  {word}: ", "yellow"), ", ".join(names)))
+            write_wrapped(out, f"{word}: {', '.join(names)}", "yellow")
 
 
 def _why(lemma: LemmaNeedReport) -> str:

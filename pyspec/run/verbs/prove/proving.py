@@ -14,7 +14,6 @@ from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimVerdict
-from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request, load
@@ -28,11 +27,14 @@ from pyspec.run.verbs.prove.scope import (
     NOT_NAMED,
     excuse_capacities,
     left_out,
+    name_first,
     of_translation,
     require_claims,
     unexcused_claims,
     with_omissions,
     with_scope,
+    write_lists,
+    write_wrapped,
 )
 from pyspec.run.verbs.prove.searching import search_for
 
@@ -44,7 +46,7 @@ if TYPE_CHECKING:
     from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof
 
 #: States and seconds of a search for the first state of a counterexample to induction.
-REACH_STATES, REACH_SECONDS = 2_000_000, 10.0
+REACH_STATES, REACH_SECONDS = 2_000_000, 4.0
 #: Seconds beyond --max-seconds for explaining a result.
 AFTERWARDS = 0.7
 
@@ -169,7 +171,8 @@ def _prove(
         for one in prop.obligations
         if one.status == "unknown" and one.by != CYCLE
     }
-    if unknown and result.setting == "any size" and result.build_seconds < asked.max_seconds / 4:
+    is_open = bool(unknown) and result.verdict != "refuted"
+    if is_open and result.setting == "any size" and result.build_seconds < asked.max_seconds / 4:
         with suppress(OutOfTime), cpu_limit(until + AFTERWARDS):
             report["why_open"] = explaining.explained(spec, asked.flaws, unknown)  # builds the obligations again
     if asked.recheck:
@@ -358,7 +361,7 @@ def _property(prop: PropertyProof) -> ClaimProofReport:
         "spurious": prop.spurious,
         "sizes": prop.cti.sizes.text() if prop.cti else "",
         "conjunct": prop.cti.target.label if prop.cti else "",
-        "trace": of_trace(prop.cti.trace) if prop.cti else None,
+        "trace": of_trace(prop.cti.focused) if prop.cti else None,
         "breaks": None,
         "reachable": "",
         "problem": diagnostics.to_json(prop.problem) if prop.problem else None,
@@ -413,11 +416,17 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     width = max((len(f"{p['kind']} {p['name']}") for p in report["properties"]), default=0)
     for prop in report["properties"]:
         out.print(_line(prop, min(60, width)))
+    broken = [prop for prop in report["properties"] if prop["verdict"] == "not inductive" and prop["trace"]]
+    broken.sort(key=lambda prop: prop["reachable"] != "yes")  # a bug matters more than a missing lemma
+    others = [prop["name"] for prop in broken[1:] if prop["kind"] != "defined"]
     for prop in report["properties"]:
-        _write_property(out, prop)
+        if prop["name"] not in others and not (broken and prop["verdict"] == "undecided"):
+            _write_property(out, prop)
+    if others:
+        out.print(f"  --property NAME shows the counterexample for {name_first(others, 55)}")
     _write_rest(out, report)
     for hint in report.get("hints", ()):
-        out.print(plain(f"  hint: {hint}"))
+        write_wrapped(out, f"hint: {hint}")
     out.print(_conclusion(report))
 
 
@@ -447,7 +456,7 @@ def _line(prop: ClaimProofReport, width: int) -> Line:
     word = "FALSE" if prop["kind"] == "law" and verdict == "not inductive" else word
     label, detail = f"{plain(prop['kind'] + ' ' + prop['name']):<{width}}  ", ""
     if verdict == "depends":
-        detail = f" (its proof depends on {', '.join(prop['needs'])})"
+        detail = f" (its proof depends on {name_first(prop['needs'], 70 - width)})"
     elif verdict == "undecided":
         detail = f" ({prop['proved']} of {prop['total']} obligations proved)"
     return Line.assemble("  ", label, (word, f"bold {STYLES.get(verdict, 'red')}"), detail)
@@ -498,33 +507,30 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
     needed.write(out, report)
-    write_scope(out, VerdictScope.from_json({"assumed": report["axioms"], **report}))
+    write_lists(out, VerdictScope.from_json({"assumed": report["axioms"], **report}))
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
-        out.print(Line(f"  assumptions and initial state are satisfiable: {plain(satisfiable)}"))
+        write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
     exporting.write(out, report)
     if report["out_of_time"]:
         out.print(Line("  the time limit (--max-seconds) was reached", "yellow"))
 
 
-VACUOUS = (
-    "every obligation is proved, but it is not known whether the assumptions and the initial condition can be "
-    "satisfied; add a model that satisfies them"
-)
+VACUOUS = "it is not known whether the assumptions and the initial condition can be satisfied; add a model"
 
 
 def _conclusion(report: ProofReport) -> Line:
     cached = " (cached)" if report["cached"] else ""
     names = {v: [p["name"] for p in report["properties"] if p["verdict"] == v] for v in ("false", "not inductive")}
     if names["false"]:
-        return Line(f"refuted: {', '.join(map(plain, names['false']))}{cached}", "bold red")
+        return Line(f"refuted: {name_first(names['false'])}{cached}", "bold red")
     if names["not inductive"]:
-        return Line(f"not inductive: {', '.join(map(plain, names['not inductive']))}{cached}", "bold red")
+        return Line(f"not inductive: {name_first(names['not inductive'])}{cached}", "bold red")
     unchecked = unexcused_claims(report)
     if report["exit_code"] != exits.OK:
         open_ = [p["name"] for p in report["properties"] if p["verdict"] != "proved"]
         if not open_ and MAY_BE_VACUOUS.claim not in unchecked:
             open_ = unchecked
-        return Line(f"undecided: {', '.join(map(plain, open_)) or VACUOUS}{cached}", "bold yellow")
+        return Line(f"undecided: {name_first(open_) or VACUOUS}{cached}", "bold yellow")
     if not report["properties"]:
         return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):

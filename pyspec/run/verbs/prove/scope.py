@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import textwrap
+from collections.abc import Iterable, Sequence
 from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
@@ -13,6 +14,8 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import DiagnosticReport
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import tla
 from pyspec.run.verbs.prove.schema import FileFields
 
@@ -25,6 +28,8 @@ AnyReport = TypeVar("AnyReport", bound=FileFields)
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
 #: Why a property that was neither named nor used is skipped.
 NOT_NAMED = "--property"
+#: The most characters in a line of the summary.
+WIDTH = 120
 MAY_BE_VACUOUS = SkippedClaim("an initial state", "none was found that the assumptions allow")
 
 
@@ -99,3 +104,24 @@ def _list_omissions(path: ForeignPath) -> tuple[list[DiagnosticReport], list[Ski
 def unexcused_claims(report: FileFields) -> list[str]:
     """The claims that a report skipped without excuse."""
     return list(dict.fromkeys(omission.claim for omission in VerdictScope.from_json(report).unexcused))
+
+
+def write_lists(out: Printer, scope: VerdictScope) -> None:
+    """Writes the three lists. A claim with a counterexample has been reported above them."""
+    write_scope(out, replace(scope, checked=tuple(claim for claim in scope.checked if claim.evidence != "bounded")))
+
+
+def write_wrapped(out: Printer, text: str, style: str = "") -> None:
+    """Writes an indented line of the summary, and continues it on further lines if it is long."""
+    for line in textwrap.wrap(
+        plain(text), WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False
+    ):
+        out.print(Line(line, style))
+
+
+def name_first(names: Sequence[str], room: int = WIDTH - 40) -> str:
+    """As many names as fit, and the number of the others."""
+    shown = len(names)
+    while shown > 1 and len(", ".join(names[:shown])) > room:
+        shown -= 1
+    return plain(", ".join(names[:shown]) + (f" and {len(names) - shown} more" if shown < len(names) else ""))

@@ -13,13 +13,12 @@ from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimReport
-from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Printer, plain
 from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked
 from pyspec.run.verbs.prove.schema import OpenStepReport, SuggestionReport
-from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope
+from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope, write_lists, write_wrapped
 from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
@@ -215,7 +214,7 @@ def _left(cti: Cti) -> OpenStepReport:
         "action": cti.target.action,
         "property": cti.target.prop,
         "sizes": cti.sizes.text(),
-        "trace": of_trace(cti.trace),
+        "trace": of_trace(cti.focused),
     }
 
 
@@ -231,14 +230,14 @@ def write(out: Printer, report: SuggestionReport) -> None:
     end = ENDS[report["status"]].replace("any size", report.get("setting", "any size"))
     out.print(plain(f"{report['protocol']}  {end}"))
     what = f"{plural(report['rounds'], 'round')} in {duration(report['seconds'])}"
-    out.print(plain(f"  {what}" + (f"; {report['reason']}" if report["reason"] else "")))
+    write_wrapped(out, what + (f"; {report['reason']}" if report["reason"] else ""))
     for lemma in report["lemmas"]:
         out.print(lemma.get("tla", lemma["text"]))
     for prop in report.get("properties", ()):
         out.print(plain(f"{prop['name']} is false in a reachable state ({report['sizes']})"))
         for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
             out.print(plain(line))
-    write_scope(out, VerdictScope.from_json({"assumed": report.get("axioms", ()), **report}))
+    write_lists(out, VerdictScope.from_json({"assumed": report.get("axioms", ()), **report}))
     for hint in report.get("hints", ()):
         out.print(plain(f"  hint: {hint}"))
     if "setting" in report:
