@@ -45,6 +45,6 @@ invariant short: len(log) <= 2""",
 def test_circuits_find_the_lemma(addition):
     spec = load_text(f"{PARCELS}{ADDITIONS[addition]}\n")
     assert len(suggest._plan(spec)) > 1
-    search = suggest._Search(spec, lemma_table.explore, suggest.Options(100, lemma_table.PROOF), lambda line: None)
+    search = suggest.LemmaSearch(spec, lemma_table.explore, suggest.Options(100, lemma_table.PROOF), lambda line: None)
     found = search.with_circuits(0)
     assert (found.status, len(found.lemmas)) == ("inductive", 1), found.reason

@@ -11,6 +11,7 @@ from pyspec.lang import core, load_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine, suggest
+from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.lemmas import separate
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.lemmas.vocabulary import templates
@@ -135,15 +136,16 @@ def test_proofs_get_no_more_than_what_is_left_of_the_budget(monkeypatch: pytest.
 
     def prove(spec: core.Spec, flaws: tuple[str, ...] = (), options: engine.Options | None = None) -> ProofResult:
         assert options is not None
-        given.append(options.max_seconds)
+        given.append(cpu_time() + options.max_seconds)
         return real(spec, flaws, options)
 
     monkeypatch.setattr(engine, "prove", prove)
     monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
+    end = cpu_time() + 100
     _, result = lemma_table.searched(LOCK_SERVER, 100)
     assert result.status == "inductive"
     assert given
-    assert all(later < before for before, later in zip([100.0, *given], given, strict=False))
+    assert max(given) < end
 
 
 def test_lemmas_of_a_partial_result_are_model_checked_in_the_remaining_time(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -154,11 +156,12 @@ def test_lemmas_of_a_partial_result_are_model_checked_in_the_remaining_time(monk
         return lemma_table.explore(instance, seconds)
 
     monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
-    monkeypatch.setattr(suggest._Search, "_prove", lambda self: ("partial", (), "stopped"))
+    for search in (suggest.LemmaSearch, suggest.SubjectSearch):
+        monkeypatch.setattr(search, "_prove", lambda self: ("partial", (), "stopped"))
     result = suggest.suggest(load_text(LOCK_SERVER), explore, suggest.Options(100, lemma_table.PROOF))
     assert result.status == "partial"
     assert result.lemmas
-    assert [0 < seconds < 100 for seconds in given] == [True]
+    assert [0 < seconds < 100 for seconds in given] == [True, True]
 
 
 def test_separators_are_minimal_and_hit_every_difference() -> None:

@@ -163,6 +163,10 @@ class Knowledge:
     def _separators(self, at: int, several: Sequence[int], most: int) -> Iterator[Candidate]:
         return (Candidate(at, bits, row & bits) for row in several for bits in self.known[at].separators(row, most))
 
+    def holds(self, candidate: Candidate) -> bool:
+        """Whether a lemma holds in all known states."""
+        return not self.known[candidate.template].has(candidate.bits, candidate.values)
+
     def cost(self, candidate: Candidate) -> int:
         """A measure of how hard a candidate is to read."""
         used = {at for place, _ in self._places(candidate) for at in place.places}

@@ -8,7 +8,8 @@ that were needed. Only those must be inductive in turn, and the check is not rep
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -17,8 +18,10 @@ import z3
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Value
+from pyspec.model.data.values import Bag, Value, ordered
+from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import EngineDisagreement
@@ -90,7 +93,7 @@ class Induction:
         self.machine = Machine(free.settled(made, free.names(spec)))
         self.base = list(self.problem.parts)
         self.literals: dict[str, Any] = {}
-        self.atoms: dict[tuple[core.Expr, tuple[Value, ...], int], Any] = {}
+        self.atoms: dict[object, dict[tuple[Value, ...], tuple[Truth, Truth]]] = {}
         self.functions: dict[tuple[core.Expr, tuple[ty.Type, ...]], core.Function] = {}
         self.steps = [
             _Step(action, number, run, given, z3.Solver(ctx=self.problem.encoder.u.ctx))
@@ -156,34 +159,43 @@ class Induction:
     def _violated(self, claim: Claim, state: Mapping[str, Val]) -> Any:
         """The condition that all literals of a lemma hold for some values of its variables."""
         used = sorted({at for _, places, _ in claim.literals for at in places})
-        found = []
-        for row in itertools.product(*(self._values(claim.kinds[at]) for at in used)):
-            values = dict(zip(used, row, strict=True))
-            found.append(conj([self._literal(claim, one, values, state) for one in claim.literals]))
-        return disj(found)
+        domains = {at: self._values(claim.kinds[at]) for at in used}
+        tests = [self._prepare(claim, literal, state) for literal in claim.literals]
+        rows = (dict(zip(used, row, strict=True)) for row in itertools.product(*domains.values()))
+        return self._term(disj([conj(test(values) for test in tests) for values in rows]))
 
-    def _literal(self, claim: Claim, literal: Literal, values: Mapping[int, Value], state: Mapping[str, Val]) -> Any:
+    def _prepare(
+        self, claim: Claim, literal: Literal, state: Mapping[str, Val]
+    ) -> Callable[[Mapping[int, Value]], Truth]:
+        """Encodes a literal for given values. States that agree on what it reads share the terms."""
         atom, places, truth = literal
-        kinds = tuple(claim.kinds[at] for at in places)
-        term = self._atom(atom, kinds, tuple(values[at] for at in places), state)
-        return term if truth else neg(term)
+        function = self._function(atom, tuple(claim.kinds[at] for at in places))
+        read = tuple(id(state[name]) for name in sorted(self.problem.reads(function.body)))
+        terms = self.atoms.setdefault((id(function), read), {})
 
-    def _atom(
-        self, atom: core.Expr, kinds: tuple[ty.Type, ...], values: tuple[Value, ...], state: Mapping[str, Val]
-    ) -> Any:
+        def encode(values: Mapping[int, Value]) -> Truth:
+            args = tuple(values[at] for at in places)
+            if args not in terms:
+                term = self._atom(function, args, state)
+                terms[args] = (neg(term), term)
+            return terms[args][truth]
+
+        return encode
+
+    def _atom(self, function: core.Function, values: tuple[Value, ...], state: Mapping[str, Val]) -> Truth:
         """Encodes a shared atom in a state. An undefined atom counts as false."""
-        key = (atom, values, id(state))
-        if key not in self.atoms:
-            e = self.problem.encoder
-            function = self._function(atom, kinds)
-            given = {name: lift(e.u, of, value) for (name, of), value in zip(function.params, values, strict=True)}
-            env = Env(state, None, given)
-            with e.u.collecting() as facts:
-                formula = conj((defined(e, function.body, env), e.truth(function.body, env)))
-            self.atoms[key] = self._term(formula)
-            for step in self.steps if facts else ():
-                step.solver.add(self._term(conj(facts)))
-        return self.atoms[key]
+        e = self.problem.encoder
+        if not self.problem.reads(function.body):
+            named = dict(zip(dict(function.params), values, strict=True))
+            with suppress(EvaluationError):
+                return bool(evaluate(function.body, Scope({}, None, self.problem.functions, named)))
+        given = {name: lift(e.u, of, value) for (name, of), value in zip(function.params, values, strict=True)}
+        env = Env(state, None, given)
+        with e.u.collecting() as facts:
+            formula = conj((defined(e, function.body, env), e.truth(function.body, env)))
+        for step in self.steps if facts else ():
+            step.solver.add(self._term(conj(facts)))
+        return formula
 
     def _values(self, kind: ty.Type) -> tuple[Value, ...]:
         return values_of(self._function(core.Lit(ty.Bool(), True), (kind,)).params[0][1])
@@ -214,7 +226,9 @@ class Induction:
                 goal.core = None
                 answer = self._check(step, active, goal, until)
                 if answer == z3.unsat:
-                    goal.core = frozenset(str(one).removeprefix("use ") for one in step.solver.unsat_core()) & active
+                    goal.core = (
+                        frozenset(one.decl().name().removeprefix("use ") for one in step.solver.unsat_core()) & active
+                    )
                 elif answer == z3.sat and (cti := self._decoded(step, goal)) is not None:
                     yield cti
 
@@ -245,9 +259,43 @@ class Induction:
             raise
         return Cti(target, self.sizes, trace, self.instance)
 
+    def find_essence(self, cti: Cti) -> dict[str, Value]:
+        """The first state of a counterexample, without the messages that its step can do without."""
+        goals = (goal for step in self.steps for goal in step.goals.get(cti.target.prop, ()))
+        part = next(goal.part for goal in goals if goal.part.label == cti.target.label)
+        runner = next(runner for runner in self.machine.runners if runner.name == cti.target.action)
+        args = tuple(value for _, value in cti.trace.steps[-1].args)
+        values = before(cti).values()
+
+        def holds(state: State) -> bool:
+            return bool(evaluate(part.body, Scope(state.values(), None, self.problem.functions)))
+
+        def still_fails(name: str, kept: frozenset[Value]) -> bool:
+            pool = values[name]
+            fewer = Bag({item: pool.count(item) for item in kept}) if isinstance(pool, Bag) else kept
+            state = self.machine.state({**values, name: fewer})
+            with suppress(EvaluationError):
+                is_enabled = args in self.machine.arguments(runner, state)
+                if is_enabled and holds(state) and not all(map(holds, self.machine.runs(runner, state, args))):
+                    values[name] = fewer
+                    return True
+            return False
+
+        for name in [var.name for var in self.spec.vars if var.kind == "pool" and part.prop.kind != "step"]:
+            pool = values[name]
+            assert isinstance(pool, Bag | frozenset)
+            kept = frozenset(pool.support() if isinstance(pool, Bag) else pool)
+            chunks = [ordered(kept)]
+            for chunk in chunks:
+                if still_fails(name, kept.difference(chunk)):
+                    kept = kept.difference(chunk)
+                elif half := len(chunk) // 2:
+                    chunks += [chunk[:half], chunk[half:]]
+        return values
+
     def inductive(self, lemmas: Sequence[core.Property], until: float) -> bool:
-        """Whether no counterexample is found to the invariants and the lemmas that they need."""
-        return next(self.counterexamples(lemmas, until), None) is None
+        """Whether no counterexample is found in time to the invariants and the lemmas that they need."""
+        return next(self.counterexamples(lemmas, until), None) is None and limits.cpu_time() < until
 
     def needed(self, lemmas: Sequence[core.Property]) -> list[core.Property]:
         """The lemmas that the proofs of the invariants used, directly first, then indirectly."""

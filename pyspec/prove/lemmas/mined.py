@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import list_bound, renew_binders
 from pyspec.lang.core.type_walk import sorts_in
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import (
@@ -419,7 +420,8 @@ def _renamed(expr: core.Expr, names: Mapping[str, core.Expr], depth: int) -> cor
 
 
 def _free(expr: core.Expr) -> list[core.Local]:
-    bound = {getattr(node, "var", None) for node in descendants(expr)}
+    expr = renew_binders(expr)  # a name can be bound in one place and free in another
+    bound = {name for node in descendants(expr) for name in list_bound(node)}
     used = (one for one in expressions(expr) if isinstance(one, core.Local) and one.name not in bound)
     return list({one.name: one for one in used}.values())
 

@@ -8,9 +8,10 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.binders import name_apart
-from pyspec.lang.core.walk import children, expressions, variables_named
-from pyspec.prove.lemmas.orders import fold_orders
+from pyspec.lang.core.binders import name_apart, renew_binders, spell_binders
+from pyspec.lang.core.identity import replace_binders
+from pyspec.lang.core.walk import children, descendants, expressions, variables_named
+from pyspec.prove.lemmas.orders import expand_orders, fold_orders
 
 #: The verb for each comparison, and for the same with its sides swapped.
 _VERBS = {
@@ -110,3 +111,23 @@ def _list_nouns(node: object) -> Iterator[str]:
 
 def _join(nouns: Iterable[str]) -> str:
     return "_".join(list(dict.fromkeys(nouns))[:2])
+
+
+def name_variables(spec: core.Spec, guess: core.Expr) -> core.Expr:
+    """A guess as an expression of the core, whose variables are named by the initials of their types."""
+    declared = list_declared(spec)
+    guess = renew_binders(expand_orders(guess), spell=lambda _: name_apart("x", declared))
+    names: dict[str, str] = {}
+    for node in descendants(guess):
+        if isinstance(node, core.Quant | core.Gen) and isinstance(node.domain.type, ty.Set):
+            taken = {*declared, *map(str, names.values())}
+            names[node.var] = core.Binder(name_apart(_abbreviate(node.domain.type.item), taken))
+    return spell_binders(replace_binders(guess, names))
+
+
+def _abbreviate(of: ty.Type) -> str:
+    if isinstance(of, ty.Record) and of.message:
+        return "m"
+    if isinstance(of, ty.Record | ty.Sort | ty.Enum):
+        return next(filter(str.isalpha, of.name.rpartition(".")[2]), "x").lower()
+    return "q" if isinstance(of, ty.Set) else "k"

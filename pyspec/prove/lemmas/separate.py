@@ -22,9 +22,8 @@ class Known:
         self.columns = [0] * atoms
         self._done = 0  # how many rows are in the columns
         self._others: list[int] = []  # the complements of the columns
-        self._inseparable: dict[
-            int, int
-        ] = {}  # row -> size up to which it has no separator; more rows cannot change that
+        # The size up to which a row has no separator among some atoms. More rows cannot change that.
+        self._inseparable: dict[tuple[int, int], int] = {}
 
     def __contains__(self, row: int) -> bool:
         return row in self.rows
@@ -38,36 +37,42 @@ class Known:
 
     def _agreeing(self, row: int) -> list[int]:
         """For each atom, the bit set of the known rows that agree with `row` on it."""
+        self._update()
+        digits = f"{row:0{len(self.columns)}b}"[::-1]
+        return [column if digit == "1" else other for digit, column, other in zip(digits, self.columns, self._others)]
+
+    def _update(self) -> None:
         done, self._done = self._done, len(self.order)
         if late := self.order[done:]:
             digits = zip(*(f"{one:0{len(self.columns)}b}"[::-1] for one in reversed(late)))
             self.columns = [old | int("".join(new), 2) << done for old, new in zip(self.columns, digits)]
             self._others = [(1 << len(self.order)) - 1 ^ column for column in self.columns]
-        return [
-            column if row >> at & 1 else other for at, (column, other) in enumerate(zip(self.columns, self._others))
-        ]
 
     def has(self, bits: int, values: int) -> bool:
         """Whether some known row has these values."""
-        return bool(self.order and _agree(bits, self._agreeing(values)))
+        self._update()
+        left = (1 << len(self.order)) - 1
+        for at in list_bits(bits):
+            left &= self.columns[at] if values >> at & 1 else ~self.columns[at]
+        return bool(left)
 
-    def separators(self, row: int, most: int) -> list[int]:
-        """Minimal sets of at most `most` bits in whose values the row differs from every known one."""
-        if row in self.rows or not self.order or self._inseparable.get(row, 0) >= most:
+    def separators(self, row: int, most: int, allowed: int = -1) -> list[int]:
+        """Minimal sets of at most `most` of the `allowed` bits in whose values the row differs from every known one."""
+        if row in self.rows or not self.order or self._inseparable.get((row, allowed), 0) >= most:
             return []
         agreeing = self._agreeing(row)
-        found = self._covering(row, agreeing, most)
-        minimal = (bits for bits in found if all(_agree(bits ^ 1 << at, agreeing) for at in _bits(bits)))
+        found = self._covering(row, agreeing, most, allowed)
+        minimal = (bits for bits in found if all(_agree(bits ^ 1 << at, agreeing) for at in list_bits(bits)))
         some = list(islice(minimal, MOST_FOUND))
         if not some:
-            self._inseparable[row] = most
+            self._inseparable[row, allowed] = most
         return some
 
-    def _covering(self, row: int, agreeing: Sequence[int], most: int) -> Iterator[int]:
+    def _covering(self, row: int, agreeing: Sequence[int], most: int, allowed: int) -> Iterator[int]:
         """Yields sets of atoms that exclude every known row. Each atom excludes a row that the previous ones did not,
         and atoms already tried are not tried again deeper in the search, so no set is repeated."""
         order = self.order
-        todo = [(0, (1 << len(order)) - 1, -1, most)]
+        todo = [(0, (1 << len(order)) - 1, allowed, most)]
         for _ in range(MOST_STEPS):
             if not todo:
                 return
@@ -82,17 +87,18 @@ class Known:
                 else:
                     yield bits | 1 << at
                     last, allowed = last ^ 1 << at, allowed ^ 1 << at
-            for at in _bits(hard & allowed) if more > 1 else ():
+            for at in list_bits(hard & allowed) if more > 1 else ():
                 allowed ^= 1 << at
                 todo.append((bits | 1 << at, left & agreeing[at], allowed, more - 1))
 
 
 def price(bits: int, cost: Sequence[int]) -> int:
     """The cost of a set of literals."""
-    return sum(10 * cost[at] for at in _bits(bits))
+    return sum(10 * cost[at] for at in list_bits(bits))
 
 
-def _bits(row: int) -> Iterator[int]:
+def list_bits(row: int) -> Iterator[int]:
+    """The positions of the bits that are set."""
     while row:
         lowest = row & -row
         yield lowest.bit_length() - 1
@@ -102,6 +108,6 @@ def _bits(row: int) -> Iterator[int]:
 def _agree(bits: int, agreeing: Sequence[int]) -> int:
     """The known rows that agree in all these atoms."""
     left = -1
-    for at in _bits(bits):
+    for at in list_bits(bits):
         left &= agreeing[at]
     return left

@@ -21,7 +21,7 @@ def lemma_line(spec: core.Spec, prop: core.Property) -> str:
 
 def spelled(spec: core.Spec, body: core.Expr) -> str:
     """Formats a core expression in surface notation, such as `node.field` and `M(...) in network`."""
-    bound, body = [], _from_correct_nodes(spec, fold_orders(body))
+    bound, body = [], _from_correct_nodes(spec, _with_members(spec, fold_orders(body)))
     while isinstance(body, core.Quant) and body.kind == "all":
         bound.append(f"{body.var} in {expr_text(body.domain)}")
         body = body.body
@@ -32,8 +32,52 @@ def spelled(spec: core.Spec, body: core.Expr) -> str:
         text = re.sub(rf"\b{role.name}\.byzantine\b", f"byzantine({role.name})", text)
         if any((var.kind, var.role) == ("up", role.name) for var in spec.vars):
             text = re.sub(rf"\b{role.name}\.up\[([\w.]+)\]", r"up(\1)", text)
-        text = re.sub(rf"\b{role.name}\.(\w+)\[([\w.]+)\]", r"\2.\1", text)
     return _MESSAGE.sub(lambda match: (f"{match[1]}({match[2]})" if match[2] else match[1]) + " in network", text)
+
+
+def _with_members(spec: core.Spec, body: core.Expr) -> core.Expr:
+    """Writes fields, functions and timers of roles, and queues, as a user does. The result can only be printed."""
+    declared = {var.name: var for var in spec.vars}
+    roles = {role.name for role in spec.roles}
+
+    def write(expr: core.Expr) -> str:
+        return expr_text(rewritten(expr, respell))
+
+    def find_var(entry: core.Expr) -> core.Var | None:
+        match entry:
+            case core.Op(op="map.at", args=(core.StateVar(name=name), _)):
+                return declared.get(name)
+        return None
+
+    def write_queue(entry: core.Expr, case: str) -> str:
+        var = find_var(entry)
+        if var and var.kind == "channel" and isinstance(entry, core.Op) and isinstance(entry.args[1], core.TupleExpr):
+            return f"network.{case}[{', '.join(map(write, entry.args[1].items))}]"
+        return ""
+
+    def respell(expr: core.Expr) -> core.Expr | None:
+        match expr:
+            case core.IsCase(item=core.Op(op="seq.at", args=(entry, at))) if queue := write_queue(entry, expr.case):
+                return core.Local(BOOL, f"({queue}[{write(at)}] != none)")
+            case core.CaseField(item=core.Op(op="seq.at", args=(entry, at))) if queue := write_queue(entry, expr.case):
+                return core.Local(expr.type, f"{queue}[{write(at)}]!.{expr.name}")
+            case core.Op(op="seq.len", args=(core.Expr(type=ty.Seq(item=ty.Union(cases=cases))) as entry,)):
+                if queue := write_queue(entry, cases[0].name):
+                    return core.Local(expr.type, f"len({queue})")
+            case core.Op(op="ne" | "eq", args=(entry, core.Lit(value=None))) if (var := find_var(entry)) and var.timing:
+                running = core.Local(BOOL, f"{write(entry)}.running")
+                return running if expr.op == "ne" else core.Op(BOOL, "not", (running,))
+            case core.Op(op="or_else", args=(entry, core.Lit(value=0))) if (var := find_var(entry)) and var.timing:
+                return core.Local(expr.type, f"{write(entry)}.remaining")
+            case core.Op(args=(_, node)) if (var := find_var(expr)) and var.kind == "field":
+                return core.Field(expr.type, rewritten(node, respell), var.name.rpartition(".")[2])
+            case core.Call(args=(node, *rest)) if expr.name.rpartition(".")[0] in roles:
+                return core.Local(
+                    expr.type, f"{write(node)}.{expr.name.rpartition('.')[2]}({', '.join(map(write, rest))})"
+                )
+        return None
+
+    return rewritten(body, respell)
 
 
 def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
@@ -58,6 +102,8 @@ def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
 
     def limited(expr: core.Expr) -> core.Expr | None:
         match expr:
+            case core.Op(op="set.union", args=(core.StateVar() as sent, core.SetComp(is_forged=True))):
+                return sent
             case core.Op(op="or", args=(core.Op(op="set.in", args=(message, core.StateVar(name=pool))), forged)):
                 if pool in forgeable and forged == is_forged(message, pool):
                     return expr.args[0]  # what `message in network` stands for

@@ -12,6 +12,8 @@ from pyspec.lang import core
 from pyspec.lang.core.walk import expressions
 from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligation, Obligations
+from pyspec.prove.conditions.together import SwitchedSolver
+from pyspec.prove.encoding.logic import Truth, neg
 
 #: The seconds of work for one question, and in addition for each lemma in it.
 BRIEF, PER_LEMMA = 0.03, 0.001
@@ -44,6 +46,7 @@ class LemmaPool:
         self._existential = {lemma.name for lemma in lemmas if any(map(_is_existential, expressions(lemma.body)))}
         #: By lemma; those of the specification are under None.
         self._duties: dict[str | None, list[_Duty]] = {name: [] for name in (None, *self.lemmas)}
+        self._solvers: dict[object, tuple[SwitchedSolver, dict[int, tuple[int, Truth]]]] = {}
         for obligation in self._problem.all():
             owner = self._owners.get(obligation.part.label) if obligation.part else None
             self._duties[owner].append(_Duty(obligation))
@@ -97,20 +100,42 @@ class LemmaPool:
     def _discharge(self, owner: str | None, allowed: Set[str]) -> bool:
         for duty in self._duties[owner]:
             if duty.used is None:  # most steps preserve a lemma without help, and other lemmas only distract z3
-                duty.used = self._ask(duty.obligation, allowed & {owner})
+                duty.used = self._match(duty.obligation, allowed & {owner})
             if duty.used is None or not duty.used <= allowed:
                 used = self._ask(duty.obligation, allowed - self._existential)
                 if used is None and allowed & self._existential:
                     used = self._ask(duty.obligation, allowed)
+                if used is None and duty.used is None:
+                    used = self._ask(duty.obligation, allowed & {owner})
                 if used is None:
                     return False
                 duty.used = used
         return True
 
+    def _match(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
+        """Like `_ask`, but only by matching, in a solver that the obligations of an action share."""
+        universe = self._problem.encoder.u
+        key = (obligation.action, obligation.kind == "initial")
+        if key not in self._solvers:
+            self._solvers[key] = (SwitchedSolver(universe.ctx, self._until), {})
+        solver, added = self._solvers[key]
+        owners = {}
+        for label, formula in obligation.hypotheses:
+            owner = self._owners.get(label)
+            if owner is None or owner in allowed:
+                if id(formula) not in added:  # the entry keeps the formula, so that its id is not reused
+                    added[id(formula)] = (solver.add(universe.term(formula)), formula)
+                owners[added[id(formula)][0]] = owner
+        with solver.assuming(universe.term(neg(obligation.goal))):
+            used = solver.refute(list(owners))
+        return None if used is None else frozenset(filter(None, map(owners.get, used)))
+
     def _ask(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
         """The lemmas with which z3 proves an obligation; None if it does not."""
         if limits.cpu_time() > self._until:
             raise OutOfTime
+        if (used := self._match(obligation, allowed)) is not None:
+            return used
         universe = self._problem.encoder.u
         solver = z3.SimpleSolver(ctx=universe.ctx)
         solver.add(z3.Not(universe.term(obligation.goal)))

@@ -10,15 +10,13 @@ from random import Random
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
-from pyspec.lang.core.binders import name_apart, renew_binders, spell_binders
-from pyspec.lang.core.identity import replace_binders
 from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.walk import descendants, variables_named, variables_read
+from pyspec.lang.core.walk import variables_named, variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, starting
 from pyspec.prove.lemmas import samples
 from pyspec.prove.lemmas.derived.events import PathReader
@@ -26,8 +24,7 @@ from pyspec.prove.lemmas.derived.formulas import TRUE, count_nodes
 from pyspec.prove.lemmas.derived.guesses import guess_facts
 from pyspec.prove.lemmas.derived.owners import guess_owners
 from pyspec.prove.lemmas.derived.triggers import Trigger
-from pyspec.prove.lemmas.naming import list_declared
-from pyspec.prove.lemmas.orders import expand_orders
+from pyspec.prove.lemmas.naming import name_variables
 
 #: For each sampled instance: the seconds, the states that are kept, and those that one guess is tested in.
 SAMPLE_SECONDS, MOST_STATES, MOST_TESTED = 0.45, 1500, 300
@@ -39,7 +36,6 @@ class Sieve:
     def __init__(self, spec: core.Spec) -> None:
         self.spec = spec
         self.known: dict[Trigger, list[core.Expr]] = {}
-        self._declared = list_declared(spec)
         self._internal = {var.name for var in spec.vars if var.kind in ("budget", "channel")}
         self._lemmas: dict[core.Expr, core.Expr | None] = {TRUE: None}  # by guess; None if it is refuted
         self._samples: dict[Sizes, list[samples.Values]] = {}
@@ -56,7 +52,7 @@ class Sieve:
         ladders = guess_facts(self.spec, paths)
         rungs = dict.fromkeys((trigger, fact) for trigger in ladders for ladder in ladders[trigger] for fact in ladder)
         claims = {(trigger, fact): trigger.claim(fact) for trigger, fact in rungs}
-        kept = list(guess_owners(paths))
+        kept = [*guess_owners(paths), *(part for cond in self.spec.init_where for part in conjuncts(cond))]
         self._test([*kept, *claims.values()])
         for trigger in ladders:
             facts: list[core.Expr] = []
@@ -71,7 +67,9 @@ class Sieve:
 
     def _test(self, guesses: Iterable[core.Expr]) -> None:
         new = [guess for guess in dict.fromkeys(guesses) if guess not in self._lemmas]
-        lemmas = {guess: self._finish(guess) for guess in new if not variables_named(guess) & self._internal}
+        lemmas = {
+            guess: name_variables(self.spec, guess) for guess in new if not variables_named(guess) & self._internal
+        }
         left = list(dict.fromkeys(lemmas.values()))
         for sizes in self._samples:
             left = self._keep_true(left, sizes)
@@ -96,24 +94,6 @@ class Sieve:
         return [
             test.body for test in tests if _holds(machine, test.name, pick_distinct(variables_read(test, functions)))
         ]
-
-    def _finish(self, guess: core.Expr) -> core.Expr:
-        """A guess as an expression of the core, whose variables are named by the initials of their types."""
-        guess = renew_binders(expand_orders(guess), spell=lambda _: name_apart("x", self._declared))
-        names: dict[str, str] = {}
-        for node in descendants(guess):
-            if isinstance(node, core.Quant | core.Gen) and isinstance(node.domain.type, ty.Set):
-                taken = {*self._declared, *map(str, names.values())}
-                names[node.var] = core.Binder(name_apart(_abbreviate(node.domain.type.item), taken))
-        return spell_binders(replace_binders(guess, names))
-
-
-def _abbreviate(of: ty.Type) -> str:
-    if isinstance(of, ty.Record) and of.message:
-        return "m"
-    if isinstance(of, ty.Record | ty.Sort | ty.Enum):
-        return next(filter(str.isalpha, of.name.rpartition(".")[2]), "x").lower()
-    return "q" if isinstance(of, ty.Set) else "k"
 
 
 def _holds(machine: Machine, function: str, states: Sequence[State]) -> bool:

@@ -1,0 +1,129 @@
+"""The templates about nodes, messages and positions find lemmas that can be pasted."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import pytest
+
+from pyspec.base.source import Source
+from pyspec.lang import load_text
+from pyspec.prove import engine, pasted
+from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.lemma_search import Options, SubjectSearch
+from pyspec.prove.lemmas import mined
+from pyspec.prove.lemmas.derived.formulas import list_free
+from pyspec.prove.lemmas.spell import lemma_line
+from tests.prove import lemma_table
+
+pytestmark = pytest.mark.solver
+
+RECEIPTS = """protocol receipts
+network bag
+message Parcel from Depot to Depot
+message Receipt from Depot to Depot
+role Depot:
+    awaited: Depot? = none
+    surprised: bool = false
+    action ship(d: Depot):
+        when awaited == none
+        awaited = d
+        send Parcel to d
+    on Parcel: reply Receipt
+    on Receipt from d:
+        surprised = awaited != d
+        awaited = none
+invariant calm: all d in Depot: not d.surprised
+model ci: Depot = 2
+"""
+TICKER = """protocol ticker
+const TOP: int = 3
+network fifo
+message Price(value: 0..TOP) from Market to Screen
+message Halt from Market to Screen
+role Market:
+    price: 0..TOP = 0
+    halted: bool = false
+    action rise(s: Screen):
+        when price < TOP and not halted
+        price += 1
+        send Price(price) to s
+    action halt(s: Screen):
+        when not halted
+        halted = true
+        send Halt to s
+role Screen:
+    shown: map[Market, 0..TOP] = {m: 0 for m in Market}
+    closed: set[Market] = {}
+    confused: bool = false
+    on Price(value) from m:
+        confused = value <= shown[m] or m in closed
+        shown[m] = value
+    on Halt from m: closed += {m}
+invariant orderly: all s in Screen: not s.confused
+model ci: Market = 1, Screen = 1
+"""
+SEALS = """protocol seals
+const F: int = 1
+sort Text
+assume size: len(Clerk) > 3 * F
+init where len(byzantine(Clerk)) <= F
+message Seal(text: Text) from Clerk
+message Copy(text: Text) from Clerk
+byzantine role Clerk:
+    sealed, copied: bool = false
+    filed: Text? = none
+    action seal(t: Text):
+        when not sealed
+        sealed = true
+        send Seal(t)
+    action copy(t: Text):
+        when not copied
+        when len({m.from for m in network.Seal if m.text == t}) >= len(Clerk) - F
+            or len({m.from for m in network.Copy if m.text == t}) > F
+        copied = true
+        send Copy(t)
+    action file(t: Text):
+        when len({m.from for m in network.Copy if m.text == t}) > 2 * F
+        filed = t
+invariant same: all a, b in correct(Clerk): a.filed != none and b.filed != none implies a.filed == b.filed
+model ci: Clerk = 4, Text = 2, byzantine = 1
+"""
+
+
+def search(text, seconds):
+    spec = load_text(text)
+    options = Options(seconds, lemma_table.PROOF, partial(pasted.keep_printable, Source("spec.pspec", text), spec))
+    found = SubjectSearch(without_crashes(spec), lemma_table.explore, options, lambda line: None).run()
+    return found.status, [lemma_line(spec, lemma) for lemma in found.lemmas]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [RECEIPTS, *(pytest.param(text, marks=pytest.mark.slow) for text in (TICKER, SEALS))],
+    ids=lambda text: text.split()[1],
+)
+def test_the_printed_lemmas_prove_it(text):
+    status, lines = search(text, 200)
+    assert status == "inductive"
+    assert engine.prove(load_text("\n".join((text, *lines, ""))), options=lemma_table.PROOF).verdict == "proved"
+
+
+@pytest.mark.slow
+def test_no_lemmas_prove_a_flawed_variant():
+    assert search(RECEIPTS.replace("when awaited == none", "when awaited != d"), 20)[0] != "inductive"
+
+
+def test_a_name_that_is_both_chosen_and_bound_stays_in_no_predicate():
+    spec = load_text("""protocol bids
+message Bid(amount: 0..2)
+var sold: bool = false
+action offer(k: 0..2): send Bid(k)
+action sell:
+    let serious = {m for m in network.Bid if m.amount > 0}
+    any m in serious
+    when all other in serious: m.amount >= other.amount
+    sold = true
+""")
+    for predicate in mined.guards(spec):
+        assert set(list_free(predicate.body)) <= set(predicate.params)
