@@ -85,6 +85,7 @@ class Builder:
     def __init__(self, file: str) -> None:
         self.file = file
         self.anchors: dict[int, list[str]] = {}
+        self.conflicts: list[tuple[Span, str]] = []
         self.unclosed: set[Node] = set()  # prefix operators whose operand may go on after its parentheses
 
     def span(self, raw: Raw) -> Span:
@@ -118,9 +119,11 @@ class Builder:
         if raw.type in ("instance", "module_definition"):
             module, *given = children(parts[-1]) if name else parts
             substitutions = {_name(children(one)[0]): self.expression(children(one)[-1]) for one in given}
+            if len(substitutions) < len(given):
+                self.conflicts.append((span, "this INSTANCE replaces a name twice"))
             return [Instance(parameters, text_of(module), substitutions, name=name, span=span)]
         if raw.type == "assumption":
-            return [Assumption(self.expression(parts[-1]), name=name, span=span)]
+            return [Assumption(self.expression(parts[-1]), text_of(raw).startswith("AXIOM"), name=name, span=span)]
         if raw.type == "theorem" and name and not raw.has_error:
             return [Definition((), self.expression(_fields(raw, "statement")[0]), name=name, span=span)]
         return []
@@ -211,10 +214,17 @@ class Builder:
         body = self.expression(parts[0] if kind == "image" else parts[-1])
         return Node(kind, self.span(raw), (body,), bounds=tuple(bounds))
 
+    def _unbounded(self, raw: Raw) -> Node:
+        quantifier, *names, body = children(raw)
+        parsed = Node(quantifier.type, self.span(raw), (self.expression(body),), names=tuple(map(text_of, names)))
+        return Node("unsupported", parsed.span, name="unbounded quantification", value=text_of(raw), parsed=parsed)
+
     def _choose(self, raw: Raw) -> Node:
         intro, *over, body = children(raw)
         if not over:
-            return self._node("unbounded choose", raw, [body], text_of(intro))
+            node = self._node("unbounded choose", raw, [body], text_of(intro))
+            node.names = tuple(map(text_of, children(intro) or [intro]))
+            return node
         return Node("choose", self.span(raw), (self.expression(body),), bounds=(self._bound(intro, over[0]),))
 
     def _key(self, raw: Raw, parts: list[Raw]) -> Node:
@@ -293,6 +303,7 @@ _RULES: dict[str, Callable[[Builder, Raw], Node]] = {
     "label": lambda builder, raw: builder._node("label", raw, children(raw)[-1:], text_of(children(raw)[0])),
     "prev_func_val": lambda builder, raw: Node("call", builder.span(raw), name="@"),
     "bounded_quantification": lambda builder, raw: builder._binder(raw, children(raw)[0].type),
+    "unbounded_quantification": Builder._unbounded,
     "set_filter": lambda builder, raw: builder._binder(raw, "filter"),
     "set_map": lambda builder, raw: builder._binder(raw, "image"),
     "function_literal": lambda builder, raw: builder._binder(raw, "function"),

@@ -17,7 +17,9 @@ from pyspec.tla.syntax.tree import Declaration, Definition, Instance, Module
 
 BUILT_IN_FILE = "<built in>"
 #: TLC implements these modules in Java, so their text is never read.
-_STANDARD = frozenset({"Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC", "TLCExt", "TLAPS"})
+_STANDARD = frozenset(
+    {"Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC", "TLCExt", "TLAPS", "Json", "IOUtils"}
+)
 #: Modules whose operators have no translation, or that hold only theorems. Only the use of an operator is an error.
 _OPAQUE = re.compile(
     "Naturals|Integers|Reals|RealTime|TLAPS|Json|IOUtils|CSV|SVG|GraphViz|Statistics|VectorClocks|Randomization|Toolbox"

@@ -1,4 +1,4 @@
-"""Parses the text of a .tla file with tree-sitter. Levels are not checked: the input must be valid for SANY."""
+"""Parses the text of a .tla file with tree-sitter. `pyspec.tla.validity` checks names and levels."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from pyspec.base.source import Span
 from pyspec.base.text import with_line_feeds
 from pyspec.tla.syntax.comments import Comment, split
 from pyspec.tla.syntax.expressions import Builder, children, text_of
-from pyspec.tla.syntax.tree import Module, Unit
+from pyspec.tla.syntax.precedence import find_conflicts
+from pyspec.tla.syntax.tree import Module, Theorem, Unit
 
 if TYPE_CHECKING:
     from tree_sitter import Language
@@ -81,13 +82,29 @@ def _modules(raw: Raw, builder: Builder, inside: str = "") -> list[Module]:
     name = next(text_of(part) for part in raw.children if part.type == "identifier")
     units: list[Unit] = []
     nested: list[Module] = []
+    theorems: list[Theorem] = []
+    earlier = len(builder.conflicts)
     for part in children(raw):
         if part.type == "module":
             nested += _modules(part, builder, name)
         elif part.type not in ("identifier", "header_line"):
-            units += builder.units(part)
+            added = builder.units(part)
+            units += added
+            if not added and not part.has_error and (statement := part.child_by_field_name("statement")):
+                theorems.append(Theorem(builder.expression(statement), name="", span=builder.span(part)))
+            for first, second in find_conflicts(part):
+                message = f"`{text_of(first)}` and `{text_of(second)}` need parentheses: neither binds more tightly"
+                builder.conflicts.append((builder.span(second), message))
     words = dict.fromkeys(found[1] or found[2] or "" for found in _WORD.finditer(text_of(raw)))
-    module = Module(tuple(units), tuple(words), inside, name=name, span=builder.span(raw))
+    module = Module(
+        tuple(units),
+        tuple(words),
+        inside,
+        tuple(theorems),
+        tuple(builder.conflicts[earlier:]),
+        name=name,
+        span=builder.span(raw),
+    )
     builder.anchors[raw.start_byte] = module.comment
     return [module, *nested]
 

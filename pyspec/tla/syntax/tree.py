@@ -30,9 +30,10 @@ class Node:
     name: str = ""
     value: bool | int | str = False
     bounds: tuple[Bound, ...] = ()
-    names: tuple[str, ...] = ()  # the fields of a record, the parameters of a LAMBDA
+    names: tuple[str, ...] = ()  # the fields of a record, the parameters of a LAMBDA, the names bound without a set
     units: tuple[Unit, ...] = ()  # of a LET
     comment: list[str] = field(default_factory=list)
+    parsed: Node | None = None  # of an unsupported quantifier, to check its names and levels
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +85,14 @@ class Assumption(Unit):
     """`ASSUME name == body`. The name may be empty."""
 
     body: Node
+    is_axiom: bool = False
+
+
+@dataclass(eq=False, slots=True)
+class Theorem(Unit):
+    """The statement of a theorem without a name. One with a name is a definition."""
+
+    body: Node
 
 
 @dataclass(eq=False, slots=True)
@@ -93,3 +102,5 @@ class Module(Unit):
     units: tuple[Unit, ...]
     words: tuple[str, ...] = ()
     inside: str = ""
+    theorems: tuple[Theorem, ...] = ()
+    conflicts: tuple[tuple[Span, str], ...] = ()  # what the tree cannot show: the text has no single meaning there

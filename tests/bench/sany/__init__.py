@@ -1,0 +1,1 @@
+"""Compares the validation of TLA+ modules with SANY."""
