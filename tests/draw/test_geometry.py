@@ -56,7 +56,7 @@ def list_flaw_charts(path):
     for flaw, report in zip(session.spec.flaws, reports, strict=True):
         if report["trace"] and report["trace"]["steps"]:
             opened = session.another().open(report["trace"], flaw.name, Choice.of_flaw(flaw))
-            yield flaw.name, draw.message_chart(opened.trace())
+            yield flaw.name, draw.message_chart(opened.goto(report["trace"]["length"]).trace())
 
 
 def test_long_labels_crossings_losses_and_forgeries():
