@@ -30,6 +30,10 @@ class ForeignPath(str, ABC):
     def files(self) -> tuple[str, ...]:
         """Every file that the translation may depend on, this one first."""
 
+    def reads_input(self) -> bool:
+        """Whether a result may also depend on other files, or on the environment."""
+        return False
+
 
 @dataclass(frozen=True)
 class Coverage:

@@ -21,6 +21,7 @@ from pyspec.tla.config import Config, embedded_config, parse_config
 
 MOST_BYTES = 4 << 20
 _WORD = re.compile(r"\w+")
+_INPUT = re.compile("IOEnv|JsonDeserialize")
 _ALGORITHM = re.compile(r"--(fair\s+)?algorithm\s+\w+")
 _TRANSLATION = re.compile(r"BEGIN TRANSLATION[^\n]*\n(?!\s*\\\*+\s*END TRANSLATION)")
 
@@ -109,6 +110,10 @@ class ModelFiles(ForeignPath):
         originals = [original for _, original in self._copies(modules)]
         classes = [file for module in modules if (file := module.with_suffix(".class")).is_file()]
         return (self, *dict.fromkeys(map(str, (self.config_file(), *modules[1:], *originals, *classes))))
+
+    def reads_input(self) -> bool:
+        """Whether a module or the configuration names an operator that reads files or the environment."""
+        return any(_INPUT.search(_text(Path(file))) for file in self.files())
 
     def _copies(self, modules: Iterable[Path]) -> list[tuple[Path, Path]]:
         """The modules that the Toolbox copied into this model's folder, each with its original."""

@@ -30,6 +30,7 @@ def command(arguments: tuple[str, ...]) -> int:
     -deadlock             do not check for deadlock
     -continue             go on after the first violation
     -simulate [num=N]     random behaviours; -depth N and -seed N set them up
+    -generate [num=N]     the same
     -coverage MINUTES     print how often each action was taken
     -dump [dot] FILE      write all states; also dot,actionlabels,colorize
     -dumpTrace KIND FILE  write the counterexample as json or tla
@@ -37,6 +38,7 @@ def command(arguments: tuple[str, ...]) -> int:
     -difftrace            show only the variables that a step changes
     -nowarning            print no warnings
     -DTLA-Library=DIRS    folders with other modules
+    -Dtlc2.TLC.stopAfter=S  stop after S seconds; no violation so far is exit code 0
 
     Options that only tune Java or TLC's storage, such as -metadir and -cleanup, are ignored with a note.
 

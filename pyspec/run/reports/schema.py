@@ -198,6 +198,7 @@ class ContextFields(TypedDict):
     constants: str
     each: bool  # whether the text shows every counterexample in full
     # Only of a search:
+    printed: NotRequired[list[str]]  # by Print and PrintT, in a TLA+ search without types
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
     guided: NotRequired[bool]  # then there is a seed, too

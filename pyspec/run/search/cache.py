@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.origin import ForeignPath
 from pyspec.base.program import digest, identity
 from pyspec.run.reports.paths import renamed
 from pyspec.run.search.sources import Sources, resolve
@@ -75,6 +76,8 @@ def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None
     import tempfile  # not at the top: a cached verdict does not need it
 
     main = name.sources.files[0]
+    if isinstance(main, ForeignPath) and main.reads_input():  # the key does not cover what it has read
+        return
     covered = set(map(Path, files)) <= set(map(Path, name.sources.files))
     if not covered or not os.path.isfile(main) or resolve(main) != name.sources:
         return

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
     from pyspec.tla.general.checking import Checked
+    from pyspec.tla.general.presenting import Outline
 
 T = TypeVar("T")
 MISMATCH = "W0720"
@@ -73,6 +74,7 @@ def _to_report(checked: Checked, path: str, each: bool) -> Report:
 
     instance, result, scope = checked
     context: ContextFields = {"constants": describe_constants(instance), "notes": list(result.notes), "each": each}
+    context["printed"] = cast("Outline", instance.spec.origin).printed
     return {**of_result(result, path), **context, **scope.to_json()}
 
 
@@ -86,17 +88,18 @@ def check_without_types(request: Request, note: str) -> Checked:
     return check(files, read_config(files), request, [note], request.without)
 
 
-def walk_without_types(runs: int, steps: int, request: Request, note: str) -> Checked:
+def walk_without_types(runs: int, steps: int, request: Request, note: str, with_liveness: bool = False) -> Checked:
     """Like `check_without_types`, for random walks."""
     from pyspec.tla.general.checking import simulate
     from pyspec.tla.loading import read_config
 
     _require_plain(request.model, request.flaws, request.path)
     files = tla.model(request.path)
-    return simulate(files, read_config(files), [note], request.without, runs, steps, request.seed)
+    return simulate(files, read_config(files), [note], request.without, runs, steps, request.seed, with_liveness)
 
 
-def _report_search(request: Request, note: str) -> Report:
+def report_search(request: Request, note: str) -> Report:
+    """The report of `check_without_types`."""
     report = _to_report(check_without_types(request, note), request.path, each=request.keep_going or bool(request.only))
     if request.recheck:
         report["skipped"].append({"claim": "the recheck", "reason": "the interpreter searched", "excused": True})
@@ -104,8 +107,9 @@ def _report_search(request: Request, note: str) -> Report:
     return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": files}
 
 
-def _report_walks(runs: int, steps: int, request: Request, note: str) -> Report:
-    report = _to_report(walk_without_types(runs, steps, request, note), request.path, each=True)
+def report_walks(runs: int, steps: int, request: Request, note: str, with_liveness: bool = False) -> Report:
+    """The report of `walk_without_types`."""
+    report = _to_report(walk_without_types(runs, steps, request, note, with_liveness), request.path, each=True)
     return {**report, "seed": request.seed, "runs": runs}
 
 
@@ -159,7 +163,7 @@ def _write_hint(request: Request, is_sampled: bool) -> str:
 
 def _checks_more(request: Request, omitted: int) -> bool:
     try:
-        trial = _report_search(replace(request, max_states=TRIAL_STATES, progress=None), "")
+        trial = report_search(replace(request, max_states=TRIAL_STATES, progress=None), "")
     except SpecError:
         return False
     return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
@@ -169,7 +173,7 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: P
     """The report of `typed`, which searches the translation, or else that of a search without types."""
     if not isinstance(request.path, ForeignPath):
         return typed()
-    report, note = choose_representation(replace(request, progress=progress), typed, _report_search, lambda same: same)
+    report, note = choose_representation(replace(request, progress=progress), typed, report_search, lambda same: same)
     if note is None:
         return report
     warnings = [warning for warning in report["warnings"] if warning["code"] != MISMATCH]
@@ -180,7 +184,7 @@ def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, st
     """Like `search_either_way`, for random walks. They cannot rule a mismatch out, so its warning stays."""
     if not isinstance(request.path, ForeignPath):
         return typed()
-    general = partial(_report_walks, runs, steps)
+    general = partial(report_walks, runs, steps)
     report, note = choose_representation(request, typed, general, lambda same: same, is_sampled=True)
     return report if note is None else {**report, "notes": [*report.get("notes", ()), note]}
 

@@ -21,6 +21,7 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, exh
 from pyspec.tla.config import Config
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.general.judging import Findings, Finished, Judge
+from pyspec.tla.general.levels import IMPURE
 from pyspec.tla.general.model import Claim, Model, State, describe_place, omit
 from pyspec.tla.general.presenting import Presenter
 from pyspec.tla.general.program import FAILURES
@@ -77,7 +78,9 @@ def check(
         if config.symmetry and options.symmetry and lively:
             notes = [*notes, "no reduction by symmetry: liveness is decided on the graph of all states"]
         viewed = model.view is not None
-        first = [claim for claim in claims if not (viewed and claim in lively)]
+        # The length of the queue is a fact about the search with the view, so such a formula is decided there.
+        reads_queue = "queue" in model.modules.words() and any(atom.level & IMPURE for atom in model.formulas.atoms)
+        first = [claim for claim in claims if reads_queue or not (viewed and claim in lively)]
         limited = replace(options, max_seconds=seconds_left(options.max_seconds))
         found = Search(model, first, replace(limited, whole=options.whole or first != claims), group, viewed).run()
         is_clean = found.complete and (options.keep_going or not found.violations)
@@ -87,7 +90,11 @@ def check(
         elif first != claims:
             found.complete = False
         evidence = exhaustive(limited=found.limited, viewed=viewed)
-        decided = () if options.only else tuple(_decide_postconditions(model, found, evidence))
+        decided = (
+            ()
+            if options.only
+            else (*_decide_postconditions(model, found, evidence), *_decide_goals(model, found, evidence))
+        )
         presenter = Presenter(model, found, files.files(), (*files.outdated_copies(), *notes))
         passing: tuple[Verdict, str] = ("holds", evidence) if found.complete else ("incomplete", "bounded")
         result = presenter.make_result(claims, passing if found.generated else ("incomplete", "bounded"))
@@ -105,10 +112,16 @@ def check(
         assumed = [
             f"the permutations in {name} map behaviours to behaviours, as TLC assumes" for name in result.symmetry
         ]
+        if viewed and reads_queue:
+            assumed.append("for liveness, states with the same view have the same behaviours, as TLC assumes")
         if lively and model.assumed:
             places = dict.fromkeys(describe_place(span) for _, span, _ in model.assumed)
             assumed.append(f"for liveness, the conjuncts of the specification at {', '.join(places)}")
-        unnamed = [SkippedClaim(name.text, NOT_NAMED, excused=True) for name in config.postconditions if options.only]
+        unnamed = [
+            SkippedClaim(name.text, NOT_NAMED, excused=True)
+            for name in (*config.postconditions, *config.possible)
+            if options.only
+        ]
         scope = replace(scope, assumed=(*scope.assumed, *assumed), skipped=(*scope.skipped, *unnamed))
         return presenter.instance, result, scope
 
@@ -144,17 +157,51 @@ def _decide_postconditions(model: Model, found: Findings, evidence: str) -> Iter
                 model.omissions.append(omit(name.text, refusal))
 
 
+def _decide_goals(model: Model, found: Findings, evidence: str) -> Iterator[PropertyResult]:
+    for name in model.goals:
+        if name.text in found.reached:
+            yield PropertyResult(name.text, "reachable", "holds", "witness", None, name.span)
+        elif found.complete:
+            yield PropertyResult(name.text, "reachable", "violated", evidence, None, name.span)
+        else:
+            yield PropertyResult(name.text, "reachable", "incomplete", "bounded", None, name.span)
+
+
+def has_liveness(files: ModelFiles) -> bool:
+    """Whether a property of the configuration is about infinite behaviours. Raises SpecError."""
+    config = files.read_config()
+    if not config.properties:
+        return False
+    with _compiled(files, config, "simulate") as model:
+        is_omitted = any(omission.of_property for omission in model.omissions)  # its kind is then unknown
+        return is_omitted or any(claim.kind == "temporal" for claim in model.claims)
+
+
 def simulate(
-    files: ModelFiles, config: Config, notes: Sequence[str], without: Sequence[str], runs: int, steps: int, seed: int
+    files: ModelFiles,
+    config: Config,
+    notes: Sequence[str],
+    without: Sequence[str],
+    runs: int,
+    steps: int,
+    seed: int,
+    with_liveness: bool = False,
 ) -> Checked:
     """Takes random walks, until the current time limit. Raises SpecError."""
     began = time.monotonic()
     with _compiled(files, config, "simulate") as model:
         claims = _select(model, None, without)
-        found = take_walks(model, claims, runs, steps, seed, seconds_left(None))
+        found = take_walks(model, claims, runs, steps, seed, seconds_left(None), with_liveness)
+        too_large = [SkippedClaim(claim.name, reason) for claim, reason in found.undecided.items()]
         instance, result = _present_runs(files, model, claims, found, notes, f"sampled: {runs} runs, seed {seed}")
         result = replace(result, seconds=time.monotonic() - began)
-        return instance, result, scope_of_walks(instance, result, runs, seed)
+        scope = scope_of_walks(instance, result, runs, seed)
+        if with_liveness:
+            lively = [prop.name for prop in result.properties if prop.kind == "temporal"]
+            checked = (*(replace(scope.checked[-1], claim=name) for name in lively), *scope.checked)
+            skipped = (*(omission for omission in scope.skipped if omission.claim not in lively), *too_large)
+            scope = replace(scope, checked=checked, skipped=skipped)
+        return instance, result, scope
 
 
 def generate(
@@ -179,7 +226,8 @@ def _present_runs(
     """The outline and the result of finite runs, which decide neither liveness nor postconditions."""
     found.undecided = {claim: "not tried: no run is infinite" for claim in claims if claim.kind == "temporal"}
     model.omissions += [
-        Omission(name.text, "it needs a complete search", name.span) for name in model.config.postconditions
+        Omission(name.text, "it needs a complete search", name.span)
+        for name in (*model.config.postconditions, *model.goals)
     ]
     presenter = Presenter(model, found, files.files(), (*files.outdated_copies(), *notes))
     return presenter.instance, presenter.make_result(claims, ("unknown", evidence))

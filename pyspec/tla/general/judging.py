@@ -10,7 +10,7 @@ from typing import NamedTuple
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
 from pyspec.tla.general.formulas import Compiled
-from pyspec.tla.general.levels import FIRST_VARIABLE, IMPURE
+from pyspec.tla.general.levels import ACTION, FIRST_VARIABLE, IMPURE
 from pyspec.tla.general.model import Claim, Model, State, omit
 from pyspec.tla.general.operations import Partial
 from pyspec.tla.general.program import FAILURES
@@ -53,6 +53,7 @@ class Findings:
     complete: bool = False
     stopped_by: str | None = None
     notes: list[str] = field(default_factory=list)
+    reached: set[str] = field(default_factory=set)  # of the goals after _POSSIBLE
 
 
 class Finished(Exception):
@@ -149,6 +150,13 @@ class Judge:
                     self.fail_in(claim, problem, predicate.span, moves)
         if violated and not self.keep_going:
             raise Finished
+
+    def note_goals(self, before: State | None, state: State) -> None:
+        """Records the goals that a state, or the step to it, satisfies."""
+        for name, goal in self.model.goals.items():
+            states = (before, state) if goal.level & ACTION else (state, None)
+            if name.text not in self.found.reached and states[0] is not None and goal.evaluate(*states):
+                self.found.reached.add(name.text)
 
     def close(self, claim: Claim) -> None:
         """Stops evaluating a claim."""

@@ -33,6 +33,7 @@ class Explored:
         self.initial: set[int] = set()
         self.expanded = 0
         self.edges: list[tuple[int, ...]] = []  # without stuttering
+        self.waiting: list[int] = []  # the length of the queue after each state was expanded
         self.at_limit: set[int] = set()
         self._sources: list[int | None] = []
 
@@ -46,6 +47,7 @@ class Explored:
     def record_steps(self, source: int, targets: Sequence[int | None]) -> None:
         """Records the successors of the next state to expand. None stands for one beyond the limits."""
         self.edges.append(tuple(target for target in dict.fromkeys(targets) if target is not None and target != source))
+        self.waiting.append(len(self.states) - source - 1)
         if None in targets:
             self.at_limit.add(source)
 
@@ -115,6 +117,8 @@ def _build_products(explored: Explored) -> Products:
         for source, ends in enumerate(targets):
             state = states[source]
             REGISTERS["level"] = explored.levels[source]
+            if explored.waiting:  # TLC evaluates the formula when it has expanded the state
+                REGISTERS["queue"] = explored.waiting[source]
             try:
                 if enabled and not enabled[source][0]:  # a step that is not enabled is not taken
                     rows.append(enabled[source])
@@ -124,6 +128,8 @@ def _build_products(explored: Explored) -> Products:
                     rows.append(_repeat(test(state, None), len(ends)))
             except FAILURES as problem:
                 raise _Undefined(problem, number, source) from None
+            finally:
+                REGISTERS.pop("queue", None)
         return rows
 
     return Products(graph, positions, cache(lambda number: int.from_bytes(b"".join(evaluate(number)))))

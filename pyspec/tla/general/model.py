@@ -23,6 +23,7 @@ from pyspec.tla.translate.replacements import ConfiguredLines
 from pyspec.tla.translate.result import ONLY_FOR_ERRORS, Omission
 from pyspec.tla.translate.scopes import Argument, Operator, Scope, Scopes, Variable, configured_words
 from pyspec.tla.translate.terms import Unsupported
+from pyspec.tla.validity.modules import require_unambiguous
 
 #: The values of the variables, in the order of their declarations.
 State = tuple[Value, ...]
@@ -63,6 +64,7 @@ class Model:
     def __init__(self, path: Path, config: Config, libraries: Sequence[Path], mode: str = "bfs") -> None:
         self.config = config
         self.modules = Modules(path, libraries)
+        self.slips = require_unambiguous(self.modules)
         self.scopes = Scopes(self.modules, config)
         for word in (*configured_words(config), *self.modules.words()):
             WORDS[word]  # gets its place in TLC's order
@@ -88,6 +90,7 @@ class Model:
         self.view = self._required("VIEW", config.view) if config.view else None
         self.alias = self.formulas.compile(self._named(config.alias), "value") if config.alias else None
         self.postconditions = [(name, self.formulas.compile(self._named(name))) for name in config.postconditions]
+        self.goals = {name: self._required("_POSSIBLE", name) for name in config.possible}
         self.symmetry = config.symmetry and self.formulas.evaluate_constant(self._named(config.symmetry))
         omissions, unapplied = lines.account()
         self.omissions += omissions
@@ -102,7 +105,7 @@ class Model:
 
     def _require_level(self, keyword: str, name: Name) -> Argument:
         term = self._named(name)
-        refused = TEMPORAL if keyword in ("NEXT", "ACTION_CONSTRAINT") else TEMPORAL | ACTION
+        refused = TEMPORAL if keyword in ("NEXT", "ACTION_CONSTRAINT", "_POSSIBLE") else TEMPORAL | ACTION
         if level := self.formulas.level(term) & refused:
             what = "a temporal formula" if level & TEMPORAL else "an action"
             raise error("E0027", f"{keyword} {name.text} must not be {what}", name.span)
@@ -295,7 +298,7 @@ class Model:
 
     def _list_unused_settings(self) -> None:
         config = self.config
-        for name in (*config.possible, *filter(None, [config.periodic])):
+        if name := config.periodic:
             self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
         if reward := config.reward:
             self.unapplied.append(Omission(f"_RL_REWARD {reward.text}", "it only guides TLC's walks", reward.span))

@@ -19,7 +19,9 @@ from pyspec.tla.general.lazy import (
 )
 from pyspec.tla.general.values import (
     FALSE,
+    MOST_PRINTED,
     ORDERED,
+    PRINTED,
     REGISTERS,
     SEQUENCES,
     STRINGS,
@@ -312,6 +314,15 @@ def is_prefix(first: Value, second: Value) -> bool:
 def to_string(value: Value) -> Value:
     """ToString."""
     return STRINGS[text(to_printed(value))]
+
+
+def print_value(compute: Callable[[], Value]) -> None:
+    """Print and PrintT. The texts are kept for the report."""
+    value = compute()
+    if len(PRINTED) < MOST_PRINTED:
+        PRINTED.append(text(to_printed(value.settle() if isinstance(value, Lazy) else value)))
+    elif len(PRINTED) == MOST_PRINTED:
+        PRINTED.append("(further values are not printed)")
 
 
 def to_json(value: Value) -> Value:

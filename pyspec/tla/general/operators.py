@@ -61,6 +61,10 @@ _TEMPLATES = {
     "SubSeq": ("subsequence({}, {}, {})", "vvv", "v"),
     "ToString": ("to_string({})", "v", "v"),
     **dict.fromkeys(("ToJson", "ToJsonArray", "ToJsonObject"), ("to_json({})", "v", "v")),
+    "JsonDeserialize": ("read_json({})", "v", "v"),
+    "ndJsonDeserialize": ("read_json_lines({})", "v", "v"),
+    "IOEnv": ("read_environment()", "", "v"),
+    "atoi": ("parse_integer({})", "v", "v"),
     "TLCSet": ("set_register({}, {})", "vv", "t"),
     "Values_": ("values_of({})", "v", "v"),
     "IsPrefix_": ("is_prefix({}, {})", "vv", "t"),
@@ -162,7 +166,7 @@ def _select(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code
 def _is_defined(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     with c.program.routine() as routine:
         routine.lines = [f"return {_emit(c, use.arguments[0], place.inside(), 'lazy')}"]
-    return Code(f"is_defined({routine.closure()})", "test")
+    return Code(f"is_defined(partial(print_value, {routine.closure()}))", "test")
 
 
 def _prime(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:

@@ -27,7 +27,7 @@ from pyspec.tla.general.judging import Findings, Run
 from pyspec.tla.general.levels import FIRST_VARIABLE
 from pyspec.tla.general.model import Claim, Model, describe_place
 from pyspec.tla.general.program import FAILURES
-from pyspec.tla.general.values import REGISTERS, Function, String, Value, to_printed
+from pyspec.tla.general.values import PRINTED, REGISTERS, Function, String, Value, to_printed
 from pyspec.tla.notation import Notation
 from pyspec.tla.translate.result import Origin, Translation
 
@@ -43,6 +43,7 @@ class Outline(Notation):
     def __init__(self, translation: Translation, files: tuple[str, ...], notes: tuple[str, ...]) -> None:
         super().__init__(translation, files, notes)
         self.shown: dict[object, printed.TlaValue] = {}
+        self.printed = list(PRINTED)
         self.reasons: dict[str, list[str]] = {}
         self.aliases: dict[tuple[Step, ...], list[dict[str, printed.TlaValue]]] = {}
 
@@ -86,7 +87,9 @@ class Presenter:
         names = {label: Origin(claim.name, claim.span) for claim, label in self.labels.items()}
         omissions = tuple(dict.fromkeys((*model.omissions, *found.omitted.values())))
         unapplied = tuple(dict.fromkeys(model.unapplied))
-        translation = Translation("", {}, names, {}, (), omissions, unapplied=unapplied, stale=model.modules.stale)
+        translation = Translation(
+            "", {}, names, {}, (), omissions, unapplied=unapplied, stale=model.modules.stale, slips=model.slips
+        )
         self.origin = Outline(translation, files, (*notes, *found.notes))
         self.origin.variables = tuple(unit.name for unit in model.variables)
         self.actions = dict(model.actions)

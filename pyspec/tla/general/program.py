@@ -19,7 +19,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import NOWHERE, Span
-from pyspec.tla.general import lazy, operations, values
+from pyspec.tla.general import inputs, lazy, operations, values
 from pyspec.tla.general.values import Beyond, Undefined, describe
 
 #: What generated code raises. Python's own errors stand for the checks that it leaves to Python.
@@ -67,7 +67,7 @@ class Program:
     """The functions and constants of one model."""
 
     def __init__(self) -> None:
-        self.space: dict[str, Any] = {**vars(values), **vars(lazy), **vars(operations)}
+        self.space: dict[str, Any] = {**vars(values), **vars(lazy), **vars(inputs), **vars(operations)}
         self.space |= {"partial": functools.partial, "NO_STATE": {}}
         self.definitions: dict[str, tuple[str, Span]] = {}  # the operator that a function stands for
         self._numbers = itertools.count()

@@ -29,7 +29,7 @@ MEMORY_SHARE = 0.5  # of the machine, if no budget is given
 
 
 class Search:
-    """One search. With liveness among the claims, it must get neither permutations nor a view."""
+    """One search. Permutations or a view make its verdicts on liveness unsound."""
 
     def __init__(
         self, model: Model, claims: Sequence[Claim], options: SearchOptions, group: list[Permutation], viewed: bool
@@ -89,6 +89,7 @@ class Search:
         before = None if source is None else graph.states[source]
         number = None
         if not self._is_limited or self.judge.is_within_limits(before, state, level):
+            self.judge.note_goals(before, state)
             key = self._key(state) if self._key else state
             number = self._numbers.get(key)
             if number is not None:
@@ -121,8 +122,8 @@ class Search:
         graph, judge, found = self.graph, self.judge, self.found
         state, level = graph.states[source], graph.levels[source]
         REGISTERS["level"] = level
-        # A known state needs no visit, unless a constraint may refuse the step or its key must be computed.
-        known = {} if self._key or self.model.step_limits else self._numbers
+        # A known state needs no visit, unless a constraint or a goal looks at the step, or its key must be computed.
+        known = {} if self._key or self.model.step_limits or self.model.goals else self._numbers
         has_step_claims = judge.has_tests("step")
         targets: list[int | None] = []
         action = None

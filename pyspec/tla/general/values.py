@@ -165,6 +165,9 @@ RANKS: Memo[Value, Any] = Memo(_rank)
 ORDERED: Memo[Value, tuple[Value, ...]] = Memo(_order)
 #: What TLCGet reads: numbered registers, and facts about the search by name.
 REGISTERS: dict[object, Value] = {}
+#: The texts that Print and PrintT were given.
+PRINTED: list[str] = []
+MOST_PRINTED = 100_000
 _ONE_AT_A_TIME = threading.RLock()
 
 
@@ -179,7 +182,7 @@ def session() -> Iterator[None]:
         try:
             yield
         finally:
-            for table in (WORDS, STRINGS, MODEL_VALUES, DOMAINS, SEQUENCES, RANKS, ORDERED, REGISTERS):
+            for table in (WORDS, STRINGS, MODEL_VALUES, DOMAINS, SEQUENCES, RANKS, ORDERED, REGISTERS, PRINTED):
                 table.clear()
             sys.setrecursionlimit(frames)
             if collecting:

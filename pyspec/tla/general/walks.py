@@ -8,13 +8,20 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
+from pyspec.tla.general.liveness import Explored, decide_liveness
 from pyspec.tla.general.model import DEADLOCK, Claim, Model, State
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.values import REGISTERS, forget_orders
 
 
 def take_walks(
-    model: Model, claims: Sequence[Claim], runs: int, steps: int, seed: int, max_seconds: float | None
+    model: Model,
+    claims: Sequence[Claim],
+    runs: int,
+    steps: int,
+    seed: int,
+    max_seconds: float | None,
+    with_liveness: bool = False,
 ) -> Findings:
     """Takes `runs` walks of at most so many `steps`. Raises SpecError at a limit of ours."""
     judge = Judge(model, claims, keep_going=False)
@@ -28,12 +35,36 @@ def take_walks(
                 if max_seconds is not None and time.monotonic() - began > max_seconds:
                     judge.found.stopped_by = "time"
                     break
-                _walk(judge, [Move(None, (), chance.choice(initial))], steps, chance, seen)
+                moves = [Move(None, (), chance.choice(initial))]
+                _walk(judge, moves, steps, chance, seen)
+                if with_liveness:
+                    _seek_fair_cycle(judge, [move.state for move in moves])
                 forget_orders()
     except KeyboardInterrupt:
         judge.found.stopped_by = "interrupt"
     judge.found.distinct = len(seen)
     return judge.found
+
+
+def _seek_fair_cycle(judge: Judge, states: Sequence[State]) -> None:
+    """Looks for a violation of liveness in the graph of one walk, as TLC does. Raises Finished."""
+    with suppress(*FAILURES):  # the walk has not evaluated the constraints in its last state, and need not
+        before = states[-2] if len(states) > 1 else None
+        states = states if judge.is_within_limits(before, states[-1], len(states)) else states[:-1]
+    graph = Explored(judge)
+    numbers: dict[State, int] = {}
+    source = None
+    for level, state in enumerate(states, 1):
+        if state not in numbers:
+            numbers[state] = graph.add(source, state, level)
+            graph.edges.append(())
+        if source is not None and numbers[state] not in (source, *graph.edges[source]):
+            graph.edges[source] += (numbers[state],)
+        source = numbers[state]
+    graph.initial.add(0)
+    graph.expanded = len(numbers)
+    if numbers:
+        decide_liveness(graph, is_whole=False)
 
 
 def _walk(judge: Judge, moves: list[Move], steps: int, chance: random.Random, seen: set[State]) -> None:

@@ -169,7 +169,9 @@ class ConfiguredLines:
     def _explain_failure(self, line: Line) -> str | None:
         """Why the model is not the one that the line asks for. TLC accepts all these lines without a word."""
         if problem := self._describe_unknown(line):
-            return None if _declares_model_value(line) else "; ".join(filter(None, problem))
+            # Without a similar name it is a leftover, and no slip that leaves something else unreplaced.
+            is_leftover = problem[1] is None and not line.module and self.scopes.root.find(line.name.text) is None
+            return None if _declares_model_value(line) or is_leftover else "; ".join(filter(None, problem))
         if winner := self._find_winner(line):
             return f"`{_line_text(winner)}` in line {winner.name.span.line} is used instead"
         if home := self._find_missed_module(line):

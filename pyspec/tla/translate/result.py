@@ -10,6 +10,8 @@ from pyspec.base.source import Span
 
 #: Why a POSTCONDITION is an omission, until the result of a search decides it.
 UNDECIDED = "it needs a complete search, and of TLC's statistics it may use only `distinct` and `diameter`"
+#: The omissions of what a module prints.
+PRINTING = ("what Print prints", "what PrintT prints")
 #: Why what a module prints is listed as skipped.
 ONLY_FOR_ERRORS = "it is only checked for errors, as far as pyspec can evaluate it"
 
@@ -179,3 +181,4 @@ class Translation:
     stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
     nested: tuple[str, ...] = ()  # the variables with a type that contains itself, and is cut off at some depth
     doubts: Mapping[Span, str] = field(default_factory=dict)  # like `mismatches`, but too vague for a warning
+    slips: Mapping[Span, str] = field(default_factory=dict)  # what SANY rejects, although its meaning is clear

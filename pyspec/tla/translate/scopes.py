@@ -198,7 +198,12 @@ class Scopes:
                 names = {name: meaning for name, meaning in names.items() if name not in exported}
             # Older versions of the community modules have fewer definitions, so the user's own may have these names.
             if not isinstance(unit, Definition):
-                names = {name: one for name, one in names.items() if name not in exported or _is_own(one)}
+                # Of two definitions that a module extends, SANY keeps the first.
+                is_new = {
+                    name: name not in exported or (_is_own(names[name]) and not _is_own(exported[name]))
+                    for name in names
+                }
+                names = {name: meaning for name, meaning in names.items() if is_new[name]}
             scope.names |= names
             exported |= {} if unit.local else names
         self.loading.pop()

@@ -5,16 +5,15 @@ The steps: resolve names into terms; read the behaviour off them; infer types; c
 
 from __future__ import annotations
 
-import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from pyspec.base.origin import Coverage
 from pyspec.base.source import Span
 from pyspec.tla.config import Config, ModelValue
+from pyspec.tla.syntax.depth import deep_recursion
 from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.translate import function_rules, logic_rules, set_rules
 from pyspec.tla.translate.arithmetic import find_risky_arithmetic
@@ -36,22 +35,9 @@ from pyspec.tla.translate.specification import Specification
 from pyspec.tla.translate.terms import Parameter, Term, Unsupported, meaning, walk
 from pyspec.tla.translate.values import Order, Value, is_atom
 from pyspec.tla.translate.writer import Writer
+from pyspec.tla.validity.modules import require_unambiguous
 
 _RULES = logic_rules.RULES | set_rules.RULES | function_rules.RULES
-_MOST_FRAMES = 20_000
-
-
-@contextmanager
-def _deep_recursion(span: Span) -> Iterator[None]:
-    """Terms nest as deeply as definitions call each other, which takes more frames than Python allows by default."""
-    before = sys.getrecursionlimit()
-    sys.setrecursionlimit(_MOST_FRAMES)
-    try:
-        yield
-    except RecursionError:
-        raise Unsupported("its expressions are nested too deeply", span) from None
-    finally:
-        sys.setrecursionlimit(before)
 
 
 class Translator:
@@ -63,8 +49,9 @@ class Translator:
     def __init__(self, path: Path, config: Config, libraries: Sequence[Path] = (), for_proofs: bool = False) -> None:
         self.coverage: Coverage | None = None
         self.span = Span(str(path), 1, 1, 1, 2)
-        with _deep_recursion(self.span):
+        with deep_recursion(self.span):
             modules = Modules(path, libraries)
+            self.slips = require_unambiguous(modules)
             self.behaviour = _behaviour(modules, config, {})
             skipped = list(find_skipped_operands(self.behaviour))
             if for_proofs:
@@ -108,7 +95,7 @@ class Translator:
 
     def write(self, bounds: Bounds) -> Translation:
         """The specification with these ranges and capacities."""
-        with _deep_recursion(self.span):
+        with deep_recursion(self.span):
             text, lines = self.document.render(bounds)
             doubts = self.doubts | ({} if self.coverage else find_risky_arithmetic(self.behaviour, self.forms, bounds))
         names = {one.name: Origin(one.original, one.span) for one in self.document.declarations if one.original}
@@ -121,7 +108,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, doubts=doubts, nested=self.nested)
+        return replace(written, stale=self.stale, slips=self.slips, doubts=doubts, nested=self.nested)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

@@ -121,10 +121,10 @@ def test_the_guess_is_the_same_each_time(command: Command) -> None:
 @pytest.mark.solver
 @pytest.mark.parametrize("verb", ["check --engine python", "simulate --runs 2", "import", "prove", "diagram --map"])
 def test_what_is_not_translated_is_named_and_fails_the_command(command: Command, verb: str) -> None:
-    write("Partly", PARTLY, PLAIN + "INVARIANTS Small Real")
+    write("Partly", PARTLY, PLAIN + "INVARIANTS Small Fraction")
     found = command(f"{verb} Partly.tla" + " -f mermaid" * verb.startswith("diagram"))
     assert found.code != 0
-    assert "Real is not translated" in found.out and "Partly.tla:7:" in found.out
+    assert "Fraction is not translated" in found.out and "Partly.tla:7:" in found.out
 
 
 def test_a_property_that_is_checked_in_parts_is_selected_whole(command: Command) -> None:

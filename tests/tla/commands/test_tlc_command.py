@@ -162,9 +162,9 @@ def test_a_fair_cycle_ends_the_search_of_an_endless_model(monkeypatch, options):
 
 
 def test_what_was_not_checked_is_no_success():
-    write_model("SPECIFICATION Spec CONSTANT N = 2 Misspelt = 3")
+    write_model("SPECIFICATION Spec CONSTANT N = 2 Nexxt = 3")
     result = run.tlc(["M"])
-    assert result.exit_code == 255 and "Misspelt" in result.text and "No error has been found" not in result.text
+    assert result.exit_code == 255 and "Nexxt" in result.text and "No error has been found" not in result.text
 
 
 def test_an_option_is_ignored_with_a_note_or_refused_by_name(command):

@@ -2,36 +2,34 @@
 
 from __future__ import annotations
 
-import itertools
 import random
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 
 import pyspec
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.run.reports import exits
-from pyspec.run.reports.outcomes import NOT_TRANSLATED, Outcome, RunResult, of_search, of_simulation
+from pyspec.run.reports.outcomes import NOT_TRANSLATED, Outcome, of_search, of_simulation
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import of_spec_error
 from pyspec.run.reports.schema import Report
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import runner, tla
+from pyspec.run.search import tla
 from pyspec.run.verbs.arguments import UsageError
 from pyspec.run.verbs.results import Result, Search
-from pyspec.run.verbs.simulate import walk_model
+from pyspec.run.verbs.tlc import searches
 from pyspec.run.verbs.tlc.arguments import TlcOptions, parse_arguments
 from pyspec.run.verbs.tlc.findings import TlcFindings, describe_diagnostic, describe_place, report_refusal
 from pyspec.run.verbs.tlc.messages import TlcExit, TlcMessage, TlcPrinter, read_clock
+from pyspec.run.verbs.tlc.searches import DEADLOCK as DEADLOCK
+from pyspec.run.verbs.tlc.searches import FIRST_ROUND as FIRST_ROUND
+from pyspec.run.verbs.tlc.searches import LARGEST_ROUND as LARGEST_ROUND
+from pyspec.run.verbs.tlc.searches import SEEDS as SEEDS
 
-DEADLOCK = "deadlock_free"
-FIRST_ROUND = 100  # the runs in the first round of a simulation without `num=`
-LARGEST_ROUND = 1_000_000
-SEEDS = 1 << 63
 PROGRESS_SECONDS = 60
 
 
@@ -64,7 +62,7 @@ def tlc(arguments: Sequence[str], *, on_line: OnLine | None = None) -> TlcRun:
         _finish(printer, options, began)
         return _translate(TlcRun.conclude(of_search(refusal), VerdictScope(), out.text, refusal, error=wrong), code)
     _finish(printer, options, began)
-    checks = of_simulation(report) if options.simulates else of_search(report)
+    checks = _list_checks(options, report)
     scope = VerdictScope.from_json(report)
     return _translate(TlcRun.conclude(checks, scope, out.text, report, search=Search.of(report)), code)
 
@@ -76,17 +74,24 @@ def _translate(run: TlcRun, code: TlcExit) -> TlcRun:
 
 
 def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report, TlcExit]:
+    from pyspec.tla.validity.modules import require_valid
+
     path = tla.model(options.module, options.config, options.libraries)
+    require_valid(path)
     progress = _Progress(printer)
     report = _simulate(printer, options, path) if options.simulates else _check(printer, options, path, progress)
+    _tell_output_and_notes(printer, report)
+    if _has_stopped_as_asked(options, report):
+        report = _excuse_unvisited(report)
+        printer.say(TlcMessage.GENERAL, f"Stopped after {options.stop_after} s, as asked. The search is incomplete.")
     for warning in report["warnings"]:
         if not options.hides_warnings and warning["code"] != NOT_TRANSLATED:  # that one is reported as a gap
             printer.warn(describe_diagnostic(warning))
     findings = TlcFindings(printer, report, options.shows_only_changes)
     code = findings.report_problems(each=options.keep_going)
     if code is None:
-        code = findings.report_gaps(of_simulation(report) if options.simulates else of_search(report))
-    if code == TlcExit.SUCCESS and not options.simulates:
+        code = findings.report_gaps(_list_checks(options, report))
+    if code == TlcExit.SUCCESS and not options.simulates and not report["stopped_by"]:
         printer.say(TlcMessage.SUCCESS, "Model checking completed. No error has been found.")
     scope = Transcript()
     write_scope(scope, VerdictScope.from_json(report))
@@ -97,18 +102,40 @@ def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report
     return report, code
 
 
+def _tell_output_and_notes(printer: TlcPrinter, report: Report) -> None:
+    for line in report.get("printed", ()):
+        printer.say(TlcMessage.GENERAL, line)
+    for note in report.get("notes", ()):
+        differing = ". So the counts differ from TLC's" if "by symmetry" in note else ""
+        printer.say(TlcMessage.GENERAL, f"Note: {note}{differing}.")
+
+
+def _has_stopped_as_asked(options: TlcOptions, report: Report) -> bool:
+    """A search that had no time to begin has checked nothing, and does not count."""
+    return options.stop_after is not None and report["stopped_by"] == "time" and report["generated"] > 0
+
+
+def _excuse_unvisited(report: Report) -> Report:
+    from pyspec.check.claims import BUDGETS
+
+    goals = {prop["name"] for prop in report["properties"] if prop["kind"] == "reachable"}
+    skipped = list(report["skipped"])
+    for at, omission in enumerate(skipped):
+        if omission["reason"] == BUDGETS["time"] and omission["claim"] not in goals:
+            skipped[at] = {**omission, "reason": "stopAfter ended the search", "excused": True}
+    return {**report, "skipped": skipped}
+
+
+def _list_checks(options: TlcOptions, report: Report) -> list[Outcome]:
+    if _has_stopped_as_asked(options, report):  # it is then a sample, as a simulation is
+        return of_simulation({**report, "stopped_by": None})
+    return of_simulation(report) if options.simulates else of_search(report)
+
+
 def _check(printer: TlcPrinter, options: TlcOptions, path: str, progress: _Progress) -> Report:
     printer.say(TlcMessage.MODE_SEARCH, f"Running breadth-first search Model-Checking with {_count_workers(options)}.")
     printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
-    without = (DEADLOCK,) if options.allows_deadlock else ()
-    request = runner.Request(
-        tla.fitted(path, "tight"), without=without, threads=options.workers, keep_going=options.keep_going
-    )
-    report = runner.run(request, progress)
-    for omission in report["skipped"]:
-        if omission["claim"] in without:
-            omission["reason"] = "-deadlock"
-    return report
+    return searches.search_states(options, path, progress)
 
 
 def _simulate(printer: TlcPrinter, options: TlcOptions, path: str) -> Report:
@@ -117,18 +144,7 @@ def _simulate(printer: TlcPrinter, options: TlcOptions, path: str) -> Report:
         TlcMessage.MODE_SIMULATION, f"Running Random Simulation with seed {seed} with {_count_workers(options)}."
     )
     printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
-    without = (DEADLOCK,) if options.allows_deadlock else ()
-    walk = partial(walk_model, path, without=without, steps=options.depth, threads=options.workers)
-    if options.runs is not None:
-        return walk(runs=options.runs * options.workers, seed=seed % SEEDS)
-    # Random walks go on until every property is violated, and TLC's end at the first: so take them in rounds.
-    generated = 0
-    for number in itertools.count():
-        report = walk(runs=min(FIRST_ROUND << number, LARGEST_ROUND), seed=(seed + number) % SEEDS)
-        generated += report["generated"]
-        if not RunResult(tuple(of_simulation(report))).ok:
-            break
-    return {**report, "generated": generated}
+    return searches.simulate_behaviours(options, path, seed)
 
 
 def _count_workers(options: TlcOptions) -> str:

@@ -24,10 +24,18 @@ IGNORED = {
     **dict.fromkeys(("-cleanup", "-gzip", "-terse"), 0),
 }
 #: The options that ask for what pyspec does anyway. TLC reads most of them in any case of letters.
-DEFAULTS = ("-modelcheck", "-nogeneratespecte", "-note", "-nogeneratespectebin", "-notebin")
+DEFAULTS = (
+    "-modelcheck",
+    "-nogeneratespecte",
+    "-note",
+    "-nogeneratespectebin",
+    "-notebin",
+    "-dtlc2.tool.impl.tool.cdot=true",
+)
 DOT_OPTIONS = ("actionlabels", "colorize")
 TRACE_FORMATS = ("json", "tla")
 _LIBRARY = "-DTLA-Library="
+_STOP_AFTER = "-Dtlc2.TLC.stopAfter="
 _TUNING_JAVA = ("-X", "-Dtlc2.tool.fp.", "-Dtlc2.tool.ModelChecker.BAQueue", "-Dtlc2.TLC.ide")
 
 
@@ -53,6 +61,7 @@ class TlcOptions:
     dot: tuple[str, ...] | None = None  # the options of `-dump dot`
     trace_files: list[tuple[str, str]] = field(default_factory=list)  # format and path
     ignored: list[str] = field(default_factory=list)
+    stop_after: int | None = None  # seconds
 
 
 def parse_arguments(arguments: Sequence[str]) -> TlcOptions:
@@ -81,6 +90,8 @@ def _read_option(name: str, rest: deque[str], options: TlcOptions) -> None:
         options.ignored.append(" ".join([name, *(_take(name, rest) for _ in range(IGNORED.get(name, 0)))]))
     elif name.startswith(_LIBRARY):
         options.libraries += filter(os.path.isdir, name.removeprefix(_LIBRARY).split(os.pathsep))
+    elif name.startswith(_STOP_AFTER):
+        options.stop_after = max(_read_number(_STOP_AFTER, name.removeprefix(_STOP_AFTER), least=-1), 0) or None
     elif name == "-config":
         options.config = _take(name, rest)
     elif name == "-workers":
@@ -93,7 +104,7 @@ def _read_option(name: str, rest: deque[str], options: TlcOptions) -> None:
     elif name == "-coverage":
         _read_number(name, _take(name, rest), least=0)  # the minutes between two reports; there is one, at the end
         options.has_coverage = True
-    elif name == "-simulate":
+    elif name in ("-simulate", "-generate"):
         _read_simulation(rest, options)
     elif name == "-dump":
         _read_dump(rest, options)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from pyspec.model.traces.trace import StepFields
@@ -17,7 +18,7 @@ ASSERTION = "E0611"
 #: The errors that stop a run before its search. Any other is a limit of pyspec, or of the machine.
 _REFUSALS = {
     "E0711": (TlcMessage.ASSUMPTION_FALSE, TlcExit.ASSUMPTION),
-    **dict.fromkeys(("E0001", "E0022", "E0025", "E0026"), (TlcMessage.PARSING_FAILED, TlcExit.MODULE)),
+    **dict.fromkeys(("E0001", "E0022", "E0025", "E0026", "E0032"), (TlcMessage.PARSING_FAILED, TlcExit.MODULE)),
     **dict.fromkeys(("E0020", "E0021", "E0027"), (TlcMessage.CONFIGURATION, TlcExit.CONFIGURATION)),
 }
 
@@ -70,7 +71,7 @@ class TlcFindings:
     def report_problems(self, *, each: bool) -> TlcExit | None:
         """Prints the first violation or error, or `each` of them. Returns the exit code of the first; None if none."""
         # TLC stops at the first that it meets: states are checked when they are generated, and liveness comes last.
-        violated = sorted(violated_runs(self.report), key=_order_of_discovery)
+        violated = sorted(violated_runs(self.report), key=partial(_order_of_discovery, self.report))
         codes = [self._report_violation(prop) for prop in (violated if each else violated[:1])]
         if self.report["errors"] and (each or not codes):
             codes.append(self._report_error(self.report["errors"][0], self.report["error_trace"]))
@@ -78,11 +79,16 @@ class TlcFindings:
             if prop["kind"] == "postcondition" and prop["verdict"] == "violated":
                 self.printer.fail(TlcMessage.POSTCONDITION_FALSE, f"Postcondition {prop['name']} is false.")
                 codes.append(TlcExit.ASSUMPTION)
+            elif prop["kind"] == "reachable" and prop["verdict"] == "violated":
+                self.printer.fail(
+                    TlcMessage.POSTCONDITION_FALSE, f"The _POSSIBLE predicate {prop['name']} is never true."
+                )
+                codes.append(TlcExit.ASSUMPTION)
         return codes[0] if codes else None
 
     def find_first_trace(self) -> TraceReport | None:
         """The behaviour that `report_problems` prints first."""
-        first = min(violated_runs(self.report), key=_order_of_discovery, default=None)
+        first = min(violated_runs(self.report), key=partial(_order_of_discovery, self.report), default=None)
         return self.report["error_trace"] if first is None else first["trace"]
 
     def report_gaps(self, checks: Iterable[Outcome]) -> TlcExit:
@@ -166,7 +172,10 @@ def find_action(report: Report, label: str) -> PlaceFields | None:
     return next((action for action in report["actions"] if action["name"] == label.partition("(")[0]), None)
 
 
-def _order_of_discovery(prop: PropertyReport) -> tuple[bool, int]:
+def _order_of_discovery(report: Report, prop: PropertyReport) -> tuple[bool, int, list[int]]:
     trace = prop["trace"]
     assert trace is not None
-    return trace["loop_start"] is not None, 2 * trace["length"] + (prop["kind"] == "deadlock_free")
+    # Within a level, TLC takes the actions in the order of the next-state relation.
+    order = {action["name"]: number for number, action in enumerate(report["actions"])}
+    actions = [order.get(step["label"].partition("(")[0], 0) for step in trace["steps"]]
+    return trace["loop_start"] is not None, 2 * trace["length"] + (prop["kind"] == "deadlock_free"), actions

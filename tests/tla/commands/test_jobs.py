@@ -1,0 +1,142 @@
+"""What jobs expect of TLC: invalid modules, input, output, goals and liveness in a simulation."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from tests.tla.tlc import needs_tlc
+
+LIFT = """---- MODULE Lift ----
+EXTENDS Integers, TLC{modules}
+VARIABLE floor
+Init == floor = 0
+Up == floor < 2 /\\ floor' = floor + 1
+Down == floor > 0 /\\ floor' = floor - 1
+Next == Up \\/ Down
+Spec == Init /\\ [][Next]_floor /\\ WF_floor(Next)
+{text}
+====
+"""
+OTHERS = {
+    "Shaft": "CONSTANT Top\nVARIABLE at\nLOCAL Hidden == 1\nAtTop == at = Top",
+    "Strict": "Allowed == {0}",
+    "Lax": "Allowed == {0, 1, 2}",
+}
+AMBIGUOUS = [
+    "Up == TRUE",
+    "A == \\A floor \\in {1} : floor = 1",
+    "A(x) == {x \\in {1} : TRUE}",
+    "A == LET Init == 1 IN Init",
+    "Nat == {}",
+    "A == Up /\\ Down \\/ Up",
+    "A == floor + 1 % 2",
+    "A == []floor = 1",
+    "A == [a |-> 1, a |-> 2]",
+    "S == INSTANCE Shaft WITH Top <- 2, at <- floor, Tip <- 3",
+]
+INVALID = [
+    "A == flor",
+    "A == B  B == 1",
+    "A(n) == A(n)",
+    "RECURSIVE A(_)",
+    "A == Len(<<>>)",
+    "A == Up(1)",
+    "A(F(_)) == F(1)  B == A(Up)",
+    "A == \\E x \\in {1}, y \\in {x} : TRUE",
+    "A == \\A x : y",
+    "A == @",
+    "THEOREM Spec => []Gone",
+    "A == Up'",
+    "A(x) == x' = 1  B == A(floor')",
+    "A == []Next",
+    "A == Next /\\ <>Init",
+    "ASSUME floor = 0",
+    "S == INSTANCE Shaft WITH at <- floor",
+    "S == INSTANCE Shaft WITH Top <- floor, at <- floor",
+    "S == INSTANCE Shaft WITH Top <- 2, at <- floor  A == S!Hidden",
+]
+SIMULATE = ["-simulate", "num=10", "-depth", "20", "-seed", "1"]
+LOG = 'Log == ndJsonDeserialize(IOEnv.LIFT_LOG)  P == floor <= Log[2].top[1] + atoi("0")'
+#: Definitions, further modules, lines of the configuration, options, and the exit code.
+CASES = [
+    *((text, "", "", [], 150) for text in (*AMBIGUOUS, *INVALID)),
+    ("A(x) == ENABLED x  B == A(Up)'  C == \\E later \\in {1} : TRUE  later == 1 + 2 - 3", "", "", [], 0),
+    ("P == floor \\in Allowed", ", Strict, Lax", "INVARIANT P", [], 12),
+    ("P == []<>(floor = 2)", "", "PROPERTY P", SIMULATE, 13),
+    ("P == []<>(floor = 1)", "", "PROPERTY P", SIMULATE, 0),
+    ("P == floor = 2", "", "_POSSIBLE P Down", [], 0),
+    ("P == floor = 3", "", "_POSSIBLE P", [], 10),
+    ("", "", "CONSTANT Removed = 3", ["-generate", "num=2"], 0),
+    (LOG, ", Json, IOUtils", "INVARIANT P", [], 12),
+]
+
+
+@pytest.fixture
+def write(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("LIFT_LOG", "log.ndjson")
+    Path("log.ndjson").write_text('{"ok": true}\r\n\r\n{"top": [1.9]}\r\n')
+    for name, text in OTHERS.items():
+        Path(f"{name}.tla").write_text(f"---- MODULE {name} ----\n{text}\n====\n")
+
+    def write(text, modules="", config=""):
+        Path("Lift.tla").write_text(LIFT.format(modules=modules, text=text))
+        Path("Lift.cfg").write_text(f"SPECIFICATION Spec\n{config}\n")
+
+    return write
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize(("text", "modules", "config", "options", "code"), CASES)
+def test_the_exit_code(write, text, modules, config, options, code):
+    write(text, modules, config)
+    result = run.tlc([*options, "Lift"])
+    assert result.exit_code == code, result.text
+    assert code != 150 or "Lift.tla:9:" in result.text
+
+
+@needs_tlc
+@pytest.mark.slow
+@pytest.mark.processes
+@pytest.mark.parametrize(("text", "modules", "config", "options", "code"), CASES)
+def test_tlc_has_that_exit_code(write, text, modules, config, options, code):
+    write(text, modules, config)
+    Path(".tlaplus").mkdir()
+    Path(".tlaplus/esc.txt").write_text("NO_STATISTICS\n")
+    java = ["java", "-XX:TieredStopAtLevel=1", f"-Duser.home={Path.cwd()}", "-cp", os.environ["TLA2TOOLS"], "tlc2.TLC"]
+    assert subprocess.run([*java, *options, "Lift"], check=False).returncode == code
+
+
+@pytest.mark.parametrize(("text", "code", "said"), [(AMBIGUOUS[0], 2, "E0032"), (INVALID[0], 0, "W0725")])
+def test_check_refuses_only_what_is_ambiguous(write, text, code, said):
+    write(text)
+    result = run.check("Lift.tla", engine="python")
+    assert result.exit_code == code and said in result.text
+
+
+def test_changed_input_is_read_again(write):
+    write(LOG, ", Json, IOUtils", "INVARIANT P")
+    for top, code in (("2", 0), ("1", 1), ("null", 1)):
+        Path("log.ndjson").write_text(f'1\n{{"top": [{top}]}}\n')
+        result = run.check("Lift.tla", engine="python")
+        assert result.exit_code == code
+    assert "log.ndjson:2 has no TLA+ value" in result.text
+
+
+@pytest.mark.compiler
+def test_printed_values_and_the_first_violation(write):
+    write('P == floor = 1 => PrintT(<<"at", floor>>)', config="INVARIANT P")
+    assert run.tlc(["Lift"]).text.splitlines().count('<<"at", 1>>') == 1
+    write("Start == floor = 1  Low == floor # 0  High == floor # 2", config="CONSTANT Init <- Start INVARIANT Low High")
+    assert "Invariant High is violated" in run.tlc(["Lift"]).text
+
+
+@pytest.mark.compiler
+@pytest.mark.slow
+def test_an_endless_simulation_stops_as_asked(write):
+    write("P == floor < 3", config="INVARIANT P")
+    result = run.tlc(["-Dtlc2.TLC.stopAfter=5", "-simulate", "Lift"])
+    assert result.exit_code == 0 and "The search is incomplete" in result.text
