@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from difflib import get_close_matches
 from pathlib import Path
+from textwrap import shorten
 
 from pyspec.base.codes import codes
 from pyspec.base.library import library, manual_page
-from pyspec.run.reports.text import plain
+from pyspec.run.reports.text import WIDTH, plain
 from pyspec.run.verbs.arguments import UsageError
 
 
@@ -35,7 +36,10 @@ def list_library() -> str:
     """One line for each specification of the library: its name and what it is about."""
     found = library()
     width = max(map(len, found), default=0)
-    return "\n".join(plain(f"{name:{width}}  {about(path)}") for name, path in found.items())
+    return "\n".join(
+        plain(f"{name:{width}}  {shorten(about(path), WIDTH - width - 2, placeholder=' ...')}")
+        for name, path in found.items()
+    )
 
 
 def about(path: Path) -> str:

@@ -37,6 +37,8 @@ def write(tmp_path):
         ("model ci: check whole, boils, Kettle = 2", "tepid"),
         ("model ci: Kettle = 2  skip tepid, skip boils, expect 9 states", "tepid boils"),
         ("model ci:\n    check whole\n    check tepid\n    Kettle = 2", "boils"),
+        ("deadlock free\nmodel ci: Kettle = 2, skip deadlock free, boils", "boils deadlock_free"),
+        ("model ci: Kettle = 2, check whole, boils, skip boils", "tepid boils"),
         ("model a: Kettle = 2, skip tepid\nmodel ci from a: skip boils", "tepid boils"),
         ("model a: Kettle = 2, skip tepid\nmodel ci from a: check tepid", "whole boils"),
         ("const skip: int\nconst check: int\nmodel ci: skip = 1  check = skip  Kettle = check", ""),
@@ -48,7 +50,7 @@ def test_what_a_model_leaves_out(models, left_out):
 
 @pytest.mark.parametrize(
     ("lines", "code"),
-    [("skip tepi", "E0509"), ("check tepid skip tepid", "E0508"), ("skip tepid expect violated tepid", "E0502")],
+    [("skip tepi", "E0509"), ("skip tepid expect violated tepid", "E0502")],
 )
 def test_a_slip_is_refused(lines, code):
     with pytest.raises(SpecError, match=code):
@@ -98,3 +100,11 @@ def test_a_long_search_has_the_verdicts_of_one_without_symmetry(write, monkeypat
     )
     assert [prop["verdict"] for prop in reduced["properties"]] == [prop["verdict"] for prop in plain["properties"]]
     assert reduced["distinct"] == (81 if choice or keep_going else 15)
+
+
+def test_other_commands_follow_the_choice(write):
+    path = write("model ci: Kettle = 2, check boils")
+    assert run.check(path, engine="python", flaws="stuck").exit_code == 1
+    assert run.simulate(path, runs=5, flaws="stuck").exit_code == 1
+    assert run.simulate(path, cover=True).ok
+    assert run.check(path, engine="python", budgets={"tepid": 60}).ok

@@ -75,7 +75,9 @@ def test_durations_are_scaled_together(check):
     assert [advice["line"] for advice in suggestions if advice["kind"] == "constants"] == ["-c BAKE=3 -c BELL=2"]
 
 
-@pytest.mark.parametrize("claim", ["reachable top: x == 12", "invariant top: x == 12 implies y >= 0"])
+@pytest.mark.parametrize(
+    "claim", ["reachable top: x == 12", "invariant top: x == 12 implies y >= 0", "action top: when x == 12"]
+)
 def test_advice_keeps_what_a_property_is_about(check, claim):
     actions = "action right:\n    when x < X\n    x += 1\naction up:\n    when y < Y\n    y += 1\n"
     text = f"protocol p\nconst X: int = 12\nconst Y: int = 12\nvar x: 0..X = 0\nvar y: 0..Y = 0\n{actions}{claim}\n"
@@ -86,6 +88,7 @@ def test_advice_keeps_what_a_property_is_about(check, claim):
 @pytest.mark.parametrize(
     ("lines", "hint"),
     [
+        ("invariant i:\n    all o in Oven:\n        o.done\n    and BAKE > 0", "quantifier in parentheses"),
         ("sort Oven", "role NAME of Oven"),
         ("liveness ends: always in_time", "def in_time()"),
         ("invariant first: Oven[0].done", "role Oven of Id"),
@@ -111,3 +114,8 @@ def test_an_error_says_what_to_write(lines, hint):
 def test_a_line_goes_on_after_the_colon_of_a_quantifier(line):
     broken, whole = (load_text(OVEN + line.replace("|", gap) + "\n") for gap in ("\n            ", " "))
     assert broken == whole
+
+
+def test_durations_are_not_scaled_without_a_margin(check):
+    text = OVEN + "invariant slack: all o in Oven: o.baking.remaining > 100 or o.rang\n"
+    assert "rewrite: durations of up to 600 ticks" in check(text, max_states=50).text

@@ -12,7 +12,7 @@ from pyspec.model.instances.chosen import keep_chosen
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.vacuity import antecedents
 
-#: The budgets of a trial, which ends as soon as all is reached. The user is waiting for a report.
+#: The budgets of a trial. The user is waiting for a report.
 NATIVE_STATES = 300_000
 PYTHON_STATES = 3_000
 #: After a search with a time limit, all trials together get this share of it, and at least enough for a compilation.
@@ -30,21 +30,20 @@ class SmallerModelTrials:
         self._seconds_left = None if max_seconds is None else max(LEAST_SECONDS, SHARE * max_seconds)
 
     def exercises_properties(self, smaller: Instance) -> bool:
-        """Whether a short search reaches every goal, and the left side of every `implies` in an invariant."""
+        """Whether a short search fires every action, and reaches every goal and the premise of every invariant."""
         probe = keep_chosen(smaller).derive(_turn_into_goals)
         goals = tuple(goal.name for goal in probe.spec.properties)
-        if not goals:
-            return True
         if not self._trials_left or self._seconds_left == 0:
             return False
         self._trials_left -= 1
         states = PYTHON_STATES if self._engines.native is None else NATIVE_STATES
-        options = SearchOptions(only=goals, max_states=states, max_seconds=self._seconds_left)
+        options = SearchOptions(only=goals, whole=True, max_states=states, max_seconds=self._seconds_left)
         # In a new context, since the time limit of the search that is being explained may be over.
         result = Context().run(driver.search, probe, options, self._engines).result
         if self._seconds_left is not None:
             self._seconds_left = max(0, self._seconds_left - result.seconds)
-        return all(goal.verdict == "holds" for goal in result.properties)
+        all_fire = all(action.fired for action in result.actions)
+        return all_fire and all(goal.verdict == "holds" for goal in result.properties)
 
 
 def _turn_into_goals(instance: Instance) -> Instance:

@@ -10,6 +10,9 @@ from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import descendants
 from pyspec.model.instances.instance import Instance
 
+#: A number up to this is taken for a count or a rate, and not for a time.
+MAX_COUNT = 9
+
 
 def list_durations(spec: core.Spec) -> list[core.Expr]:
     """The durations of timers and the bounds on delay, as written."""
@@ -38,6 +41,12 @@ def scale_down(spec: core.Spec, instance: Instance) -> dict[str, int]:
     constants = read_duration_constants(spec, instance)
     factor = math.gcd(*constants.values())
     if factor < 2 or not all(isinstance(duration, core.Const) for duration in list_durations(spec)):
+        return {}
+    # Another large number may be a time too, as in `wait.remaining > MARGIN`.
+    parts = descendants((spec.actions, spec.functions, spec.properties, tuple(var.init for var in spec.vars)))
+    others = [part.value for part in parts if isinstance(part, core.Lit)]
+    others += [value for name, value in instance.constants.items() if name not in constants]
+    if any(type(value) is int and value > MAX_COUNT for value in others):
         return {}
     return {name: value // factor for name, value in constants.items()}
 

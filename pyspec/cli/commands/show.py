@@ -59,7 +59,7 @@ def summary(spec: core.Spec) -> Iterator[str]:
     yield f"protocol {spec.name}"
     yield from (f"    {line.strip()}" for line in (spec.doc or "").splitlines())
     yield from _section("sorts", [f"{name}" for name in spec.sorts])
-    yield from _section("constants", [const_text(of) for of in spec.consts])
+    yield from _section("constants", [const_text(of) for of in spec.consts if not of.is_budget])
     carried = [f"{record_text(m.type)}  ({m.network}{_network_faults(m)})" for m in spec.messages]
     yield from _section("messages", carried)
     yield from _section("state", [f"{'ghost ' if v.ghost else ''}{v.name}: {type_text(v.type)}" for v in spec.vars])

@@ -194,8 +194,6 @@ def choose_properties(d: s.ModelDecl, model: c.Model, base: c.Model | None, clai
     for line in d.settings:
         if line.kind in named:
             named[line.kind].add(_resolve_property(line.words[1], line.span, claims))
-            if both := named["check"] & named["skip"]:
-                raise error("E0508", f"`{min(both)}` is both checked and skipped", line.span)
     left_out = set(base.left_out if base else ())
     if named["check"]:
         left_out = set(claims) - named["check"]
@@ -246,6 +244,7 @@ def _resolve_property(name: str, span: Span, properties: list[str]) -> str:
         return DEADLOCK
     if name not in properties:
         hint = "declare `deadlock free`" if name in ("deadlock", DEADLOCK) else closest(name, properties)
+        hint = hint or f"the properties are: {', '.join(properties) or 'none'}"
         raise error("E0509", f"unknown property `{name}`", span, hint)
     return name
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import pairwise
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
@@ -195,6 +196,8 @@ def _mark_choices(tokens: list[Token]) -> list[Token]:
         elif is_in_list and token.kind == "," and kinds[at + 1] and (begins_list(at + 1) or not is_property(at + 1)):
             is_in_list = False
             continue  # settings need no comma between them, and the parser would expect another property
+        elif is_in_list and (marked[-1].text, token.text) == ("deadlock", "free"):
+            continue
         elif token.kind not in ("name", ".", ","):
             is_in_list = False
         marked.append(token)
@@ -245,6 +248,7 @@ def lex(source: Source, first: int = 1) -> Lexed:
     result: list[Line] = []
     depth = 0
     deepest: Token | None = None
+    quantifiers: list[list[Token]] = []  # the physical lines of this logical one whose quantifier is still open
     for raw in _raw(source, found, first):
         if not raw:
             continue
@@ -252,7 +256,11 @@ def lex(source: Source, first: int = 1) -> Lexed:
         indent = raw[0].span.column - 1
         if result and (depth > 0 or _continues(result[-1], indent, raw)):
             result[-1].tokens.extend(tokens)
+            if depth == 0 and any(_seems_to_end(opening, raw) for opening in quantifiers):
+                message = f"this `{raw[0].text}` is inside the quantifier above it, although it is not indented"
+                found.append(Diagnostic("E0110", message, raw[0].span, "put the quantifier in parentheses"))
         else:
+            quantifiers = []
             depth = 0
             result.append(Line(indent, list(tokens)))
         for token in tokens:
@@ -260,6 +268,8 @@ def lex(source: Source, first: int = 1) -> Lexed:
             if depth > MAX_NESTING and deepest is None:
                 deepest = token
         result[-1].opens = _opens(result[-1])
+        if depth == 0 and raw[-1].kind == ":" and _ends_with_binder(raw):
+            quantifiers.append(raw)
     if deepest is not None:
         found.append(Diagnostic("E0105", f"brackets are nested more than {MAX_NESTING} deep", deepest.span))
     within, head = set[str](), ""
@@ -299,6 +309,14 @@ def _ends_with_binder(tokens: list[Token]) -> bool:
         elif depth == 0 and token.kind == ":" and waiting:
             waiting -= 1
     return waiting > 0
+
+
+def _seems_to_end(opening: list[Token], raw: list[Token]) -> bool:
+    """Whether a line is written as if the quantifier of an earlier line had ended. Over an empty set that matters."""
+    words = [token.text for token in opening]
+    bound = {word for word, following in pairwise(words) if following in ("in", ",", ")")}
+    differs = {"and": "all", "or": "exists"}.get(raw[0].text) in words
+    return differs and raw[0].span.column <= opening[0].span.column and bound.isdisjoint(token.text for token in raw)
 
 
 def _continues(line: Line, indent: int, raw: list[Token]) -> bool:

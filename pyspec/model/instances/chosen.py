@@ -11,12 +11,18 @@ from dataclasses import replace
 from functools import partial
 
 from pyspec.base.scope import NOT_CHOSEN, SkippedClaim
+from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
+
+
+def list_left_out(spec: core.Spec, model: core.Model, flaws: Collection[str]) -> frozenset[str]:
+    """What a model leaves out, except the properties that a flaw which is switched on should violate."""
+    return frozenset(model.left_out).difference(*(flaw.violates for flaw in spec.flaws if flaw.name in flaws))
 
 
 def keep_chosen(instance: Instance, named: Collection[str] | None = None) -> Instance:
     """The instance without the properties that its model leaves out. The `named` ones stay in any case."""
-    unwanted = frozenset(instance.model.left_out).difference(named or ())
+    unwanted = list_left_out(instance.spec, instance.model, instance.flaws).difference(named or ())
     if not unwanted:
         return instance
     return instance.derive(partial(drop_properties, unwanted))

@@ -178,7 +178,7 @@ def _values(expr: core.Expr, scope: Scope) -> Lines:
             line = f"    {with_values(part, scope.locals)} = {show(evaluate(part, scope), part.type)}"
         except EvaluationError:
             continue
-        if line not in lines:
+        if line not in lines and part is not expr:  # the line above has the value of the whole
             lines.append(line)
     return lines
 

@@ -101,6 +101,8 @@ def property_line(prop: PropertyReport, width: int, spec: str | None = None) -> 
         word = str(verdict).upper() if verdict == "violated" else str(verdict)
         detail = evidence if verdict != "violated" else ""
     text = Line.assemble("  ", f"{plain(label):<{width}}  ", (word, f"bold {STYLES.get(verdict, 'yellow')}"))
+    if detail.startswith("sampled: ") and prop["kind"] != "law":  # the line `checked` has the runs and the seed
+        detail = "sampled"
     if detail and detail != verdict:
         text = Line.assemble(text, f" ({detail})")
     if verdict == "violated" and spec:
@@ -163,6 +165,10 @@ def expectation_lines(report: Report) -> list[Line]:
         expected = f"{count(number)} {expectation['what']}" if isinstance(number, int) else expectation["what"]
         if expectation["met"]:
             out.append(Line.assemble("  ", f"expect {expected}", ("  as expected", "green")))
+        elif report["stopped_by"] and isinstance(number, int):
+            out.append(
+                Line.assemble("  ", f"expect {expected}", ("  not compared: the search did not finish", "yellow"))
+            )
         else:
             actual = count(expectation["found"]) if isinstance(expectation["found"], int) else str(expectation["found"])
             out.append(Line.assemble("  ", f"expect {expected}", (f"  NOT MET: found {actual}", "bold red")))

@@ -26,7 +26,7 @@ def show_table(
     elif len(reports) > 1 or flawed:
         story.list_failures(out, result)
         out.print()
-        write_summary(out, join_reports(reports, flawed))
+        write_summary(out, join_reports(reports if len(reports) > 1 else (), flawed))  # a single one has shown its own
         files = {report["file"] for report in reports}
         if result.ok and len(files) > 1:  # each has had its line
             out.print(

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import name_in_library
 from pyspec.base.source import NOWHERE
 from pyspec.base.words import count
 from pyspec.check.driver import INTERPRETER, EngineChoice
@@ -332,7 +333,7 @@ def _suggest_methods(request: Request, instance: Instance, parts: Sequence[Contr
         why = f"no property sees {unseen} of the {len(spec.actions)} actions"
         yield {"kind": "partial order", "where": "command", "line": "--partial-order", "why": why}
     if any(prop.kind == "invariant" for prop in spec.properties):
-        line = f"pyspec prove {shlex.quote(request.path)} --suggest"
+        line = f"pyspec prove {shlex.quote(name_in_library(request.path) or request.path)} --suggest"
         yield {"kind": "proof", "where": "shell", "line": line, "why": "a proof visits no states"}
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.check.claims import BUDGETS, ENDED_EARLY, EVALUATION, claims_of
+from pyspec.model.instances.chosen import list_left_out
 from pyspec.model.instances.instance import choose_model
 from pyspec.model.traces.result import overall
 from pyspec.run.reports.progress import ProgressLine
@@ -29,7 +30,8 @@ def run_within(request: Request, budgets: Mapping[str, float], progress: Progres
         spec = load(request.path)
     asked = claims_of(spec, request.only)
     if request.only is None:
-        asked = [claim for claim in asked if claim.name not in choose_model(spec, request.model).left_out]
+        left_out = list_left_out(spec, choose_model(spec, request.model), request.flaws)
+        asked = [claim for claim in asked if claim.name not in left_out]
     apart = tuple(p.name for p in asked if p.name in budgets)
     if not apart:
         return run(request, progress, spec)

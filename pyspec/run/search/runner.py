@@ -367,12 +367,13 @@ def narrow_to_request(request: Request, spec: core.Spec) -> core.Spec:
     """The specification without the steps of forging that only other properties and models need."""
     from pyspec.check.claims import claims_of
     from pyspec.lang.queries.forged import narrow_forging
+    from pyspec.model.instances.chosen import list_left_out
     from pyspec.model.instances.instance import choose_model
 
     model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
     only = request.only
-    if only is None and model.left_out:
-        only = tuple(claim.name for claim in claims_of(spec) if claim.name not in model.left_out)
+    if only is None and (left_out := list_left_out(spec, model, request.flaws)):
+        only = tuple(claim.name for claim in claims_of(spec) if claim.name not in left_out)
     return narrow_forging(spec, model, only)
 
 

@@ -17,6 +17,7 @@ from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.testgen.folder import replace_runs
 from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.check.testgen.specification import SpecificationSystem
+from pyspec.model.instances.chosen import keep_chosen
 from pyspec.model.instances.instance import Instance, describe_constants, instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.run.reports.report import of_result
@@ -63,7 +64,7 @@ def _generate(
     path: str, model: str | None, overrides: dict[str, str], flaws: tuple[str, ...], options: GenerationOptions
 ) -> tuple[Instance, CheckResult, GeneratedTests]:
     spec = load(path)
-    instance = instantiate(spec, model, overrides, flaws)
+    instance = keep_chosen(instantiate(spec, model, overrides, flaws))
     tests = GeneratedTests()
 
     def generate(sized: Instance, _: object) -> CheckResult:

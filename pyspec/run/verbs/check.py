@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.base.scope import NOT_CHOSEN, SkippedClaim, VerdictScope
 from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
@@ -269,6 +269,7 @@ def snapshot_drift(
 def known_properties(budgets: Sequence[tuple[str, float]], reports: Sequence[ModelReport]) -> None:
     """Raises UsageError if a budget names no property, unless a specification could not be read."""
     names = {p["name"] for r in only_searched(reports) for p in r["properties"] if p["kind"] != "scenario"}
+    names |= {s["claim"] for r in only_searched(reports) for s in r["skipped"] if s["reason"] == NOT_CHOSEN}
     wrong = [name for name, _ in budgets if name not in names]
     if wrong and all(r["verdict"] != "error" for r in reports):
         if any(wrong[0] in report.get("scenarios", ()) for report in only_searched(reports)):

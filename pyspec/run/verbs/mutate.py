@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.interrupts import ending_at_interrupt
-from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.scope import NOT_CHOSEN, CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
@@ -70,7 +70,7 @@ def mutate(
     request = Request(path, model, as_constants(consts), as_names(flaws), threads=1)
     with refusing_after(max_seconds):
         fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
-        skipped = _list_unused_claims(path)
+        skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
     if shard is None or score_shard:
         return score_mutants(path, fates, threshold, on_line, skipped=skipped)
     scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped)
@@ -79,6 +79,16 @@ def mutate(
     return MutateRun.conclude(
         scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
     )
+
+
+def _list_unchosen(request: Request, more: Sequence[str]) -> list[SkippedClaim]:
+    """The properties that all the searched models leave out."""
+    from pyspec.model.instances.chosen import list_left_out
+    from pyspec.model.instances.instance import choose_model
+
+    spec = load(request.path)
+    first, *others = (list_left_out(spec, choose_model(spec, name), request.flaws) for name in (request.model, *more))
+    return [SkippedClaim(name, NOT_CHOSEN, excused=True) for name in sorted(first.intersection(*others))]
 
 
 def _list_unused_claims(path: str) -> list[SkippedClaim]:

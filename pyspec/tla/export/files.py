@@ -230,10 +230,12 @@ class Writer:
         return "\n\n".join(filter(None, lines)) + "\n"
 
     def _describe_unchecked(self) -> list[str]:
-        """Notes on what `pyspec check` tests in this model, and TLC does not."""
+        """Notes on what `pyspec check` tests in this model and TLC does not, or the reverse."""
         notes = []
         if self.module.instance.model.expects:
             notes.append("The `expect` lines of the model are not exported: compare them with what TLC prints.")
+        if left_out := self.module.instance.model.left_out:
+            notes.append(f"TLC also checks what the model leaves out: {', '.join(left_out)}.")
         assumes = any(prop.premises for prop in self.spec.properties if prop.kind in core.LIVENESS)
         if self.checks.liveness and (assumes or self.limit):
             notes.append("TLC does not test that any fair behaviour satisfies the assumptions and the limit.")

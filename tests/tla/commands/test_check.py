@@ -23,7 +23,7 @@ VARIABLE x
 Init == x = 0
 Next == x' = 1 - x
 Small == x < 2
-Real == x < 1.5"""
+Fraction == x < 1.5"""
 
 
 @pytest.mark.compiler

@@ -15,6 +15,7 @@ from pyspec.draw.measures import page
 from pyspec.draw.outdated import open_trace
 from pyspec.draw.output.diagram import Diagram
 from pyspec.model.traces.charts.fields import fields_of
+from pyspec.model.traces.text import group_ticks
 from pyspec.run.verbs.diagrams.options import Wanted
 from pyspec.run.verbs.diagrams.searching import BudgetSpent, find_trace
 
@@ -174,7 +175,7 @@ class Maker:
 
     def _chart(self, trace: Trace, title: str, name: str, goal: str | None = None) -> Diagram:
         essential = self.wanted.essential
-        if len(trace) > LONG and trace.loop_start is None and not essential:
+        if len(list(group_ticks(trace))) - 1 > LONG and trace.loop_start is None and not essential:
             self.notes.append(f"{name} has {len(trace)} steps; --essential shows only what its end depends on.")
         return api.message_chart(trace, title, name, fields=self.wanted.fields, essential=essential, goal=goal)
 
