@@ -65,7 +65,7 @@ def _is_tick(trace: TraceData, number: int) -> bool:
     if trace.instance is None or number >= len(trace.steps):
         return False
     step = trace.steps[number]
-    ticks = (action.name for action in trace.instance.spec.actions if action.timing == "tick")
+    ticks = [action.name for action in trace.instance.spec.actions if action.timing == "tick"]
     return step.state is not None and step.action in ticks
 
 
