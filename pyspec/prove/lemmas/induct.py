@@ -8,6 +8,7 @@ that were needed. Only those must be inductive in turn, and the check is not rep
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -17,7 +18,7 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.model.data.domains import values_of
+from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Bag, Value, ordered
@@ -40,6 +41,8 @@ from pyspec.prove.encoding.values import Val
 
 #: The limit of one solver call, in seconds of work.
 PATIENCE = 10.0
+#: A lemma with more instances keeps its quantifiers.
+MOST_EXPANDED = 20_000
 START = "the start"
 Literal = tuple[core.Expr, tuple[int, ...], bool]
 
@@ -159,7 +162,9 @@ class Induction:
     def _violated(self, claim: Claim, state: Mapping[str, Val]) -> Any:
         """The condition that all literals of a lemma hold for some values of its variables."""
         used = sorted({at for _, places, _ in claim.literals for at in places})
-        domains = {at: self._values(claim.kinds[at]) for at in used}
+        if math.prod(cardinality(self._type(claim.kinds[at])) for at in used) > MOST_EXPANDED:
+            return self._term(neg(self._atom(self._function(claim.prop.body, ()), (), state)))
+        domains = {at: values_of(self._type(claim.kinds[at])) for at in used}
         tests = [self._prepare(claim, literal, state) for literal in claim.literals]
         rows = (dict(zip(used, row, strict=True)) for row in itertools.product(*domains.values()))
         return self._term(disj([conj(test(values) for test in tests) for values in rows]))
@@ -197,8 +202,8 @@ class Induction:
             step.solver.add(self._term(conj(facts)))
         return formula
 
-    def _values(self, kind: ty.Type) -> tuple[Value, ...]:
-        return values_of(self._function(core.Lit(ty.Bool(), True), (kind,)).params[0][1])
+    def _type(self, kind: ty.Type) -> ty.Type:
+        return self._function(core.Lit(ty.Bool(), True), (kind,)).params[0][1]
 
     def _function(self, atom: core.Expr, kinds: tuple[ty.Type, ...]) -> core.Function:
         """A shared atom as a function of the instance."""

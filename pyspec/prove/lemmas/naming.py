@@ -98,6 +98,10 @@ def _split(body: core.Expr) -> tuple[list[core.Expr], core.Expr]:
 def _list_nouns(node: object) -> Iterator[str]:
     """The variables, messages, functions and enum members that a formula is about."""
     match node:
+        case core.IsCase() | core.CaseField():
+            yield node.case
+        case core.StateVar(type=ty.Map(key=ty.Tuple(), value=ty.Seq(item=ty.Union()))):
+            yield "queue"
         case core.Op(op="eq", args=(left, core.Lit(type=ty.Enum(), value=member))) if variables_named(left):
             yield str(member)
         case core.Op(op="set.in" | "bag.in", args=(_, whole)) if variables_named(whole):
