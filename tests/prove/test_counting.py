@@ -116,7 +116,17 @@ action seal:
 invariant two_signatures: valid implies len(signed) >= 2
 model ci: Node = 3
 """
+BASKET = """sort Shop
+record Order(shop: Shop, price: 0..2)
+var orders: set[Order] = {}
+action order(o: Order):
+    when o.price > 0 and sum(k.price for k in orders) < 3
+    orders += {o}
+invariant not_free: all o in orders: o.price > 0
+model ci: Shop = 2
+"""
 CASES = {
+    "basket": (BASKET, "> 0 and sum", "> 0 or sum"),
     "pair": (PAIR, "len(signed) >= 2", "len(signed) >= 3"),
     "read_write": (READ_WRITE, "R <= len(asked)", "R - 1 <= len(asked)"),
     "echo": (ECHO, ">= len(Node) - F", ">= len(Node) - F - 1"),

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
-from pyspec.lang.core.walk import locals_in, rewritten, variables_read, variables_written
+from pyspec.lang.core.walk import descendants_through_calls, locals_in, rewritten, variables_read, variables_written
 from pyspec.prove.encoding.logic import Term, Truth, conj, disj, ite, neg, sub
 from pyspec.prove.encoding.size_facts import SetSizes, Sums
 from pyspec.prove.encoding.structure import literal_set
@@ -142,6 +142,17 @@ def link_few(e: Encoder, items: SetVal, count: int) -> None:
 def match_sum(fold: core.Fold) -> core.Expr | None:
     """What a fold over a sort's elements adds for each of them; None if it is no such sum."""
     return _find_addend(fold.body, fold.acc) if find_sort(fold.domain) else None
+
+
+def match_unknown_sum(e: Encoder, fold: core.Fold) -> core.Expr | None:
+    """What a fold adds for each record of a set that has no bound, unless a property computes it. For any size such a
+    sum is an arbitrary number, which only gives an action more behaviours."""
+    match fold.domain.type:
+        case ty.Set(item=ty.Record(fields=fields)) if not e.finite and any(isinstance(of, ty.Sort) for _, of in fields):
+            claims = tuple(prop.body for prop in e.spec.properties)
+            if fold not in descendants_through_calls(claims, e.functions):
+                return _find_addend(fold.body, fold.acc)
+    return None
 
 
 def _find_addend(body: core.Expr, total: str) -> core.Expr | None:

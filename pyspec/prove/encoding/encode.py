@@ -14,7 +14,7 @@ from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed, widen_maps
 from pyspec.prove.encoding import constants, halves
-from pyspec.prove.encoding.counting import encode_sum, match_sum
+from pyspec.prove.encoding.counting import encode_sum, match_sum, match_unknown_sum
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
@@ -343,6 +343,8 @@ def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth,
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Val:
     if not e.finite and (addend := match_sum(expr)):
         return encode_sum(e, expr, addend, env)
+    if match_unknown_sum(e, expr):
+        return e.u.apply(e.u.new("a sum"), tuple(e.u.bound), ty.Int())
     return iterations(e, expr, env)[1]
 
 
