@@ -34,6 +34,8 @@ Way = Callable[["LemmaSearch"], "Suggestions"]
 
 #: The fraction of the budget and the maximum seconds for deriving lemmas, and again for removing unneeded ones.
 DERIVE_SHARE, DERIVE_SECONDS = 0.5, 15.0
+#: The seconds for deriving lemmas in a file with hints, which seldom has a proof that is so simple.
+HINTED_SECONDS = 3.0
 #: The fraction of the budget for the first search from derived lemmas.
 SEEDED_SHARE = 0.15
 #: The fraction of the remaining time for the templates about subjects.
@@ -49,7 +51,7 @@ def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, t
     # The searches alone do well on plain relations, where further quantifiers would only slow the prover.
     has_subjects = bool(spec.roles or spec.messages or list_sequences(spec)) and not has_many_starts(spec)
     if has_subjects:
-        until = began + min(DERIVE_SECONDS, DERIVE_SHARE * options.seconds)
+        until = began + min(HINTED_SECONDS if has_hints(spec) else DERIVE_SECONDS, DERIVE_SHARE * options.seconds)
         derived, is_complete = derive(spec, until, options.printable, report)
     if is_complete:
         trial = LemmaSearch(spec, explore, replace(options, seconds=options.seconds + began - cpu_time()), report)
@@ -62,7 +64,9 @@ def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, t
         seeded = [partial(_start_from, derived, way) for way in plan]
         first.append((seeded[0], SEEDED_SHARE))
         plan[1:] = seeded[1:]
-    if has_subjects and not has_hints(spec):
+    if has_hints(spec):
+        first.clear()  # hints guide the search better, and a second start would repeat its work
+    elif has_subjects:
         if list_sequences(spec) or not applies(spec):  # circuits would leave those out
             first.clear()
         first.append((partial(_start_from, derived, _with_subjects), SUBJECTS_SHARE))
