@@ -129,7 +129,7 @@ def write_api_page() -> str:
     return "\n\n".join(parts) + "\n"
 
 
-PUBLIC_MODULES = ("pyspec", "pyspec.run", "pyspec.draw", "pyspec.sim")
+PUBLIC_MODULES = ("pyspec", "pyspec.run", "pyspec.draw")
 RETURNED_CLASSES = [
     *(f"pyspec.check.statemodel.{name}" for name in ("StateModel", "Choice", "NotEnabled")),
     "pyspec.model.data.state.State",

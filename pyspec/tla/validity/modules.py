@@ -140,13 +140,14 @@ class _ModuleValidator(ExpressionValidator):
         parameters = self.bind(unit.parameters, unit.span, inner)
         if unit.is_function:
             inner[unit.name] = declare_symbol("definition", span=unit.span)
-        symbol = DeclaredSymbol("definition", unit.span, parameters, self.visit(unit.body, inner))
         awaited = table.maps[0].get(unit.name)
         if awaited is not None and awaited.is_awaited:
             if len(awaited.parameters) != len(parameters):
                 self.report(f"RECURSIVE declares {quote(unit.name)} with another number of arguments", unit.span)
             del table[unit.name]
-        self.add(unit.name, symbol, table)
+            # RECURSIVE does not say which parameters are operators.
+            inner[unit.name] = replace(awaited, parameters=parameters)
+        self.add(unit.name, DeclaredSymbol("definition", unit.span, parameters, self.visit(unit.body, inner)), table)
 
     def _merge(self, symbols: Symbols, unit: Unit, table: SymbolTable) -> list[str]:
         """Adds imported or declared names. SANY only warns if one is there already with the same kind."""

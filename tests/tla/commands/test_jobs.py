@@ -64,6 +64,7 @@ LOG = 'Log == ndJsonDeserialize(IOEnv.LIFT_LOG)  P == floor <= Log[2].top[1] + a
 CASES = [
     *((text, "", "", [], 150) for text in (*AMBIGUOUS, *INVALID)),
     ("A(x) == ENABLED x  B == A(Up)'  C == \\E later \\in {1} : TRUE  later == 1 + 2 - 3", "", "", [], 0),
+    ("RECURSIVE A(_, _)  A(F(_), n) == IF n = 0 THEN 0 ELSE F(A(F, n - 1))", "", "", [], 0),
     ("P == floor \\in Allowed", ", Strict, Lax", "INVARIANT P", [], 12),
     ("P == []<>(floor = 2)", "", "PROPERTY P", SIMULATE, 13),
     ("P == []<>(floor = 1)", "", "PROPERTY P", SIMULATE, 0),
