@@ -15,6 +15,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
+from pyspec.codecheck.copies import Copier
 from pyspec.codecheck.execution import STALL, Run, Signature
 from pyspec.codecheck.schedule import ENDED_BY
 from pyspec.codecheck.views import label
@@ -79,6 +80,10 @@ class Nemesis:
         self.serving = self.nodes[0]  # the last node that broadcast, or at which a client call had an effect
         self.asleep_until = 0.0  # no client calls or random faults come before this time
         self.copy_random = Random(f"{seed} copies")
+        self.may_copy = {"duplication", "reordering"} <= self.faults
+        self.copier = Copier(run.sim, Random(f"{seed} kinds"))
+        # Of the changes of a view, after which the node gets an old datagram again.
+        self.copy_share = Random(f"{seed} share").choice((0, 0, 0.1, 0.4)) if budget else 0.0
         self.added = self.injections = 0
         # A generator of its own keeps the runs of a program without threads as they are.
         self.thread_random = Random(f"{seed} threads") if "preemption" in self.faults and not start else None
@@ -191,6 +196,10 @@ class Nemesis:
             self.active.setdefault(ending, 0)
             self._end_after(self._duration() * self.random.choice((0.01, 0.01, 0.3, 1)), [ending])
             return
+        is_change = bool(signature.changes) or not self.run.adapter.has("view")
+        if is_change and self.may_copy and self.copy_random.random() < self.copy_share:
+            for arguments in self.copier.choose(step.node):
+                self.run.add(0, "repeat", *arguments)
         if signature.changes and self.waiting[step.node]:
             self._end_waiting(step.node, signature)
         if step.kind == "client" and self.due is not None and self._has_room():

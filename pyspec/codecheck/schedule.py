@@ -34,6 +34,7 @@ ACTIONS = MappingProxyType(
         "loss": (("probability",), "{0:.0%} of datagrams are lost"),
         "duplication": (("probability",), "{0:.0%} of datagrams are duplicated"),
         "late_copies": (("positive",), "a duplicate is late by up to {0:.3g} s"),
+        "repeat": (("node", "node", "count"), "a datagram {0} -> {1} comes again, after {2} later ones"),
         "reordering": (("probability",), "{0:.0%} of datagrams are reordered"),
         "splitting": (("probability",), "{0:.0%} of writes to streams arrive in two pieces"),
         "coalescing": (("probability",), "{0:.0%} of writes to streams arrive with the next"),

@@ -16,6 +16,7 @@ from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.durability import Suspicions, aim_crashes
 from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.handovers import LENGTH, Handovers
 from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.reach import Reach
@@ -31,7 +32,8 @@ LAG = 32
 TRACED = 24  # one run in so many records its lines, which takes three times as long
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
-#: Of so many runs, one has a long fault, one a single fault, and one a few. Early on, two more have a single fault.
+#: Of so many runs, one has a long fault, one a single fault, and one a few. Two more have handovers if
+#: the program can have any; or else, early on, a single fault.
 CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
@@ -47,7 +49,7 @@ class Plan:
     seed: int  # of the new faults
     budget: float = math.inf  # the most new faults
     is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
-    single: tuple[type[SingleFault], int] | None = None  # what injects its only fault, and which turn of that it is
+    single: tuple[type[SingleFault | Handovers], int] | None = None  # what injects its one kind of fault, and its turn
     sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
 
 
@@ -172,10 +174,12 @@ def search(
     suspicions = Suspicions()
     numbers = itertools.count()
     turns = itertools.count()
+    handovers = itertools.count() if _can_hand_over(adapter) else None
     while True:
         while len(pending) < LAG:
             missing = totals.sightings.list_missing(adapter)
-            plan = _vary_density(_plan(next(numbers), random, corpus, timescales, missing), turns)
+            plan = _plan(next(numbers), random, corpus, timescales, missing)
+            plan = _vary_density(plan, turns, handovers)
             plan = replace(plan, sought=missing)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
@@ -202,13 +206,21 @@ def search(
                 pending.appendleft((aimed, start(aimed)))
 
 
-def _vary_density(plan: Plan, turns: Iterator[int]) -> Plan:
-    """Returns the plan, or one with fewer faults in its place. `turns` counts the single faults."""
+def _can_hand_over(adapter: Adapter) -> bool:
+    """Whether a node can be cut off from two others of its role, which may then replace it."""
+    return max(Counter(adapter.roles.values()).values()) >= 3 and not adapter.faults.isdisjoint(("partition", "delay"))
+
+
+def _vary_density(plan: Plan, turns: Iterator[int], handovers: Iterator[int] | None) -> Plan:
+    """Returns the plan, or one with fewer faults in its place. The iterators count the runs of each kind."""
     cycle, place = divmod(plan.number, CYCLE)
     timescale = plan.schedule.timescale
     fresh = replace(plan, start=0.0, schedule=Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)))
     # The places alternate, because the time scales do.
     place ^= cycle % 2
+    if handovers is not None and place in (3, 5):
+        schedule = replace(fresh.schedule, until=timescale * LENGTH)
+        return replace(fresh, schedule=schedule, single=(Handovers, next(handovers)))
     if place == 2 or (place in (3, 5) and cycle < EARLY_CYCLES):
         return replace(fresh, single=(SingleFault, next(turns)))
     if place == 6:

@@ -6,6 +6,7 @@ import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Failure, Run
@@ -13,7 +14,7 @@ from pyspec.codecheck.schedule import Event, Schedule
 
 MOST_RUNS = 600
 TRIES = 500  # of the checker's fast search, for each step of a candidate
-MOST_SECONDS = 20.0  # of CPU time
+MOST_SECONDS = 6.0  # of CPU time
 
 
 def shrink(
@@ -32,7 +33,7 @@ def decided(run: Run, failure: Failure, deadline: float = math.inf) -> Run:
 
     It gives up when `time.monotonic()` passes the deadline.
     """
-    seconds = min(MOST_SECONDS, deadline - time.monotonic()) / 3
+    seconds = min(MOST_SECONDS, (deadline - time.monotonic()) / 3)
     for schedule in shrink(run, failure, most_runs=MOST_RUNS // 3, seconds=seconds)[-1:]:
         smaller = Run(run.adapter, schedule).execute().check(deadline=deadline)
         if smaller.failure is not None:
@@ -58,7 +59,10 @@ class _Shrinker:
 
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
-        any(map(self._try, _endings(self.best)))
+        # These seldom succeed, so they must leave time for the rest.
+        halfway = (time.process_time() + self._deadline) / 2
+        any(map(self._try, takewhile(lambda _: time.process_time() < halfway, _endings(self.best))))
+        self._try(replace(self.best, events=tuple(event for event in self.best.events if event.action != "repeat")))
         while True:
             before = self.best
             self._remove(_faults)

@@ -98,7 +98,10 @@ class LongFault(SingleFault):
 
     def _list_kinds(self) -> dict[str, Injector]:
         kinds = super()._list_kinds()
-        return {fault: kinds[fault] for fault in ("pause", "partition", "delay", "crash", "power_loss")}
+        faults = ["pause", "partition", "delay", "crash", "power_loss"]
+        if "pause" in self.faults and not self.run.sim.transmissions:  # nodes that share only files have no link to cut
+            kinds["partition"] = kinds["delay"] = self._pause
+        return {fault: kinds[fault] for fault in faults}
 
     def _strike(self, kinds: list[Injector]) -> None:
         self.is_lasting = True

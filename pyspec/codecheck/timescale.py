@@ -40,6 +40,7 @@ class Probe:
         self._starting = dict.fromkeys(adapter.nodes)
         self._deadline = math.inf
         self._is_isolated = False
+        self._isolated_at = math.inf
         self.run.on_step = self._watch_time
         first = min(adapter.timescale, LONGEST) / 2 if adapter.timescale else SHORTEST
         self.run.execute(lambda: self.run.sim.at(first, self._without_faults))
@@ -88,14 +89,19 @@ class Probe:
 
     def _end_part(self) -> None:
         run = self.run
-        if self._is_isolated or run.adapter.timescale:
+        if self._is_isolated or run.adapter.timescale or self._is_solitary():
             run.sim.stop()
             return
         self._is_isolated = True
+        self._isolated_at = run.sim.now
         self._deadline = _read_cpu_time() + SECONDS
         for link in permutations(run.adapter.nodes, 2):
             run.add(0, "hold", *link)
         self._isolated(run.sim.now, len(run.steps), SHORTEST)
+
+    def _is_solitary(self) -> bool:
+        """Whether timers have acted and nothing was ever sent, so that holding messages would show no more."""
+        return not self.run.sim.transmissions and bool(self._waits(0, changing=True))
 
     def _isolated(self, began: float, steps: int, waited: float) -> None:
         waits = self._waits(began, changing=self.run.adapter.has("view"))
@@ -118,7 +124,11 @@ class Probe:
         for step, signature in zip(self.run.steps, self.run.signatures):
             acted = signature is not None and bool(signature.changes if changing else step.sent_to)
             if acted and step.kind == "timer" and step.time >= since:
-                waits[step.node, step.index >= held].append(step.time - last[step.node])
+                began = last[step.node]
+                # A node that had long been silent when the second part began was waiting for the probe's next call.
+                if 0 < step.time - self._isolated_at < self._isolated_at - began and calls:
+                    began = self._isolated_at
+                waits[step.node, step.index >= held].append(step.time - began)
             # The probe's own calls come all the time, and seldom put a timeout off.
             is_request = step.sender == step.node or not calls.isdisjoint(step.causes)
             if acted or (step.kind == "message" and not is_request):

@@ -87,14 +87,15 @@ def _keep(message: object) -> object:
     return message
 
 
-def _copier(message: object) -> Callable[[], object]:
-    """Return a function that makes copies of the message as it is now."""
+def _freeze(message: object) -> tuple[Callable[[], object], bytes]:
+    """Return a function that makes copies of the message as it is now, and its bytes if it can be encoded."""
     if type(message) is str:
-        return message.__str__
+        return message.__str__, message.encode(errors="replace")
     try:
-        return partial(pickle.loads, pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
+        content = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
     except (pickle.PicklingError, TypeError, AttributeError):
-        return partial(copy.deepcopy, copy.deepcopy(message))
+        return partial(copy.deepcopy, copy.deepcopy(message)), b""
+    return partial(pickle.loads, content), content
 
 
 def _receive_at_any_incarnation(packet: Packet) -> None:
@@ -128,7 +129,7 @@ class Host:
             return False
         network, target = node.network, node.machines[to]
         link = network.link(node.machine, target)
-        copier = _copier(message)
+        copier, content = _freeze(message)
         # Only the node can copy a message of one of its private packages, and it may not outlive this step.
         is_private = node.private_packages and network.transmissions is not None
         causes = network.note_sending(node, target, partial(_keep, copier()) if is_private else copier)
@@ -140,6 +141,7 @@ class Host:
             return False
         if network.conditions.unreliable_messages:
             network.send_datagram(link, _receive_at_any_incarnation, copier, causes)
+            network.keep_datagram(content, Packet(link.datagrams, _receive_at_any_incarnation, copier, causes))
         else:
             network.send(Packet(link.messages, target.process.receive, copier, causes))
         return True

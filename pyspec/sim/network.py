@@ -28,6 +28,8 @@ class Link:
         self.is_cut = self.is_held = False
         self.waiting: list[Event] = []
         self.datagrams, self.messages = Channel(self), Channel(self)
+        #: If transmissions are recorded: each datagram of the program, after its bytes as far as they are known.
+        self.history: list[tuple[bytes, Packet]] = []
         self.streams: dict[Any, None] = {}  #: the connected sockets that send on this link, in a fixed order
 
 
@@ -50,7 +52,9 @@ class Packet:
     number: int
     time: float
 
-    def __init__(self, channel: Channel, deliver: Callable[[Packet], None], data: Any, causes: tuple[int, ...]) -> None:
+    def __init__(
+        self, channel: Channel, deliver: Callable[[Packet], object], data: Any, causes: tuple[int, ...]
+    ) -> None:
         self.channel, self.deliver, self.data, self.causes = channel, deliver, data, causes
         self.has_arrived = False
 
@@ -65,6 +69,7 @@ class Network:
         self._links: dict[tuple[Machine, Machine], Link] = {}
         #: For each node and port to which a connection or a datagram came: whether a socket ever took one.
         self.listened: dict[tuple[str, int], bool] = {}
+        self.dialed: dict[int, set[str]] = {}  #: each "node:port" that a step addressed, if transmissions are recorded
         self.transmissions: dict[int, list[Transmission]] | None = None  #: by step, if they are recorded
 
     def note_sending(
@@ -78,6 +83,11 @@ class Network:
             transmission = Transmission(target.name, data, stream, process.disk.mark(), lines)
             self.transmissions.setdefault(process.step_index, []).append(transmission)
         return (process.step_index,)
+
+    def note_dialing(self, process: Process, link: Link, port: int) -> None:
+        """Record that the current step sends a datagram or begins a connection."""
+        if self.transmissions is not None:
+            self.dialed.setdefault(process.step_index, set()).add(f"{link.target.name}:{port}")
 
     def note_arrival(self, link: Link, port: int, is_taken: bool) -> None:
         """Record that a connection or a datagram has come to a port."""
@@ -122,6 +132,19 @@ class Network:
         if random() < conditions.duplication:
             _count_datagram_fault(link, "duplication", data)
             self.send(Packet(link.datagrams, deliver, data, causes), random() * (conditions.late_copies or latest))
+
+    def keep_datagram(self, content: bytes, packet: Packet) -> None:
+        """Keep a datagram for `repeat`. It must not refer to a socket, which closes when the program drops it."""
+        link = packet.channel.link
+        if self.transmissions is not None and not link.is_cut:
+            link.history.append((content, packet))
+
+    def repeat(self, link: Link, age: int) -> None:
+        """Deliver a copy of an earlier datagram. It has been on its way since, so no fault of the link stops it."""
+        if 0 <= age < len(link.history):
+            _, packet = link.history[-1 - age]
+            _count_datagram_fault(link, "duplication", packet.data)
+            self.scheduler.add(self.scheduler.now, link.target, packet.deliver, packet)
 
     def release(self, link: Link) -> None:
         """Let the packets that a link holds arrive."""

@@ -176,6 +176,11 @@ class Simulation:
         return {f"{node}:{port}": is_taken for (node, port), is_taken in self._network.listened.items()}
 
     @property
+    def dialed(self) -> Mapping[int, set[str]]:
+        """Each "node:port" that a step has addressed since `record_transmissions`, by its index."""
+        return self._network.dialed
+
+    @property
     def out_of_reach(self) -> dict[str, str]:
         """The files that no fault of the disk can reach, with the reason. Complete after the `with` block."""
         files = dict.fromkeys(sorted(self._elsewhere.read_back), "outside me.folder")
@@ -222,6 +227,10 @@ class Simulation:
     def record_transmissions(self) -> None:
         """Keep all that is sent from now on."""
         self._network.transmissions = {}
+
+    def list_datagrams(self, a: str, b: str, first: int) -> list[bytes]:
+        """Return the datagrams from `a` to `b` since `record_transmissions`, from a position on."""
+        return [content for content, _ in self._link(a, b).history[first:]]
 
     def mark_disk(self, node: str) -> DiskMark:
         """Return how far the writes of a node have come."""
@@ -283,6 +292,10 @@ class Simulation:
     def release(self, a: str, b: str) -> None:
         """End `hold`; what has waited arrives at once."""
         self._request(partial(self._network.release, self._link(a, b)))
+
+    def repeat(self, a: str, b: str, age: int) -> None:
+        """Deliver one of `list_datagrams` again: the last one for age 0."""
+        self._request(partial(self._network.repeat, self._link(a, b), age))
 
     def cut(self, a: str, b: str) -> None:
         """Partition two nodes: what is in flight is lost, connections break, and new ones are refused."""

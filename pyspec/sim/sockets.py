@@ -8,6 +8,7 @@ import select
 import socket
 import sys
 from collections import deque
+from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, NoReturn
 
@@ -419,8 +420,13 @@ class DatagramSocket(Socket):
         if self.local is None:
             self.bind(("", 0))
         link = self._route(ip, port)
+        self.network.note_dialing(self.process, link, port)
         causes = self.network.note_sending(self.process, link.target, data)
-        self.network.send_datagram(link, self._deliver, (data, self._source(ip), port), causes)
+        datagram = (data, self._source(ip), port)
+        self.network.send_datagram(link, self._deliver, datagram, causes)
+        self.network.keep_datagram(
+            data, Packet(link.datagrams, partial(self._hand_in, self.network, self.kind), datagram, causes)
+        )
         return len(data)
 
     def recvfrom(self, size: int, flags: int = 0, /) -> tuple[bytes, Any]:
@@ -450,15 +456,23 @@ class DatagramSocket(Socket):
     def count_input(self) -> int:
         return len(self.inbox[0].data[0]) if self.inbox else 0
 
-    def _deliver(self, packet: Packet) -> None:
+    @staticmethod
+    def _hand_in(network: Network, kind: Any, packet: Packet) -> bool:
+        """Give a datagram to the socket at its port, and return whether there is one."""
         link = packet.channel.link
         data, source, port = packet.data
-        receiver = link.target.process and link.target.process.ports.get((self.kind, port))
-        self.network.note_arrival(link, port, bool(receiver))
+        receiver = link.target.process and link.target.process.ports.get((kind, port))
+        network.note_arrival(link, port, bool(receiver))
         if receiver and (receiver.remote is None or receiver.remote[1] == source[1]):
             receiver.inbox.append(packet)
             receiver._wake("message", link.source.name, data)
-        elif self.remote is not None:  # only a connected socket learns that the port is closed
+            return True
+        return False
+
+    def _deliver(self, packet: Packet) -> None:
+        link = packet.channel.link
+        # Only a connected socket learns that the port is closed.
+        if not self._hand_in(self.network, self.kind, packet) and self.remote is not None:
             self.network.send_datagram(self.network.link(link.target, link.source), self._refused, None, ())
 
     def _refused(self, packet: Packet) -> None:

@@ -110,6 +110,7 @@ class StreamSocket(Socket):
             self._raise_pending_error()
             raise make_error(errno.EALREADY if self._connecting else errno.EISCONN)
         link = self._route(*remote)
+        self.network.note_dialing(self.process, link, remote[1])
         self.local, self.remote, self._connecting = self._source(remote[0]), remote, True
         self._is_reset = False  # a blocking socket may try again after it was refused
         self._attach(link)

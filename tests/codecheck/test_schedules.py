@@ -15,6 +15,7 @@ import pytest
 
 from pyspec.codecheck import campaign, determinism, timescale
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.handovers import Handovers
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.search import prepared
 from pyspec.codecheck.single_faults import LongFault, SingleFault
@@ -215,3 +216,62 @@ def test_the_warm_up_makes_many_calls():
 def test_measuring_stops_when_its_time_is_used(monkeypatch):
     monkeypatch.setattr(timescale, "_read_cpu_time", iter(range(1000)).__next__)
     assert len(timescale.Probe(prepared(orders(timescale=None))).run.steps) < 10
+
+
+@pytest.mark.parametrize("reports", [False, True])
+def test_waiting_for_work_is_no_timeout(reports):
+    def start(self, me):
+        node = {"queued": 0, "done": 0}
+
+        def poll():
+            if reports and node["done"] < node["queued"]:
+                me.send(me.peers[0], "done")
+            node["done"] = node["queued"]
+
+        me.on_message = lambda sender, message: None
+        me.every(2, poll)
+        return node
+
+    members = {
+        "start": start,
+        "view": lambda self, node: {"done": node["done"]},
+        "client": lambda self, node, random: node.update(queued=node["queued"] + 1),
+    }
+    assert max(timescale.Probe(prepared(plain(members, nodes=2, timescale=None))).timescales()) <= 4
+
+
+def test_a_rare_message_comes_again_right_after_a_change():
+    def start(self, me):
+        node = {"beats": 0, "at": 0}
+
+        def hear(sender, message):
+            assert message == "beat" or node["beats"] < 20 or time.time() > node["at"] + 1e-5
+            node.update(beats=node["beats"] + 1, at=time.time())
+
+        me.on_message = hear
+        me.send(me.peers[0], "welcome")
+        me.every(0.2, lambda: me.send(me.peers[0], "beat"))
+        return node
+
+    cls = plain(
+        {"start": start, "view": lambda self, node: node},
+        nodes=2,
+        faults=["duplication", "reordering", "unreliable_send"],
+    )
+    found = checked(cls, 16).counterexample
+    assert "repeat" in [event.action for event in found.schedule.events]
+    assert campaign.replay(prepared(cls), found.schedule).verdict == "failed"
+
+
+def test_the_leading_node_is_cut_off_and_called():
+    def start(self, me):
+        me.on_message = lambda sender, message: None
+        if me.name == "n2":
+            me.every(0.2, lambda: [me.send(peer, "beat") for peer in me.peers])
+        return me
+
+    run = run_turn(plain({"start": start, "client": lambda *_: None}, nodes=3, faults=["partition"]), Handovers, 0)
+    events = [(event.action, "n2" in event.arguments) for event in run.schedule.events]
+    assert events.count(("cut", True)) > 2 * events.count(("cut", False))
+    assert events[events.index(("cut", True)) : events.index(("heal", True))].count(("client", True)) >= 3
+    determinism.require_repeatable(run)
