@@ -58,6 +58,9 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
             reasons[name] = f"it reads {', '.join(inferred)}, which was only inferred; show it with `view_message`"
         elif partial := [kind for kind in read if kind in totals.reach.partial_messages]:
             reasons[name] = f"it reads {', '.join(partial)}, of which `view_message` leaves out fields"
+        elif hidden := sorted(checker.variables_read[name] - totals.reach.shown):
+            names = ", ".join(variable.rpartition(".")[2] for variable in hidden)
+            reasons[name] = f"it reads {names}, which no view shows"
     return reasons | checker.unevaluated
 
 
@@ -101,6 +104,14 @@ def _judge_messages(checker: Checker, totals: Totals, is_replay: bool) -> Iterat
         yield CheckedClaim("messages", "sampled", extent)
     else:
         yield SkippedClaim("messages", "`view_message` gave none that can be compared", is_replay)
+    streams = totals.reach.streams
+    for route in sorted({route for route, _ in streams}):
+        if not streams[route, "read"]:
+            reason = "`view_message` always waited for more bytes; `read(n)` waits for exactly n"
+            yield SkippedClaim(f"messages {route}", reason, is_replay)
+        elif cut := streams[route, "cut short"]:
+            reason = f"`view_message` waited for more at the end of {plural(cut, 'stream')}"
+            yield SkippedClaim(f"some bytes {route}", reason, excused=True)
     for name in (info.type.name for info in checker.spec.messages):
         if name in checker.incomparable:
             yield SkippedClaim(name, "not compared: an action reads its bag or channel", excused=True)
@@ -111,6 +122,8 @@ def _judge_messages(checker: Checker, totals: Totals, is_replay: bool) -> Iterat
 def _judge_work(totals: Totals, is_replay: bool) -> Iterator[Claim]:
     if reason := totals.reach.work.explain_idleness(has_changed=totals.changes > 0):
         yield SkippedClaim("requests", reason, is_replay)
+    elif not is_replay and (deaf := totals.reach.work.deaf):
+        yield SkippedClaim(f"what is sent to {name_files(deaf)}", "nothing ever listened there", excused=True)
 
 
 def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:

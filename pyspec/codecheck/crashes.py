@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from pyspec.codecheck.durability import find_early_sends
 from pyspec.codecheck.excerpts import excerpt_message
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Event
 from pyspec.inference import Observation
 from pyspec.inference.patterns import Pattern, text
@@ -28,10 +28,19 @@ def lost_writes(run: Run, last: int) -> Iterator[str]:
             yield f"  and {len(lost) - MOST_LINES:,} more"
 
 
-def describe_early_send(run: Run, last: int) -> Iterator[str]:
-    """If the last crash up to a step took something that was not on disk when a message left, yields lines on it."""
+def explain_with_early_send(run: Run, failure: Failure) -> tuple[str, ...]:
+    """Returns the reason of a failure, and the message that left before the write which the last crash took."""
+    last = run.failing_step(failure).index
     crash = next((step for step in reversed(run.steps[: last + 1]) if step.kind == "crash"), None)
-    if crash is None or (kill := _find_kill(run, crash)) is None:
+    early = tuple(_describe_early_send(run, crash)) if crash else ()
+    # Such a send can be harmless. It is the cause if what is rejected is the crash, or the arrival of its message.
+    if crash and failure.kind == "rejected" and crash.index in (failure.index, *run.steps[failure.index].causes):
+        return (*early, *failure.reason)
+    return (*failure.reason, *early)
+
+
+def _describe_early_send(run: Run, crash: Step) -> Iterator[str]:
+    if (kill := _find_kill(run, crash)) is None:
         return
     whole = _run_without(run, kill, crash)
     end = crash.index + (kill.arguments[1] is not None)
@@ -51,7 +60,8 @@ def describe_early_send(run: Run, last: int) -> Iterator[str]:
         if has_left and (send.variables & lost or (run.adapter.checker is None and is_harmed)):
             what = f"the change of {', '.join(sorted(send.variables & lost))}" if lost else "its last write"
             receiver = send.transmission.receiver
-            yield f"{step.node} sent this to {receiver} at {step.time:.3f} s, before {what} was on disk:"
+            yield f"{step.node} sent a message before {what} was on disk"
+            yield f"  to {receiver} at {step.time:.3f} s:"
             data = send.transmission.data
             yield from (f"  {line}" for line in excerpt_message(data() if callable(data) else data, None, ()))
             for file, line in send.transmission.lines:

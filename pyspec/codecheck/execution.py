@@ -116,7 +116,7 @@ class Run:
         self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
-        self._messages: MessageReader | None = None
+        self.messages: MessageReader | None = None
         self._timers = TimerSteps(adapter.timer_only, self.sim)
         # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
         self._stalls_hide_views = adapter.checker is None
@@ -129,7 +129,7 @@ class Run:
         self._instance = self._call("__init__", self.adapter.cls)
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
-            self._messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
+            self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
         try:
             with (
                 noting_unawaited(self.tolerated, self.adapter.place),
@@ -150,6 +150,8 @@ class Run:
         finally:
             if self.adapter.has("close"):
                 self._call("close", self._instance.close)
+        if self.messages is not None:
+            self.messages.add_beginnings(self.observations)
         self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
         return self
 
@@ -182,6 +184,8 @@ class Run:
             for last in {step.node: step for step in self.steps[: failure.index]}.values():
                 if last.kind == "crash" and last.sent_to:
                     end = max(end, self.failing_step(replace(failure, index=last.index)).time)
+            if self.messages is not None:
+                end = max([end, *(time for at, time in self.messages.completed_at.items() if at <= failure.index)])
         end += INSTANT * self.schedule.timescale / 2
         in_finish = self.settles and failure.index == len(self.steps) - 1
         return self.schedule if in_finish or failure.is_late or end > self.schedule.until else self.schedule.up_to(end)
@@ -298,30 +302,31 @@ class Run:
 
     def _client(self, seed: int, program: Any) -> None:
         self.work.calls += 1
+        index = len(self.steps)
         try:
             result = self._instance.client(program, Random(seed))
         except SystemExit:
-            self.work.served += 1
+            self.work.end_call(index in self.sim.dialed)
             raise
         except Exception as problem:  # noqa: BLE001 - the user's code
-            self._client_raised(problem)
+            self._client_raised(index, problem)
             return
         if inspect.iscoroutine(result):
-            task = asyncio.ensure_future(self._await_client(result))
+            task = asyncio.ensure_future(self._await_client(index, result))
             task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
         else:
-            self.work.served += 1
+            self.work.end_call(index in self.sim.dialed)
 
-    async def _await_client(self, call: Awaitable[Any]) -> None:
+    async def _await_client(self, index: int, call: Awaitable[Any]) -> None:
         try:
             await call
         except Exception as problem:  # noqa: BLE001 - the user's code
-            self._client_raised(problem)
+            self._client_raised(index, problem)
         else:
-            self.work.served += 1
+            self.work.end_call(index in self.sim.dialed)
 
-    def _client_raised(self, problem: Exception) -> None:
-        self.work.errors[type(problem).__name__] += 1
+    def _client_raised(self, index: int, problem: Exception) -> None:
+        self.work.end_call(index in self.sim.dialed, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
         if is_bug(problem, self.adapter.ignore):
             raise problem
@@ -346,7 +351,7 @@ class Run:
         self.disk_marks.append(self.sim.mark_disk(node))
         self.signatures.append(signature)
         messages = (
-            self._messages.read(node, self.sim.transmissions[step.index]) if self._messages and step.sent_to else ()
+            self.messages.read(step, self.sim.transmissions[step.index]) if self.messages and step.sent_to else ()
         )
         barred = self._timers.list_barred(step, has_view=view is not None)
         self.observations.append(

@@ -13,7 +13,7 @@ from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
 from pyspec.codecheck.claims import DISK_FAULTS, find_scope, list_unchecked_properties, name_files
-from pyspec.codecheck.crashes import describe_early_send, lost_writes, torn_step
+from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
@@ -86,6 +86,8 @@ class Findings:
     unexposed_flaws: tuple[str, ...] = ()
     guards_never_false: tuple[str, ...] = ()
     compares_messages: bool = False
+    # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
+    possibly_exposed_flaws: tuple[str, ...] = ()
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -98,8 +100,7 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         time=step.time,
         step=step.index,
         reason=(
-            *failure.reason,
-            *describe_early_send(run, step.index),
+            *explain_with_early_send(run, failure),
             *lost_writes(run, step.index),
             *(torn_step(run, failure.index) if rejected else ()),
         ),
@@ -183,7 +184,8 @@ def findings(
     exposed = totals.sightings.confirm_flaws(adapter)
     return replace(
         result,
-        exposed_flaws=exposed,
+        exposed_flaws=tuple(flaw for flaw in exposed if exposed[flaw]),
+        possibly_exposed_flaws=tuple(flaw for flaw in exposed if not exposed[flaw]),
         unexposed_flaws=tuple(flaw for flaw in list_flaws(adapter) if flaw not in exposed),
         guards_never_false=totals.sightings.describe_true_guards(adapter),
     )
@@ -217,8 +219,10 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
 def _corrupted(observations: list[Observation]) -> Iterator[list[Observation]]:
     """Short runs in which a node takes on some other view of the run, without having received anything."""
     random = Random(0)
-    shown = [index for index, one in enumerate(observations) if one.view is not None]
-    views = list({id(observations[index].view): observations[index] for index in shown}.values())
+    shown = [index for index, one in enumerate(observations) if one.view]
+    views = list(
+        {(observations[index].node, id(observations[index].view)): observations[index] for index in shown}.values()
+    )
     for _ in range(CORRUPTIONS if shown else 0):
         index = random.choice(shown[:200])
         node = observations[index].node

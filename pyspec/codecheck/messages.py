@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import json
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.transcript import Transcript
+from pyspec.inference import Observation
 from pyspec.inference.views import WireMessage
-from pyspec.sim.records import Transmission
+from pyspec.sim.records import Step, Transmission
 
 METHOD = "view_message"
 
@@ -26,6 +28,8 @@ class WrittenStream:
         self.unread = bytearray()
         self.offset = 0
         self.is_ended = False
+        self.was_read = False
+        self.writers: set[int] = set()  # the steps that wrote what is unread
 
     def read(self, size: int = -1) -> bytes:
         """Returns exactly so many bytes; without a size, all up to the end of the stream."""
@@ -56,21 +60,57 @@ class MessageReader:
         self._checker = adapter.checker
         self._method = method
         self._transcript = transcript
-        self._streams: dict[object, WrittenStream] = {}
+        self._streams: dict[tuple[str, str, object], WrittenStream] = {}
+        self.completed_at: dict[int, float] = {}  # when the message was known of which a step wrote a part
+        self._earlier: dict[int, list[WireMessage]] = defaultdict(list)
+        self._begun: dict[int, list[WireMessage]] = defaultdict(list)
 
-    def read(self, sender: str, transmissions: Sequence[Transmission]) -> tuple[WireMessage, ...]:
+    def read(self, step: Step, transmissions: Sequence[Transmission]) -> tuple[WireMessage, ...]:
         """Returns the messages that one step has completed. Raises SpecError."""
-        messages = []
+        messages: list[WireMessage] = []
         for transmission in transmissions:
             try:
-                results = list(self._call(sender, transmission))
+                results = list(self._call(step.node, transmission))
             except Exception as problem:  # noqa: BLE001 - the user's code
                 raise self._adapter.raised(METHOD, problem) from None
+            first = len(messages)
             for result in results:
                 for shown in result if isinstance(result, list) else [result]:
-                    if shown is not None and (message := self._convert(sender, transmission.receiver, shown)):
+                    if shown is not None and (message := self._convert(step.node, transmission.receiver, shown)):
                         messages.append(message)
+            if stream := self._streams.get((step.node, transmission.receiver, transmission.stream)):
+                if results:
+                    stream.was_read = True
+                    for index in stream.writers - {step.index}:
+                        self._begun[index] += messages[first:]
+                        self.completed_at[index] = step.time
+                    # The message left with its last byte, even if the adapter waited for the end of the stream.
+                    if transmission.data is None and step.index not in stream.writers:
+                        self._earlier[max(stream.writers)] += messages[first:]
+                        del messages[first:]
+                    stream.writers.clear()
+                if stream.unread:
+                    stream.writers.add(step.index)
         return tuple(messages)
+
+    def add_beginnings(self, observations: list[Observation]) -> None:
+        """Marks the steps of a run that wrote part of a message. Its receiver may need less of it than the adapter."""
+        for index, messages in self._begun.items():
+            whole = (*observations[index].messages, *self._earlier[index])
+            observations[index] = observations[index]._replace(messages=whole, begun=tuple(messages))
+        for (_, receiver, _), stream in self._streams.items():
+            for index in stream.writers:
+                observations[index] = observations[index]._replace(unread=(*observations[index].unread, receiver))
+
+    def count_streams(self) -> Counter[tuple[str, str]]:
+        """Counts, for each pair of roles, the streams that were "read", and those left "open" or "cut short"."""
+        counts: Counter[tuple[str, str]] = Counter()
+        roles = self._adapter.roles
+        for (sender, receiver, _), stream in self._streams.items():
+            route = f"from {roles[sender]} to {roles[receiver]}"
+            counts[route, "read"] += stream.was_read
+            counts[route, "cut short" if stream.is_ended else "open"] += bool(stream.unread)
+        return +counts
 
     def _convert(self, sender: str, receiver: str, shown: object) -> WireMessage | None:
         try:
@@ -94,7 +134,7 @@ class MessageReader:
         yield self._method(sender, transmission.receiver, data)
 
     def _read_stream(self, sender: str, transmission: Transmission) -> Iterator[object]:
-        stream = self._streams.setdefault(transmission.stream, WrittenStream())
+        stream = self._streams.setdefault((sender, transmission.receiver, transmission.stream), WrittenStream())
         if isinstance(transmission.data, bytes):
             stream.unread += transmission.data
         else:

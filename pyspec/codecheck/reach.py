@@ -6,6 +6,7 @@ import os
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
+from pyspec.codecheck.exceptions import refuses_connection
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference.patterns import is_exact
@@ -28,6 +29,8 @@ class Reach:
     partial_messages: set[str] = field(default_factory=set)  # the types of which a field was left out
     longest_pause: float = 0.0
     uninterleaved: set[str] = field(default_factory=set)  # the names of shared files at which nodes took no turns
+    shown: set[str] = field(default_factory=set)  # the variables that some view has shown
+    streams: Counter[tuple[str, str]] = field(default_factory=Counter)  # see `MessageReader.count_streams`
     work: WorkDone = field(default_factory=WorkDone)
 
     @classmethod
@@ -50,13 +53,9 @@ class Reach:
             has_threads=sim.has_threads,
             uncompared=uncompared,
             has_processes=bool(run.transcript.languages),
-            work=replace(
-                run.work,
-                deliveries=sum(step.kind == "message" or bool(step.causes) for step in run.steps),
-                timers=sum(step.kind == "timer" for step in run.steps),
-                refused={address for address, is_taken in sim.listened.items() if not is_taken},
-                reached={address for address, is_taken in sim.listened.items() if is_taken},
-            ),
+            work=_measure_work(run),
+            shown=set(run.adapter.checker.shown) if run.adapter.checker else set(),
+            streams=run.messages.count_streams() if run.messages else Counter(),
         )
 
     def add(self, other: Reach) -> None:
@@ -74,4 +73,22 @@ class Reach:
         self.partial_messages |= other.partial_messages
         self.longest_pause = max(self.longest_pause, other.longest_pause)
         self.uninterleaved |= other.uninterleaved
+        self.shown |= other.shown
+        self.streams += other.streams
         self.work.add(other.work)
+
+
+def _measure_work(run: Run) -> WorkDone:
+    sim = run.sim
+    arrived = {cause for step in run.steps for cause in step.causes}
+    calls = [step.index for step in run.steps if step.kind == "client"]
+    retries = [step.index for step in run.steps if refuses_connection(step)]
+    return replace(
+        run.work,
+        deliveries=sum(step.kind == "message" or bool(step.causes) for step in run.steps),
+        timers=sum(step.kind == "timer" for step in run.steps),
+        refused={address for address, is_taken in sim.listened.items() if not is_taken},
+        reached={address for address, is_taken in sim.listened.items() if is_taken},
+        dialed={address for index in (*calls, *retries) for address in sim.dialed.get(index, ()) if calls},
+        effective=sum(index in arrived or bool(run.changes[index]) for index in calls),
+    )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import linecache
 import os
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from itertools import islice
 
@@ -20,8 +20,10 @@ from pyspec.inference.exposure import Exposure
 
 #: A flaw is looked for until it seems to show in so many runs. In each, so many steps are tried to confirm it.
 MOST_RUNS, MOST_STEPS = 4, 2
+MOST_DOUBTS = 2  # a flaw that might have shown in so many runs is tried no further
+MOST_ENDINGS = 20  # of one run, among which the steps to try are chosen
 #: Of the checker, on a run that ends with a flawed step. A failing search costs all of it.
-EFFORT, TRIES = 5_000, 1_000
+EFFORT, TRIES = 10_000, 1_000
 Sought = str | Span  # the name of a flaw, or the place of a guard
 
 
@@ -73,14 +75,18 @@ class Sightings:
         """Returns the lines of the guards that no message was seen to make false."""
         return tuple(_quote(span) for span in self.list_missing(adapter) if isinstance(span, Span))
 
-    def confirm_flaws(self, adapter: Adapter) -> tuple[str, ...]:
-        """Returns the flaws with which one of the runs would not have been accepted."""
+    def confirm_flaws(self, adapter: Adapter) -> dict[str, bool]:
+        """Returns the flaws with which a run would have failed (True), or might have (False)."""
         flaws = list_flaws(adapter)
-        exposed: set[str] = set()
+        exposed: dict[str, bool] = {}
+        results: Counter[str] = Counter()
         for schedule in dict.fromkeys(schedule for flaw in flaws for schedule in self.schedules[flaw]):
-            if left := [flaw for flaw in flaws if flaw not in exposed and schedule in self.schedules[flaw]]:
-                exposed.update(_confirm(Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left))
-        return tuple(flaw for flaw in flaws if flaw in exposed)
+            unsure = [flaw for flaw in flaws if not exposed.get(flaw) and results[flaw] < MOST_DOUBTS]
+            if left := [flaw for flaw in unsure if schedule in self.schedules[flaw]]:
+                confirmed = _confirm(Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left)
+                exposed |= confirmed
+                results.update(confirmed.keys())
+        return {flaw: exposed[flaw] for flaw in flaws if flaw in exposed}
 
 
 def _quote(span: Span) -> str:
@@ -88,18 +94,20 @@ def _quote(span: Span) -> str:
     return f"{os.path.basename(span.file)}:{span.line}: {text}"
 
 
-def _confirm(run: Run, flaws: list[str]) -> list[str]:
+def _confirm(run: Run, flaws: list[str]) -> dict[str, bool]:
     checker = run.adapter.checker
     exposure = _examine(run)
     if checker is None or exposure is None:
-        return []
+        return {}
     # All are listed first, since a check may empty the caches in which the examined run lives.
-    endings = {flaw: list(islice(exposure.list_endings(flaw), MOST_STEPS)) for flaw in flaws}
-    confirmed = []
+    endings = {flaw: list(islice(exposure.list_endings(flaw), MOST_ENDINGS)) for flaw in flaws}
+    confirmed = {}
     for flaw in flaws:
-        for kept, observations in endings[flaw]:
+        for kept, observations, is_attempted in sorted(endings[flaw], key=lambda ending: not ending.is_attempted)[
+            :MOST_STEPS
+        ]:
             outcome = checker.check([*run.compared[:kept], *observations], EFFORT, goals=False, tries=TRIES)
             if outcome.verdict != "accepted" and (outcome.index or 0) >= kept:
-                confirmed.append(flaw)
+                confirmed[flaw] = is_attempted and outcome.verdict != "unknown"
                 break
     return confirmed

@@ -170,6 +170,17 @@ class Checker:
         return list_guards(self.instances, self._models.smallest)
 
     @property
+    def shown(self) -> Collection[str]:
+        """The variables that some view has shown."""
+        return self._views.shown
+
+    @cached_property
+    def variables_read(self) -> dict[str, frozenset[str]]:
+        """The variables that each property reads, of those that a node could show."""
+        showable = {var.name for node in self._showable for var, _ in self._views.variables(node).values()}
+        return {predicate.name: predicate.reads & showable for predicate in self._models.monitor({}).predicates}
+
+    @property
     def messages_read(self) -> dict[str, list[str]]:
         """The types of message that each property reads."""
         return {

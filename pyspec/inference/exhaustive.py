@@ -270,7 +270,7 @@ class Exhaustive:
 
     def _require_sent(self, states: list[_State], node: str, message: WireMessage) -> list[_State]:
         """Return the states in which a message has been sent. One that covers another has sent all that it has."""
-        if self._tokens.needless:
+        if self._tokens.needless and message != self._tokens.doubted:
             bit = self._tokens.repeatable(message.pattern, node) if isinstance(message.pattern, Rec) else 0
             return [state._replace(sent=state.sent | bit) for state in states]
         fitting = self._tokens.find_fitting(message.pattern)

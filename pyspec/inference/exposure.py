@@ -2,7 +2,7 @@
 
 A flaw is exposed at a step if the specification with it would have shown another view or sent another message there.
 Finding such steps is cheap. But the checker may have some other explanation for what the flaw does, so a step counts
-only once the run that ends with the flawed step has been checked, and was not accepted.
+only once the run that ends with the flawed step has been checked, and has failed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.patterns import Partial, Pattern, distance, is_exact
-from pyspec.inference.stepper import Move, Position, Stepper
+from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper
 from pyspec.inference.targets import Step, Target, reboot
 from pyspec.inference.views import View, WireMessage
 from pyspec.inference.wire import matches
@@ -36,6 +36,7 @@ class FlawedEnding(NamedTuple):
 
     kept: int
     observations: tuple[Observation, ...]
+    is_attempted: bool = True  #: if not, nothing shows that the program would have tried the step there
 
 
 class _Occasion(NamedTuple):
@@ -79,7 +80,6 @@ class Exposure:
         self._outcome = outcome
         self._losses = losses
         self._stepper = models.stepper(outcome.needs)
-        self._taken = {step.move.rule.action.name for step in outcome.steps}
         self._examples = {message.name: message for observation in observations for message in observation.messages}
         self._steps: dict[int, list[Step]] = defaultdict(list)
         for step in outcome.steps:
@@ -156,17 +156,45 @@ class Exposure:
             if occasion.at in self._losses:
                 yield from self._end_with_crash(flawed, occasion)
                 continue
-            before, after = occasion.before, occasion.after
-            for message in occasion.messages:
-                rules = flawed.handlers[before.actor].get(message._name, ())
-                if any(rule.action.name in changed for rule in rules) and (before, message) not in seen:
-                    seen.add((before, message))
-                    wrong = flawed.receive(flawed.adopt(before), message)
-                    for shown in self._show_new(occasion, before, self._stepper.receive(before, message), wrong):
-                        yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),))
-            if after not in seen:
-                seen.add(after)
-                yield from self._end_with_action(flawed, changed & self._taken, occasion)
+            # The actions of a specification without roles belong to no node.
+            for actor in (observation.node, ENVIRONMENT)[: 1 + self._stepper.has_environment]:
+                before = self._hand_to(actor, occasion.before)
+                for message in occasion.messages:
+                    rules = flawed.handlers[actor].get(message._name, ())
+                    if (
+                        any(rule.action.name in changed for rule in rules)
+                        and (actor, occasion.before, message) not in seen
+                    ):
+                        seen.add((actor, occasion.before, message))
+                        wrong = flawed.receive(flawed.adopt(before), message)
+                        for shown in self._show_new(occasion, before, self._stepper.receive(before, message), wrong):
+                            yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),))
+                yield from self._end_with_taken_action(flawed, changed, occasion, before)
+                if (actor, occasion.after) not in seen:
+                    seen.add((actor, occasion.after))
+                    yield from self._end_with_action(flawed, changed, occasion, self._hand_to(actor, occasion.after))
+
+    def _hand_to(self, actor: str, position: Position) -> Position:
+        if actor == position.actor:
+            return position
+        return self._stepper.position(actor, self._stepper.own_of(self._outcome.initial, actor), position.shared)
+
+    def _end_with_taken_action(
+        self, flawed: Stepper, names: set[str], occasion: _Occasion, before: Position
+    ) -> Iterator[FlawedEnding]:
+        """Yield what an action that the program took would have done instead."""
+        observation = self._observations[occasion.at]
+        for _, actor, move in self._steps.get(occasion.at, ()):
+            name = move.rule.action.name
+            if actor != before.actor or name not in names or move.received is not None:
+                continue
+            if (move.rule.writes or observation.messages) and (right := self._stepper.again(before, move)):
+                rules = [rule for rule in flawed.rules if rule.action.name == name]
+                wrong = [
+                    other for rule in rules for other in flawed.again(flawed.adopt(before), move._replace(rule=rule))
+                ]
+                for shown in self._show_new(occasion, before, right, wrong):
+                    yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),), len(wrong) == 1)
 
     def _end_with_crash(self, flawed: Stepper, occasion: _Occasion) -> Iterator[FlawedEnding]:
         before = occasion.before
@@ -174,9 +202,10 @@ class Exposure:
         for shown in self._show_new(occasion, before, right, reboot(flawed, flawed.adopt(before))[-1:]):
             yield FlawedEnding(occasion.at, (Observation(before.actor, None, "crash"), shown._replace(kind="start")))
 
-    def _end_with_action(self, flawed: Stepper, names: set[str], occasion: _Occasion) -> Iterator[FlawedEnding]:
-        """The program is taken to attempt an action wherever it can, if it has taken it at all."""
-        position = occasion.after
+    def _end_with_action(
+        self, flawed: Stepper, names: set[str], occasion: _Occasion, position: Position
+    ) -> Iterator[FlawedEnding]:
+        """Yield the actions that the flaw allows. An attempt that the program refuses leaves no trace."""
 
         def list_moves(stepper: Stepper) -> list[Move]:
             rules = (*stepper.changing[position.actor], *stepper.sending[position.actor])
@@ -184,18 +213,26 @@ class Exposure:
             return [move for rule in wanted for move in stepper.moves(stepper.adopt(position), rule)]
 
         for shown in self._show_new(occasion, position, list_moves(self._stepper), list_moves(flawed)):
-            yield FlawedEnding(occasion.at + 1, (shown,))
+            yield FlawedEnding(occasion.at + 1, (shown,), is_attempted=False)
 
     def _show_new(
         self, occasion: _Occasion, start: Position, right: Sequence[Move], wrong: Sequence[Move]
     ) -> Iterator[Observation]:
         """Yield how each wrong step would be observed, unless a right one, or no step at all, looks the same."""
+        node = occasion.before.actor
+        is_own = start.actor == node
+        if not is_own:
+            start = self._stepper.position(node, occasion.after.own, start.shared)
+            right = [move._replace(own=start.own) for move in right]
+            wrong = [move._replace(own=start.own) for move in wrong]
         effects = [(move.own.items, move.shared.items, move.sent) for move in right]
         for move in wrong:
             if (move.own.items, move.shared.items, move.sent) in effects:
                 continue
             shown = self._observe(start.actor, occasion.view, move)
             target = Target(self._stepper, start.actor, shown.view or ())
+            if not is_own and not target.distance(start.own, start.shared):
+                continue  # it is the step of another node
             stutter = move._replace(own=start.own, shared=start.shared, sent=())
             if not any(
                 not target.distance(other.own, other.shared)

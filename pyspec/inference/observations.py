@@ -28,6 +28,8 @@ class Observation(NamedTuple):
     receivers: tuple[str, ...] = ()
     messages: tuple[WireMessage, ...] = ()
     barred: frozenset[str] = frozenset()
+    begun: tuple[WireMessage, ...] = ()  #: it wrote a part of these, and a later step completed them
+    unread: tuple[str, ...] = ()  #: the nodes to which it wrote a part of something that was never completed
 
 
 @dataclass(slots=True)
@@ -61,7 +63,7 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
     received: dict[str, tuple[int, ...]] = {}
     down: set[str] = set()
     senders = {cause for observation in observations for cause in observation.causes or ()}
-    for index, (node, view, kind, causes, sent, receivers, messages, barred) in enumerate(observations):
+    for index, (node, view, kind, causes, sent, receivers, messages, barred, _, _) in enumerate(observations):
         if causes:
             received[node] = received.get(node, ()) + causes
         if kind == "crash":

@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from itertools import chain
 
 from pyspec.inference.arguments import Hints
+from pyspec.inference.outgoing import aim_at
 from pyspec.inference.stepper import Move, Position, Rule, Stepper, Values
+from pyspec.inference.views import WireMessage
 from pyspec.inference.wire import NeedlessSend, matches
 from pyspec.model.data.values import Rec
 
@@ -56,8 +58,9 @@ class Tokens:
     def __init__(self, stepper: Stepper, effort: int, deadline: float, barred: frozenset[str]) -> None:
         """`barred` names the actions that some changes cannot take, and so cannot stand in for others."""
         self._barred = barred
-        #: If there are any, the search takes the program's messages as sent, and can reject only a view.
+        #: If there are any, the search takes the program's messages as sent, and can reject only a view or `doubted`.
         self.needless: dict[Rule, NeedlessSend] = {}
+        self.doubted: WireMessage | None = None
         self._fitting: dict[object, tuple[int, int]] = {}
         self._stepper = stepper
         self._network = stepper.network
@@ -191,6 +194,7 @@ class Tokens:
                 for move in stepper.each_move(position, rule, to_itself):
                     self.spend(2)
                     sends |= self._all_of(move.sent, position.actor)
+                sends |= self._send_doubted(position, rule)
                 continue
             if moves not in self._sends:
                 self._sends[moves] = 0
@@ -199,6 +203,17 @@ class Tokens:
                     self._sends[moves] |= self._all_of(move.sent, position.actor)
             sends |= self._sends[moves]
         return Edges(list(own.values()), sends)
+
+    def _send_doubted(self, position: Position, rule: Rule) -> int:
+        """Return the messages of an action that fit the doubted one. Its fields fix the copied arguments."""
+        doubted = self.doubted
+        if doubted is None or doubted.name not in rule.copied_parameters:
+            return 0
+        bits = 0
+        for move in self._stepper.each_move(position, rule, Hints(fixed=aim_at(doubted, rule).fixed)):
+            self.spend(1)
+            bits |= self._all_of(tuple(sent for sent in move.sent if matches(sent, doubted.pattern)), position.actor)
+        return bits
 
     def _all_of(self, messages: tuple[Rec, ...], sender: str) -> int:
         bits = 0

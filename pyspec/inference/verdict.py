@@ -126,7 +126,7 @@ class RunCheck:
             if undone and (undone.verdict == "accepted" or (unnoticed and (undone.index or 0) > failed.index)):
                 return undone
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
-            decided = self._decide(failed, until, greedy.wrong_message is not None)
+            decided = self._decide(failed, until, greedy.wrong_message.sent if greedy.wrong_message else None)
             if isinstance(decided, Stuck):
                 if decided.gave_up is not None and self._try_harder(failed, prefix):
                     continue
@@ -156,15 +156,18 @@ class RunCheck:
             return None, False
         return RunCheck(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
 
-    def _decide(self, failed: Change, until: int, has_wrong_message: bool) -> Witness | Stuck:
+    def _decide(self, failed: Change, until: int, doubted: WireMessage | None) -> Witness | Stuck:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
         if not self._budget.effort:
             return Stuck(failed, "only the fast search ran", [])
         if self._goes_back(failed):
             return Stuck(failed, None, [])
         # Listing all that a node could send is most of the work, and a wrong view can often be rejected without it.
-        if not has_wrong_message and (needless := self._deliveries.find_needless_sends()):
-            result = self._search_exhaustively(until, relaxed=True, needless=needless)
+        # So can a wrong message, unless it may be the answer to one that is not listed.
+        if not (doubted and self._deliveries.may_be_answer(doubted)) and (
+            needless := self._deliveries.find_needless_sends()
+        ):
+            result = self._search_exhaustively(until, relaxed=True, needless=needless, doubted=doubted)
             if isinstance(result, Stuck) and result.gave_up is None:
                 return result
         # The relaxed search goes first: it is much smaller, and its rejection is final. If it passes, that shows
@@ -197,11 +200,16 @@ class RunCheck:
         return False
 
     def _search_exhaustively(
-        self, until: int, relaxed: bool, needless: dict[Rule, NeedlessSend] | None = None
+        self,
+        until: int,
+        relaxed: bool,
+        needless: dict[Rule, NeedlessSend] | None = None,
+        doubted: WireMessage | None = None,
     ) -> Witness | Stuck | None:
         barred = frozenset(name for change in self.changes for name in change.barred)
         tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline, barred)
         tokens.needless = needless or {}
+        tokens.doubted = doubted
         search = Exhaustive(self._stepper, self._clocks, self._deliveries, self._hidden, relaxed, tokens)
         return search.follow(self.changes, until)
 

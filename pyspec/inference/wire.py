@@ -36,6 +36,8 @@ class Deliveries:
         self._stepper = stepper
         self._whole: dict[tuple[str, object], int] = {}
         self._partial: dict[tuple[str, str], dict[object, int]] = defaultdict(dict)
+        self._unread: dict[tuple[str, str], int] = {}  # when a receiver first got unknown bytes from a sender
+        self._has_pieces = any(observation.begun or observation.unread for observation in observations)
         if not any(observation.messages for observation in observations):
             return
         for index, observation in enumerate(observations):
@@ -43,7 +45,10 @@ class Deliveries:
                 self._first_seen.setdefault(message.name, index)
             # A cause names only the sender's step, so all that it sent to this node counts. That allows more runs.
             for cause in observation.causes or ():
-                for message in observations[cause].messages:
+                sending = observations[cause]
+                if observation.node in sending.unread:
+                    self._unread.setdefault((observation.node, sending.node), index)
+                for message in sending.messages + sending.begun:
                     if message.receiver == observation.node:
                         self._note(message, index)
 
@@ -66,7 +71,7 @@ class Deliveries:
         partial = {name for (_, name), arrivals in self._partial.items() if arrivals}
         whole = {name for name in self._first_seen.keys() & tracked.keys() if "from" in dict(tracked[name].type.fields)}
         needless: dict[Rule, NeedlessSend] = {}
-        if stepper.has_environment:
+        if stepper.has_environment or self._has_pieces:
             return needless
         for rule in {rule for rules in stepper.sending.values() for rule in rules}:
             direct = self._list_types(rule)
@@ -81,6 +86,10 @@ class Deliveries:
                         needless[rule] = NeedlessSend(max(self._first_seen[name] for name in names), at)
         return needless
 
+    def may_be_answer(self, message: WireMessage) -> bool:
+        """Return whether a handler sends messages of this type."""
+        return any(message.name in self._list_types(rule) for rule in self._stepper.rules if rule.action.message)
+
     def _list_types(self, rule: Rule) -> list[str]:
         return [name for name, info in self._stepper.network.carriers.items() if info.var in rule.access.sends]
 
@@ -90,6 +99,8 @@ class Deliveries:
             return True
         # What a node tells itself, or gets from a role that the program lacks, need not cross the network.
         if actor == ENVIRONMENT or "from" not in message._names or self._nodes.get(message["from"], actor) == actor:  # type: ignore[call-overload]
+            return True
+        if self._unread.get((actor, self._nodes[message["from"]]), now + 1) <= now:  # type: ignore[index]
             return True
         arrivals = reversed(self._partial[actor, message._name].items())
         return any(index <= now and matches(message, pattern) for pattern, index in arrivals)

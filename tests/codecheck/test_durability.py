@@ -45,11 +45,12 @@ def on_one_path(mistake):
 
 
 @pytest.mark.parametrize("mistake", [confirm_first, sync_last, never_sync, save_later])
-def test_an_early_message_is_found_named_and_replayed(mistake):
-    cls = orders(on_one_path(mistake), faults=DISK)
+@pytest.mark.parametrize("members", [{}, {"view_message": lambda self, sender, receiver, data: data}])
+def test_an_early_message_is_found_named_and_replayed(mistake, members):
+    cls = orders(on_one_path(mistake) | members, faults=DISK)
     found = checked(cls, 8).counterexample
     text = "\n".join(found.reason)
-    assert "before the change of serial was on disk" in text and "'serial': 5" in text, text
+    assert "before the change of serial was on disk" in found.reason[0] and "'serial': 5" in text, text
     assert campaign.replay(prepared(cls), found.schedule).verdict == "failed"
 
 

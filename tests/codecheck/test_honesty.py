@@ -108,3 +108,43 @@ def test_the_lines_of_a_library_do_not_push_out_the_users():
     code = checked(plain({"client": client})).counterexample.code
     assert code[0].text.strip() == "culprit = 1"
     assert {line.file for line in code} == {__file__}
+
+
+def fetch_in_thread(port):
+    threading.Thread(target=fetch_blocking, args=[port]).start()
+
+
+async def serve_and_beat(self, me):
+    me.on_message = lambda sender, message: None
+    me.every(1, lambda: me.send(me.peers[0], "beat"))
+    return me.name, await serve(self, me)
+
+
+@pytest.mark.parametrize("call", [fetch, fetch_quietly, fetch_in_thread])
+@pytest.mark.parametrize("port", [70, 71])
+def test_heartbeats_and_empty_calls_are_no_served_requests(call, port):
+    members = {"start": serve_and_beat, "client": lambda self, node, random: node[0] == "n2" and call(port)}
+    assert checked(plain(members, nodes=2), 2).verdict == ("passed" if port == 70 else "unknown")
+
+
+def test_empty_calls_do_not_make_up_for_denied_requests():
+    async def client(self, node, random):
+        if node[0] == "n2":
+            await fetch(70)
+            raise PermissionError
+
+    assert checked(plain({"start": serve_and_beat, "client": client}, nodes=2), 2).verdict == "unknown"
+
+
+def test_a_deaf_address_beside_served_requests_is_named_and_excused():
+    async def client(self, node, random):
+        await fetch_quietly(71)
+        await fetch(70)
+
+    result = checked(plain({"start": serve, "client": client}, nodes=2), 2)
+    assert (result.verdict, [claim.claim for claim in result.scope.skipped]) == ("passed", ["what is sent to n1:71"])
+
+
+def test_a_property_of_a_variable_that_no_view_shows_is_skipped():
+    result = checked(orders({"view": lambda self, node: {"serial": node.serial} if node.me.role == "Shop" else {}}), 2)
+    assert result.verdict == "passed" and "only_forward" in result.not_evaluated

@@ -12,6 +12,7 @@ import pytest
 
 import pyspec
 from pyspec.codecheck.messages import WrittenStream
+from pyspec.inference import Checker, Observation
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.orders import SPEC, Orders, orders
 
@@ -231,3 +232,61 @@ def test_only_a_timer_takes_a_timer_action(tmp_path, has_thread):
 @pytest.mark.parametrize("names", [["laps"], 3, [None]])
 def test_a_timer_action_must_exist(tmp_path, names):
     assert error_of(room(tmp_path, {}, names)).code == "E0871"
+
+
+def write_and_linger(seconds):
+    async def write(node, to, message):
+        _, writer = await asyncio.open_connection(*node.me.addresses[to])
+        writer.write(json.dumps([node.me.name, message]).encode() + b"\n")
+        await asyncio.sleep(seconds)
+        writer.close()
+
+    return {
+        "listen": listen_for_streams,
+        "send": lambda self, *arguments: asyncio.create_task(write(*arguments)),
+        "view_message": lambda self, sender, receiver, data: json.loads(data.read())[1],
+    }
+
+
+@pytest.mark.parametrize("seconds", [0.3, 3])
+def test_a_receiver_may_act_before_the_adapter_has_the_whole_message(seconds):
+    result = checked(orders(write_and_linger(seconds), faults=None, steps=150), 4)
+    assert result.verdict == "passed", result.counterexample
+    assert checked(orders(write_and_linger(seconds) | confirm_with_size(lambda order: 1))).verdict == "failed"
+
+
+def test_bytes_that_never_give_a_message_are_no_pass():
+    def view_message(self, sender, receiver, data):
+        return json.loads(data.read(4096) if sender == "shop1" else data.readline())[1]
+
+    result = checked(orders(write_and_linger(0) | {"view_message": view_message}), 2)
+    assert [claim.claim for claim in result.scope.unexcused] == ["messages from Shop to Buyer"]
+
+
+SUMS = """
+protocol sums
+network set
+message Sum(a: 0..20, b: 0..20, c: 0..20, total: 0..60) from Node to Node
+role Node:
+    turn: 0..9 = 0
+    action advance:
+        when turn < 9
+        turn += 1
+    action tell(peer in others, a: 0..20, b: 0..20, c: 0..20):
+        when turn > 5 or a + b + c == 0
+        send Sum(a, b, c, a + b + c) to peer
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize(("total", "is_rejected"), [(6, False), (7, True)])
+def test_a_wrong_message_is_rejected_without_listing_all_right_ones(tmp_path, total, is_rejected):
+    (tmp_path / "sums.pspec").write_text(SUMS)
+    checker = Checker(tmp_path / "sums.pspec", {"Node": ["n1", "n2"]})
+
+    def observe(turn, *numbers):
+        message = checker.read_message("n1", "n2", dict(zip(("_", "a", "b", "c", "total"), ("Sum", *numbers))))
+        return Observation("n1", checker.snapshot("n1", {"turn": turn}), sent=True, messages=(message,))
+
+    run = [observe(0, 0, 0, 0, 0), observe(9, 1, 2, 3, total)]
+    assert checker.check(run, effort=5_000).verdict == ("rejected" if is_rejected else "accepted")

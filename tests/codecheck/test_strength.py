@@ -2,6 +2,7 @@
 
 import pytest
 
+import pyspec
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
 from tests.codecheck.orders import SPEC, orders
@@ -52,3 +53,55 @@ def test_a_flaw_that_another_action_explains_is_not_exposed(spec):
     )
     result = checked(orders({}, spec, faults=LATE, steps=60), 16)
     assert "takes_any" in result.unexposed_flaws and not result.guards_never_false
+
+
+TANK = """
+protocol tank
+flaw overfills violates fits
+    "A full tank is filled."
+flaw gushes violates fits
+    "Five units come at once."
+"""
+WITH_ROLE = """
+role Tank:
+    level: 0..9 = 0
+    action fill:
+        when level < 3 or overfills
+        level += 5 if gushes else 1
+invariant fits: all t in Tank: t.level <= 3
+model ci: Tank = 1
+"""
+WITHOUT_ROLE = """
+sort Tank
+var level: map[Tank, 0..9] = {t: 0 for t in Tank}
+action fill(t: Tank):
+    when level[t] < 3 or overfills
+    level[t] += 5 if gushes else 1
+invariant fits: all t in Tank: level[t] <= 3
+model ci: Tank = 1
+"""
+
+
+@pytest.mark.parametrize("body", [WITH_ROLE, WITHOUT_ROLE], ids=["role", "no role"])
+def test_a_flaw_in_a_step_that_nobody_attempts_is_not_called_exposed(tmp_path, body):
+    (tmp_path / "tank.pspec").write_text(TANK + body)
+
+    @pyspec.implements(tmp_path / "tank.pspec", roles={"Tank": 2}, timescale=1, faults=[])
+    class Careful:
+        def start(self, me):
+            return []
+
+        def view(self, units):
+            return {"level": len(units)}
+
+        def client(self, units, random):
+            if len(units) < 3:
+                units.append(1)
+
+    result = checked(Careful)
+    assert (result.exposed_flaws, result.possibly_exposed_flaws) == (("gushes",), ("overfills",))
+
+
+def test_the_lines_of_a_pass_fit_the_screen():
+    result = checked(orders(MAPPED, faults={"unreliable_send": True}, steps=100), 8)
+    assert max(map(len, AdapterCheck("Orders", "mine.py", 0, result).lines())) <= 120

@@ -19,6 +19,13 @@ from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Transcript, plain
 
 MOST_EVENTS = 40
+WIDTH = 120
+
+
+def _wrap(line: Line) -> Iterator[Line]:
+    _, style = line.parts[0]
+    for text in textwrap.wrap(line, WIDTH, subsequent_indent=" " * 6, break_long_words=False, break_on_hyphens=False):
+        yield Line(text, style)
 
 
 @dataclass(frozen=True)
@@ -80,8 +87,8 @@ class AdapterCheck:
         how = "replay" if self.seed is None else f"seed {self.seed}"
         yield Line(f"{self.name} {against}, {how}: {plural(result.runs, 'run')}, {plural(result.steps, 'step')}")
         if found is None or found.kind == "unknown":
-            yield from map(Line, self._coverage())
-            yield from self._list_claims()
+            for line in (*map(Line, self._coverage()), *self._list_claims()):
+                yield from _wrap(line)
         yield from diagnostics.rendered(result.warnings)
         if found is None and self.problem:
             yield Line(plain(f"unknown: {self.problem}"), "bold yellow")
@@ -105,9 +112,11 @@ class AdapterCheck:
         ):
             if names:
                 yield f"  {title}: {', '.join(names)}"
-        if flaws := len(result.exposed_flaws) + len(result.unexposed_flaws):
+        if flaws := len(result.exposed_flaws) + len(result.possibly_exposed_flaws) + len(result.unexposed_flaws):
             line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
             yield line + (f"; not {', '.join(result.unexposed_flaws)}" if result.unexposed_flaws else "")
+        if possible := ", ".join(result.possibly_exposed_flaws):
+            yield f"    perhaps also {possible} (if the code attempts that step, and the checker decides it)"
         yield from (f"  guard never seen false: {guard}" for guard in result.guards_never_false)
         if (result.unexposed_flaws or result.guards_never_false) and not result.compares_messages:
             yield "    only known messages count here; `view_message` makes all known"
