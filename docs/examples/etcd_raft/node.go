@@ -18,12 +18,13 @@ type node struct {
 	store   *raft.MemoryStorage
 	voters  *pb.ConfState
 	applied []entry // the state machine, and so the content of a snapshot
+	eager   bool    // whether it also sends snapshots that nobody needs
 }
 
 func main() { pyspec.Serve(start) }
 
 func start(env *pyspec.Env) (n *node, err error) {
-	n = &node{env: env, store: raft.NewMemoryStorage()}
+	n = &node{env: env, store: raft.NewMemoryStorage(), eager: env.Rand.IntN(2) == 0}
 	if err := pyspec.ReadRecords(env.Disk, "wal", n.keep); err != nil {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (n *node) keep(r record) (err error) {
 	return errors.Join(err, n.store.SetHardState(r.State), n.store.Append(r.Entries))
 }
 
-// advance takes the result of a call of the library, and does what it asks for: store, sync, send, then apply.
+// advance takes the result of a call of the library, and does what it asks for: store, sync, apply, then send.
 func (n *node) advance(err error) error {
 	if errors.Is(err, raft.ErrProposalDropped) {
 		err = nil
@@ -106,10 +107,10 @@ func (n *node) advance(err error) error {
 		if ready.MustSync || !raft.IsEmptySnap(ready.Snapshot) {
 			err = errors.Join(err, n.env.Disk.Sync("wal"))
 		}
+		n.applied = append(n.applied, showEntries(ready.CommittedEntries)...)
 		for _, message := range ready.Messages {
 			n.send(message)
 		}
-		n.applied = append(n.applied, showEntries(ready.CommittedEntries)...)
 		for _, read := range ready.ReadStates {
 			id, _ := strconv.ParseInt(string(read.RequestCtx), 10, 64)
 			n.env.Reply(id, read.Index)
@@ -121,6 +122,13 @@ func (n *node) advance(err error) error {
 
 func (n *node) send(message *pb.Message) {
 	to := n.env.Nodes[message.GetTo()-1]
+	// A leader may send a snapshot at any time. The library sends one only to a follower that is far behind.
+	if index := uint64(len(n.applied)); n.eager && message.GetType() == pb.MsgApp && index > 0 && n.env.Rand.IntN(4) == 0 {
+		data, _ := json.Marshal(n.applied)
+		metadata := &pb.SnapshotMetadata{ConfState: n.voters, Index: &index, Term: new(n.applied[index-1].Term)}
+		extra := &pb.Message{Type: pb.MsgSnap.Enum(), From: message.From, To: message.To, Term: message.Term, Snapshot: &pb.Snapshot{Data: data, Metadata: metadata}}
+		n.env.Send(to, packet{n.showMessage(extra), extra})
+	}
 	// Raft lets a leader send any slice of its log. The library seldom sends an empty one, so this adds some.
 	if entries := message.Entries; message.GetType() == pb.MsgApp && len(entries) > 0 && n.env.Rand.IntN(4) == 0 {
 		message.Entries = nil

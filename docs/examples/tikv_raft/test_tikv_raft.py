@@ -3,7 +3,7 @@
 import pyspec
 from pyspec.codecheck.processes import Command
 
-SETTINGS = dict.fromkeys(["PIECES", "CHECK_QUORUM", "LATE_TERMS", "SHARED_COMMIT"], True)
+SETTINGS = dict.fromkeys(["PIECES", "CHECK_QUORUM", "LATE_TERMS", "STORED_COMMIT", "SHARED_COMMIT"], True)
 
 
 class Cluster:

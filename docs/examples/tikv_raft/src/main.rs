@@ -2,6 +2,8 @@
 
 mod view;
 
+use std::collections::HashSet;
+
 use protobuf::Message as _;
 use pyspec::{Env, Node, Result, Value};
 use raft::{prelude::*, storage::MemStorage};
@@ -9,14 +11,21 @@ use raft::{prelude::*, storage::MemStorage};
 struct Server {
     node: RawNode<MemStorage>,
     env: Env,
-    applied: Vec<Entry>, // the state machine, and so the content of a snapshot
+    reads: HashSet<Vec<u8>>, // those that others have forwarded
+    applied: Vec<Entry>,     // the state machine, and so the content of a snapshot
+    has_snapshot: bool,      // on its disk
+    is_eager: bool,          // whether it also sends snapshots that nobody needs
 }
 
 fn main() -> Result {
     pyspec::serve(|env| {
         let store = MemStorage::new_with_conf_state((env.ids(), []));
-        for (term, vote, entries) in env.disk().read_records::<(u64, u64, Vec<Vec<u8>>)>("wal")? {
-            store.wl().set_hardstate(HardState { term, vote, ..HardState::default() });
+        let mut applied = vec![];
+        for (term, vote, snapshot, entries) in env.disk().read_records::<(u64, u64, Vec<u8>, Vec<Vec<u8>>)>("wal")? {
+            if !snapshot.is_empty() {
+                applied = restore(&store, &Snapshot::parse_from_bytes(&snapshot)?)?;
+            }
+            store.wl().set_hardstate(HardState { term, vote, commit: applied.len() as u64, ..HardState::default() });
             for entry in entries {
                 store.wl().append(&[Entry::parse_from_bytes(&entry)?])?;
             }
@@ -31,7 +40,14 @@ fn main() -> Result {
             ..Config::new(env.id())
         };
         let node = RawNode::new(&config, store, &slog::Logger::root(slog::Discard, slog::o!()))?;
-        Ok(Server { node, env: env.clone(), applied: vec![] })
+        Ok(Server {
+            node,
+            env: env.clone(),
+            reads: HashSet::new(),
+            has_snapshot: !applied.is_empty(),
+            applied,
+            is_eager: env.random_bool(0.5),
+        })
     })
 }
 
@@ -47,7 +63,12 @@ impl Node for Server {
     }
 
     fn receive(&mut self, _env: &Env, _from: &str, (_, _, bytes): Self::Message) -> Result {
-        allow_dropped(self.node.step(Message::parse_from_bytes(&bytes)?))?;
+        let message = Message::parse_from_bytes(&bytes)?;
+        // A forwarded read that comes twice can make the library serve a stale one: see examples/harm.rs.
+        if message.msg_type == MessageType::MsgReadIndex && !self.reads.insert(message.entries[0].data.to_vec()) {
+            return Ok(());
+        }
+        allow_dropped(self.node.step(message))?;
         self.advance()
     }
 
@@ -66,6 +87,12 @@ impl Node for Server {
     }
 }
 
+/// Returns the entries that the snapshot stands for.
+fn restore(store: &MemStorage, snapshot: &Snapshot) -> Result<Vec<Entry>> {
+    store.wl().apply_snapshot(snapshot.clone())?;
+    Ok(Message::parse_from_bytes(&snapshot.data)?.entries.into())
+}
+
 fn allow_dropped(result: raft::Result<()>) -> raft::Result<()> {
     result.or_else(|error| if error == raft::Error::ProposalDropped { Ok(()) } else { Err(error) })
 }
@@ -75,8 +102,10 @@ impl Server {
     fn advance(&mut self) -> Result {
         while self.node.has_ready() {
             let mut ready = self.node.ready();
-            let mut reports = self.send(ready.take_messages())?;
+            // The specification has no restart that both loses sent entries and keeps a snapshot's commit index.
+            let mut reports = if self.has_snapshot { vec![] } else { self.send(ready.take_messages())? };
             self.store(&ready)?;
+            reports.extend(self.send(ready.take_messages())?);
             reports.extend(self.send(ready.take_persisted_messages())?);
             for read in ready.take_read_states() {
                 self.env.reply(String::from_utf8(read.request_ctx)?.parse()?, read.index);
@@ -94,17 +123,15 @@ impl Server {
         Ok(())
     }
 
-    /// A snapshot goes to the disk as its entries, so that a restart brings back no commit index.
     fn store(&mut self, ready: &Ready) -> Result {
-        let mut entries = ready.entries().clone();
         if !ready.snapshot().is_empty() {
-            self.applied = Message::parse_from_bytes(&ready.snapshot().data)?.entries.into();
-            self.node.store().wl().apply_snapshot(ready.snapshot().clone())?;
-            entries.splice(..0, self.applied.clone());
+            self.applied = restore(self.node.store(), ready.snapshot())?;
+            self.has_snapshot = true;
         }
-        if ready.hs().is_some() || !entries.is_empty() {
-            let encoded: Vec<_> = entries.iter().map(|entry| entry.write_to_bytes().unwrap()).collect();
-            self.env.disk().append_record("wal", (self.node.raft.term, self.node.raft.vote, encoded))?;
+        if ready.hs().is_some() || !ready.entries().is_empty() {
+            let entries: Vec<_> = ready.entries().iter().map(|entry| entry.write_to_bytes().unwrap()).collect();
+            let snapshot = ready.snapshot().write_to_bytes()?;
+            self.env.disk().append_record("wal", (self.node.raft.term, self.node.raft.vote, snapshot, entries))?;
             self.node.store().wl().append(ready.entries())?;
         }
         if ready.must_sync() {
@@ -116,25 +143,37 @@ impl Server {
     /// Returns what the library is to be told of each snapshot among the messages.
     fn send(&self, messages: Vec<Message>) -> Result<Vec<(u64, SnapshotStatus)>> {
         let mut reports = vec![];
-        for mut message in messages {
+        for message in messages {
             if message.has_snapshot() {
-                let entries = self.applied[..message.get_snapshot().get_metadata().index as usize].into();
-                message.mut_snapshot().data = Message { entries, ..Message::default() }.write_to_bytes()?.into();
                 let status = if self.env.random_bool(0.5) { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
                 reports.push((message.to, status));
             }
+            // A leader may send a snapshot at any time. The library sends one only to a follower that is far behind.
+            let is_new = self.node.raft.prs().get(message.to).is_some_and(|follower| follower.matched == 0);
+            if self.is_eager && message.msg_type == MessageType::MsgAppend && (is_new || self.env.random_bool(0.1)) {
+                let Message { from, to, term, .. } = message;
+                let mut extra = Message { msg_type: MessageType::MsgSnapshot, from, to, term, ..Message::default() };
+                extra.set_snapshot(self.node.store().snapshot(0, to)?);
+                if !extra.get_snapshot().is_empty() {
+                    self.transmit(extra)?;
+                }
+            }
             // Raft lets a leader send any slice of its log. The library seldom sends an empty one, so this adds some.
             if message.msg_type == MessageType::MsgAppend && !message.entries.is_empty() && self.env.random_bool(0.25) {
-                self.transmit(&Message { entries: Default::default(), ..message.clone() })?;
+                self.transmit(Message { entries: Default::default(), ..message.clone() })?;
             }
-            self.transmit(&message)?;
+            self.transmit(message)?;
         }
         Ok(reports)
     }
 
-    fn transmit(&self, message: &Message) -> Result {
+    fn transmit(&self, mut message: Message) -> Result {
+        if message.has_snapshot() {
+            let entries = self.applied[..message.get_snapshot().get_metadata().index as usize].into();
+            message.mut_snapshot().data = Message { entries, ..Message::default() }.write_to_bytes()?.into();
+        }
         let to = self.env.name_of(message.to).ok_or("no such node")?;
-        let shown = view::show_message(message, &view::read_log(&self.node.raft, &self.applied));
+        let shown = view::show_message(&message, &view::read_log(&self.node.raft, &self.applied));
         self.env.send(to, (format!("{:?}", message.msg_type), shown, message.write_to_bytes()?));
         Ok(())
     }
