@@ -19,6 +19,7 @@ from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.handovers import LENGTH, Handovers
 from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
+from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.shrinking import decided
@@ -33,7 +34,7 @@ TRACED = 24  # one run in so many records its lines, which takes three times as 
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
 #: Of so many runs, one has a long fault, one a single fault, and one a few. Two more have handovers if
-#: the program can have any; or else, early on, a single fault.
+#: the program can have any, and later one delays rare messages; or else, early on, a single fault.
 CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
@@ -49,7 +50,7 @@ class Plan:
     seed: int  # of the new faults
     budget: float = math.inf  # the most new faults
     is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
-    single: tuple[type[SingleFault | Handovers], int] | None = None  # what injects its one kind of fault, and its turn
+    single: tuple[type[SingleFault | Handovers | RareDelays], int] | None = None  # what injects faults, and its turn
     sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
 
 
@@ -221,6 +222,8 @@ def _vary_density(plan: Plan, turns: Iterator[int], handovers: Iterator[int] | N
     if handovers is not None and place in (3, 5):
         schedule = replace(fresh.schedule, until=timescale * LENGTH)
         return replace(fresh, schedule=schedule, single=(Handovers, next(handovers)))
+    if handovers is not None and place == 4 and plan.number >= LAG:
+        return replace(fresh, schedule=replace(fresh.schedule, until=timescale * LENGTH), single=(RareDelays, cycle))
     if place == 2 or (place in (3, 5) and cycle < EARLY_CYCLES):
         return replace(fresh, single=(SingleFault, next(turns)))
     if place == 6:

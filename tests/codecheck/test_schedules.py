@@ -16,6 +16,7 @@ import pytest
 from pyspec.codecheck import campaign, determinism, timescale
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.handovers import Handovers
+from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.search import prepared
 from pyspec.codecheck.single_faults import LongFault, SingleFault
@@ -275,3 +276,16 @@ def test_the_leading_node_is_cut_off_and_called():
     assert events.count(("cut", True)) > 2 * events.count(("cut", False))
     assert events[events.index(("cut", True)) : events.index(("heal", True))].count(("client", True)) >= 3
     determinism.require_repeatable(run)
+
+
+def test_a_link_is_held_when_a_rare_message_is_on_it():
+    def start(self, me):
+        me.on_message = lambda sender, message: None
+        me.every(0.1, lambda: me.send(me.peers[0], "beat"))
+        me.every(3, lambda: me.send(me.peers[0], "resign"))
+        return me
+
+    cls = plain({"start": start}, nodes=2, faults=["delay", "unreliable_send"])
+    events = [event for turn in range(3) for event in run_turn(cls, RareDelays, turn).schedule.events]
+    times = {round(event.time, 2) for event in events if event.action == "hold"}
+    assert times and times <= {3, 6}
