@@ -24,6 +24,7 @@ from pyspec.sim.program_files import is_program_file
 
 MOST_LINES = 40
 CORRUPTIONS = 12
+FLAW_SECONDS, SETTING_SECONDS = 6, 3  # of CPU time, to find those that would explain a rejected step
 
 
 @dataclass(frozen=True)
@@ -108,8 +109,12 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         original_events=original_events,
         code=() if failure.in_finish else _code(run.lines[step.index], failure),
         chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
-        flaws=tuple(checker.explaining_flaws(run.compared, failure.index)) if checker and rejected else (),
-        settings=tuple(checker.explaining_settings(run.compared, failure.index)) if checker and rejected else (),
+        flaws=tuple(checker.explaining_flaws(run.compared, failure.index, FLAW_SECONDS))
+        if checker and rejected
+        else (),
+        settings=tuple(checker.explaining_settings(run.compared, failure.index, SETTING_SECONDS))
+        if checker and rejected
+        else (),
         in_finish=failure.in_finish,
     )
 

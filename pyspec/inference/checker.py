@@ -5,7 +5,9 @@ from __future__ import annotations
 import difflib
 import math
 import re
-from collections.abc import Collection, Mapping, Sequence
+import time
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import takewhile
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
@@ -28,6 +30,12 @@ _OF_ALL_RUNS = (*core.LIVENESS, "refines")
 #: Where invariants are evaluated. The states in between are one guess of several, so a violation there proves nothing.
 AT_VIEWS = "the logged states"
 _SUGGESTS_CRASH = re.compile(r"(?i:crash|restart|reboot)(?![a-z])")
+
+
+def _take_for(seconds: float, names: Iterable[str]) -> Iterator[str]:
+    """Yield names until so much CPU time has passed."""
+    deadline = time.process_time() + seconds
+    return takewhile(lambda _: time.process_time() < deadline, names)
 
 
 class Checker:
@@ -220,19 +228,25 @@ class Checker:
         """Return what finds the flaws that the run which was just accepted would have exposed."""
         return Exposure(self._models, observations, outcome, losses)
 
-    def explaining_flaws(self, observations: Sequence[Observation], index: int | None = None) -> list[str]:
+    def explaining_flaws(
+        self, observations: Sequence[Observation], index: int | None = None, seconds: float = math.inf
+    ) -> list[str]:
         """Return the declared flaws with which the specification explains a rejected run, up to observation `index`."""
         index = self.check(observations, 0, goals=False).index if index is None else index
         names = [flaw.name for flaw in self.spec.flaws if flaw.name not in self.flaws and index is not None]
-        return [name for name in names if self._explains(observations, index, {}, (name,))]
+        return [name for name in _take_for(seconds, names) if self._explains(observations, index, {}, (name,))]
 
-    def explaining_settings(self, observations: Sequence[Observation], index: int) -> list[str]:
+    def explaining_settings(
+        self, observations: Sequence[Observation], index: int, seconds: float = math.inf
+    ) -> list[str]:
         """Return, as "NAME=True", each change of one Boolean constant with which a rejected run is explained."""
         constants = self._models.smallest.model.instance.constants
         flaws = {flaw.name for flaw in self.spec.flaws}
         flipped = {name: not value for name, value in constants.items() if type(value) is bool and name not in flaws}
         return [
-            f"{name}={value}" for name, value in flipped.items() if self._explains(observations, index, {name: value})
+            f"{name}={flipped[name]}"
+            for name in _take_for(seconds, flipped)
+            if self._explains(observations, index, {name: flipped[name]})
         ]
 
     def _explains(
