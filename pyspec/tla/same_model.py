@@ -114,7 +114,8 @@ class _Reader:
         elif node.kind == "lambda":
             return self._describe_fields(node, scope + node.names, names=self._describe_binder(node.names, scope))
         elif node.kind == "unbounded choose":
-            return self._describe_fields(node, (*scope, node.name), name=self._describe_binder([node.name], scope))
+            binder = self._describe_binder([node.name], scope)
+            return self._describe_fields(node, (*scope, node.name), name=binder, names=len(node.names))
         elif node.bounds:
             names = tuple(name for bound in node.bounds for name in bound.names)
             bounds = (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections.abc import Callable, Sequence
 from itertools import accumulate
@@ -15,6 +16,7 @@ from pyspec.base.words import size as size
 
 #: The most columns of a line of a summary.
 WIDTH = 120
+_ABSOLUTE_PATH = re.compile(r"[ (]/\w+/")
 
 
 class Line(str):
@@ -95,6 +97,8 @@ def plain(text: str) -> str:
 
 def wrap(line: str, indent: int = 4) -> Line:
     """Breaks a line at spaces, preferably after a comma, to fit WIDTH. It keeps its styles, and no word is split."""
+    if _ABSOLUTE_PATH.search(line):  # it may have spaces, and must stay whole to be copied
+        return Line(line)
     breaks = set()
     start = 0
     room = WIDTH

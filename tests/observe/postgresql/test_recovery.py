@@ -73,7 +73,7 @@ def sources(folder: Path) -> list[Path]:
 def test_what_operators_do(name, stories):
     result = run.observe("postgresql", sources(stories / name))
     code, words = STORIES[name]
-    assert result.exit_code == code and words in result.text
+    assert result.exit_code == code and words in " ".join(result.text.split())
     assert "of no known kind" not in result.text
 
 
