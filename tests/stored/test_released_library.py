@@ -80,7 +80,10 @@ def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str,
 
     drawn = draw(Wanted(str(SPECS / file), traces=(str(saved),), output="-", forms=("mermaid",)))
     assert drawn.exit_code == 0
-    assert all(f" {number}. " in str(drawn.printed) for number in range(1, len(steps)))
+    shown = set()
+    for last, ticks in re.findall(r" (\d+)\. (?:tick, (\d+) times)?", str(drawn.printed)):
+        shown.update(int(last) - back for back in range(int(ticks or 1)))  # consecutive ticks share a box
+    assert shown >= set(range(1, len(steps)))
 
     session = Session(read(SPECS / file)).open(saved).goto(len(steps) - 1)
     assert [step.action for step in session.path.steps] == [step["action"] for step in steps]
