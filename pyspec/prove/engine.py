@@ -221,12 +221,13 @@ class _Proof:
         return safe and bool(results) and self.complete and not self.problem.unsupported
 
     def _try_quickly(self) -> None:
-        """Makes the short attempts. Only a conjunct that the briefest ones leave open is derived from the others."""
+        """Makes the short attempts. Only a conjunct with an open obligation is derived from the others."""
         self._again(self.quick, _of_a_conjunct)  # what these proofs use decides what may be derived
         is_guided = self.quick[0] in GUIDED
         self._refine(QUICK[:1])
-        if not is_guided:
-            self._again(BRIEF)
+        if not self.lacks_lemmas:
+            self._follow_after_all(BRIEF)
+        self._again(BRIEF)
         if self.is_first_try:
             self._follow_after_all((self.quick[0], LIKELY[0]))
             self._again(self.quick[:1])
@@ -249,7 +250,7 @@ class _Proof:
             self._refute(quick=True, seconds=GLANCE)
         elif not self.is_first_try:
             self._glance(GLANCE / 2)
-        for attempts, seconds in ((LIKELY[:4], GLANCE), (LIKELY[4:], math.inf)):
+        for attempts, seconds in ((LIKELY[:5], GLANCE), (LIKELY[5:], math.inf)):
             if self.ctis:  # the lemmas must change, so the other verdicts are not worth a long wait
                 self.until = min(self.until, cpu_time() + AFTER_A_COUNTEREXAMPLE)
             if not self._enough():

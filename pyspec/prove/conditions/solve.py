@@ -48,21 +48,14 @@ class Attempt:
     clauses: bool = False  # split into clauses first (`pyspec.prove.encoding.triggers`)
     triggers: bool = False  # ... and choose their triggers
     skolems: bool = False  # let z3 choose triggers with Skolem functions
+    depth: int | None = None  # z3 postpones instances that take a longer chain of instances to reach
 
 
+_BY_STRUCTURE = (("auto_config", False), ("smt.case_split", 3))
+#: The proof of a step rarely chains more than three lemmas, and z3's default of ten lets matching loops take its time.
+SHALLOW = Attempt("shallow", 0.004, params=_BY_STRUCTURE, depth=3)
 #: The first attempts on what `together.py` leaves open.
-BRIEF = (
-    Attempt("neighbours briefly", 0.0006, Selection(0.0, "goal", 12, costly=False)),
-    Attempt(
-        "matching briefly",
-        0.0006,
-        Selection(costly=False),
-        (("smt.mbqi", False), ("smt.pull_nested_quantifiers", True)),
-        skolems=True,
-    ),
-    Attempt("near briefly", 0.0006, Selection(0.5, "goal", costly=False)),
-    Attempt("all briefly", 0.0008),
-)
+BRIEF = (SHALLOW, Attempt("neighbours briefly", 0.0008, Selection(0.0, "goal", 12, costly=False)))
 #: Solving times are heavy-tailed, so several short attempts work better than a long one.
 QUICK = (
     Attempt("all at once", 0.002),
@@ -121,6 +114,7 @@ WRITTEN_OUT_LONG = (Attempt("all", 0.4),)
 #: briefly.
 LIKELY = (
     Attempt("instances at once", 0.006, ground=True),
+    Attempt("shallow, longer", 0.015, params=_BY_STRUCTURE, depth=4),
     *(Attempt(f"vocabulary {size}", 0.015, Selection(vocabulary=size)) for size in (0, 2, 1)),
     Attempt("closest at once", 0.006, Selection(1.0, "goal")),
     Attempt("vocabulary 3", 0.015, Selection(vocabulary=3)),
@@ -221,7 +215,7 @@ def _ask_z3(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tu
     """One attempt of z3, in a context of its own, so that earlier attempts do not affect it."""
     numbers = attempt.uses.choose(given)
     context = z3.Context()
-    with _skolems_in_triggers(attempt.skolems):
+    with set_global_parameters(attempt):
         solver = z3.SimpleSolver(ctx=context)
         for name, value in attempt.params:
             solver.set(name, value)
@@ -249,16 +243,19 @@ def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: 
 
 
 @contextmanager
-def _skolems_in_triggers(allowed: bool) -> Iterator[None]:
-    """Sets a parameter that z3 has only globally."""
-    before = z3.get_param("pi.avoid_skolems") if allowed else None
-    if before is not None:
-        z3.set_param("pi.avoid_skolems", False)
+def set_global_parameters(attempt: Attempt) -> Iterator[None]:
+    """Sets those parameters of an attempt that z3 reads only globally."""
+    wanted: dict[str, object] = {}
+    if attempt.skolems:
+        wanted["pi.avoid_skolems"] = False
+    if attempt.depth is not None:
+        wanted["smt.qi.eager_threshold"] = attempt.depth
+    before = {name: z3.get_param(name) for name in wanted}
+    z3.set_param(**wanted)
     try:
         yield
     finally:
-        if before is not None:
-            z3.set_param("pi.avoid_skolems", before)
+        z3.set_param(**before)
 
 
 def _ask_cvc5(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tuple[str, ...]]:
