@@ -29,7 +29,7 @@ def command() -> None:
 )
 @options.spec_argument()
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...")
-@click.option("--map", "mapping", required=True, metavar="MAP.toml", help="The mapping from log events to actions.")
+@click.option("--map", "mapping", metavar="MAP.toml", help="The mapping from log events to actions.")
 @options.model_options()
 @click.option("--width", type=click.IntRange(1), default=256, show_default=True, help="Candidate states to keep.")
 @click.option("--window", type=click.IntRange(1), default=1000, show_default=True, help="Events to backtrack over.")
@@ -43,7 +43,8 @@ def command() -> None:
 def validate(spec: str, traces: tuple[str, ...], **given: Any) -> int:
     """Check that each TRACE is a behaviour of SPEC, using the mapping MAP.toml.
 
-    A TRACE is a file, or a folder with the files of one trace. See docs/trace-validation.md.
+    A TRACE is a file, or a folder with the files of one trace. Without --map, each file is a trace in ITF, as
+    `simulate --save` and Quint write it. See docs/trace-validation.md.
     """
     return call(run.validate, spec, traces, **given).exit_code
 

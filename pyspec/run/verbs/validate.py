@@ -55,7 +55,7 @@ def validate(
     spec: PathLike,
     traces: Paths,
     *,
-    mapping: PathLike,
+    mapping: PathLike | None = None,
     model: str | None = None,
     consts: Constants = (),
     flaws: Names = (),
@@ -67,7 +67,10 @@ def validate(
     diagnose: bool = False,
     on_line: OnLine | None = None,
 ) -> ValidateRun:
-    """Checks that each trace (a file or folder) is a behaviour of a specification, as `pyspec trace validate` does."""
+    """Checks that each trace (a file or folder) is a behaviour of a specification, as `pyspec trace validate` does.
+
+    Without a `mapping`, each file is a trace in ITF.
+    """
     from pyspec import conform
     from pyspec.conform.verdict.coverage import Coverage
 
@@ -76,6 +79,11 @@ def validate(
     logs, out = as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
+    if mapping is None:
+        if coverage or diagnose:
+            raise UsageError("--coverage and --diagnose need --map")
+        with refusing_after(max_seconds):
+            return _validate_itf(path, logs, model, as_constants(consts), as_names(flaws), tries, out)
     with refusing_after(max_seconds):
         loaded = conform.load_mapping(path, os.fspath(mapping))
     sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
@@ -96,16 +104,51 @@ def validate(
         whole["coverage"] = _coverage(out, covered, loaded)
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
-    found = tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
-    found += tla.report_unused(out, path)
+    found = _list_outcomes(path, results) + tla.report_unused(out, path)
     scope = _join_scopes(results, path)
     return ValidateRun.conclude(found, scope, out.text, whole, traces=tuple(results), diagnoses=tuple(diagnoses))
 
 
+def _validate_itf(
+    path: str,
+    names: tuple[str, ...],
+    model: str | None,
+    consts: tuple[tuple[str, str], ...],
+    flaws: tuple[str, ...],
+    tries: int,
+    out: Transcript,
+) -> ValidateRun:
+    from pyspec.conform.itf.reading import read_itf
+    from pyspec.run.search.itf_traces import validate_itf
+
+    with ExitStack() as folders:
+        traces = [read_itf(file) for files in _inputs(_kept(names, folders), "file") for file in files]
+    protocol, results = validate_itf(path, traces, model, consts, flaws, tries)
+    for result in results:
+        _write_trace(out, result)
+    _write_total(out, results)
+    return ValidateRun.conclude(
+        _list_outcomes(path, results),
+        _join_traces(results),
+        out.text,
+        _report_traces(protocol, path, None, results),
+        traces=tuple(results),
+        diagnoses=(None,) * len(results),
+    )
+
+
+def _list_outcomes(path: str, results: Sequence[TraceResult]) -> tuple[outcomes.Outcome, ...]:
+    return tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
+
+
+def _join_traces(results: Sequence[TraceResult]) -> VerdictScope:
+    named = [(result.files[0], result.scope) for result in results]
+    return results[0].scope if len(results) == 1 else VerdictScope.join(named)
+
+
 def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
     """The lists of all traces, and the parts of a TLA+ model that are not translated."""
-    named = [(result.files[0], result.scope) for result in results]
-    scope = results[0].scope if len(results) == 1 else VerdictScope.join(named)
+    scope = _join_traces(results)
     omitted = [SkippedClaim("a part of the model", omission.message) for omission in tla.omissions(spec)]
     return replace(scope, skipped=(*scope.skipped, *omitted, *tla.unapplied_without_search(spec)))
 
@@ -184,8 +227,12 @@ def story(result: TraceResult) -> list[str]:
 
 def report(loaded: TraceMapping, spec: str, mapping: str, results: list[TraceResult]) -> dict[str, Any]:
     """The JSON of all results."""
+    return _report_traces(loaded.known.spec.name, spec, mapping, results)
+
+
+def _report_traces(protocol: str, spec: str, mapping: str | None, results: list[TraceResult]) -> dict[str, Any]:
     return {
-        "protocol": loaded.known.spec.name,
+        "protocol": protocol,
         "spec": spec,
         "map": mapping,
         "verdict": max((result.verdict for result in results), key=_WORSE.index),
