@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.origin import ForeignPath
-from pyspec.check import driver
 from pyspec.check.search import diagnostic_of
 from pyspec.check.testgen.specification import SpecificationSystem
 from pyspec.check.testgen.system import ModelFailed
+from pyspec.check.widening import Widening
 from pyspec.conform.itf.following import ItfFollower
 from pyspec.conform.itf.reading import ItfTrace
 from pyspec.conform.itf.values import ItfValues
 from pyspec.conform.verdict.result import TraceResult
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance, instantiate
-from pyspec.model.traces.result import CheckResult
 from pyspec.run.search import tla
 from pyspec.run.search.runner import load
 
@@ -36,23 +34,12 @@ def validate_itf(
     instance = instantiate(load(path), model, dict(consts), flaws)
     enums = (declared for declared in instance.spec.types.values() if isinstance(declared, ty.Enum))
     values = ItfValues({member for enum in enums for member in enum.members})
-    results: list[TraceResult] = []
-
-    def follow(sized: Instance, _: object) -> CheckResult:
-        system = SpecificationSystem(sized)
-        with suppress(ModelFailed):  # the result has the error, and the driver may repeat with more room
-            for trace in traces[len(results) :]:
-                results.append(ItfFollower(trace, system, values).validate(most_states))
-        outcome = CheckResult(sized.spec.name, sized.model, "python", "unknown", 0, 0, 0, 0.0)
-        if system.walks.error is None:
-            return outcome
-        return replace(outcome, error=diagnostic_of(system.walks.error), error_trace=system.walks.error_trace)
-
-    outcome, _ = driver.repeat(instance.derive(_drop_properties), follow)
-    if outcome.error is not None:
-        raise SpecError([outcome.error])
-    assert len(results) == len(traces)
-    return instance.spec.name, results
+    system = SpecificationSystem(_drop_properties(Widening.of(instance).make_roomy()))
+    try:
+        return instance.spec.name, [ItfFollower(trace, system, values).validate(most_states) for trace in traces]
+    except ModelFailed:
+        assert system.walks.error is not None
+        raise SpecError([diagnostic_of(system.walks.error)]) from None
 
 
 def _drop_properties(instance: Instance) -> Instance:
