@@ -158,7 +158,7 @@ class Service:
     async def _hello(self, command: Document) -> Document:
         """Answer `hello`. With a topologyVersion, first wait until it is out of date or `maxAwaitTimeMS` passes."""
         checks.milliseconds(wait := command.get("maxAwaitTimeMS", 0))
-        await _until(lambda: self._topology() != command.get("topologyVersion"), min(wait, LONGEST_AWAIT_MS))
+        await self.wait_until(lambda: self._topology() != command.get("topologyVersion"), min(wait, LONGEST_AWAIT_MS))
         status, hosts, leads = self.front.status(), self.front.addresses, self._leads()
         reply: Document = {"topologyVersion": self._topology(), "helloOk": True, "setName": "rs0", "setVersion": 1}
         reply |= {"hosts": list(hosts.values()), "me": hosts[status["node"]]}
@@ -190,7 +190,7 @@ class Service:
             raise Problem("not primary so can't step down", NOT_PRIMARY)
         if refusal := self.front.fault(("ORDER", order)):
             raise Problem(refusal, 13)
-        if not await _until(lambda: self._leads() == leads, ELECTION_MS):
+        if not await self.wait_until(lambda: self._leads() == leads, ELECTION_MS):
             raise Problem("Election failed." if leads else "No electable secondaries", 125)
         return {}
 
@@ -254,8 +254,9 @@ class Service:
         if command.get("$readPreference", {}).get("mode", "primary") == "primary" and not self._leads():
             raise Problem("not primary and secondaryOk=false", NOT_PRIMARY_TO_READ)
         how = LOCAL if level in ("local", "available") else MAJORITY
+        earliest = concern.get("afterClusterTime", Timestamp(0, 0))
         try:
-            if not await _until(lambda: self._time(how) >= concern.get("afterClusterTime", Timestamp(0, 0)), patience):
+            if not await self.wait_until(lambda: self._time(how) >= earliest, patience):
                 raise TimeoutError
             reply = await self._ask(how, CHANGE if level == "linearizable" else FIND, command, patience)
         except TimeoutError:
@@ -289,12 +290,12 @@ class Service:
         with store.deep_stack():
             return store.decode(result) | {"operationTime": now, "$clusterTime": signed}
 
-
-async def _until(condition: Callable[[], bool], milliseconds: int) -> bool:
-    end = time.monotonic() + milliseconds / 1000
-    while not condition() and time.monotonic() < end:
-        await asyncio.sleep(0.02)
-    return condition()
+    async def wait_until(self, condition: Callable[[], bool], milliseconds: int) -> bool:
+        """Wait for a condition on the node's status, and return whether it came true in time."""
+        end = time.monotonic() + milliseconds / 1000
+        while not condition() and time.monotonic() < end:
+            await asyncio.sleep(0.02)
+        return condition()
 
 
 async def _rest(reader: asyncio.StreamReader, size: int) -> bytes:

@@ -96,7 +96,7 @@ class Service:
                 continue
             for client in self.watches.trigger(kind, what):
                 if not acl or permits(acl[0], READ, client.identities):
-                    client.write(jute.event(kind, what))
+                    client.notify(kind, what)
 
     def close(self) -> None:
         """Close all connections."""
@@ -170,6 +170,10 @@ class Connection(asyncio.Protocol):
             self._transport.abort()
         else:
             self._transport.write(data)
+
+    def notify(self, kind: int, path: str) -> None:
+        """Send the event of a watch."""
+        self.write(jute.event(kind, path))
 
     def pause_writing(self) -> None:
         """Stop executing requests while the client does not read its replies."""
@@ -432,7 +436,7 @@ class Connection(asyncio.Protocol):
             try:
                 for (mode, path), (_, error, value) in zip(wanted, results, strict=True):
                     if event := _missed(mode, None if error else value[1], seen):
-                        self.write(jute.event(event, path))
+                        self.notify(event, path)
                     else:
                         self.service.watches.add(self, (mode or Mode.DATA, path))
             except Refused:  # clients ignore an error in this reply, and would wait for events that never come
