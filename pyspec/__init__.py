@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from pyspec.explorer.notebook import Exploration
     from pyspec.model.data.values import Value
     from pyspec.model.traces.result import Assessment
+    from pyspec.services.deployments import Deployment
 
     Class = TypeVar("Class", bound=type)
 
@@ -92,6 +93,7 @@ def implements(
     steps: int = 2000,
     timescale: float | None = None,
     timer_only: Sequence[str] | str = (),
+    services: Mapping[str, str | Deployment] | None = None,
     **settings: Any,
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
@@ -99,7 +101,7 @@ def implements(
     The class has the methods `start(self, me)` and `view(self, node)`, and may have `client(self, node, random)`,
     `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
     is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
-    docs/your-code.md describes the rest. Wrong arguments are reported when the test runs.
+    docs/your-code.md and docs/services.md describe the rest. Wrong arguments are reported when the test runs.
     """
     import os
     import sys
@@ -114,7 +116,21 @@ def implements(
 
         spec = tla.beside(place.file, spec, settings.pop("config", None), settings.pop("libraries", ()))
     declared = Declaration(
-        place, spec, role, nodes, roles, model, flaws, faults, ignore, runs, steps, timescale, settings, timer_only
+        place,
+        spec,
+        role,
+        nodes,
+        roles,
+        model,
+        flaws,
+        faults,
+        ignore,
+        runs,
+        steps,
+        timescale,
+        settings,
+        timer_only,
+        services,
     )
     if isinstance(spec, type):
         raise declared.invalid("`pyspec.implements` needs parentheses", 'write @pyspec.implements("my.pspec")')

@@ -80,6 +80,7 @@ SWEEPS = {
     # against real servers, not measured; a seed of `real_redis` stands for 10,000 commands
     "real_mongodb": Sweep(range(1000, 1300), 1300),
     "real_zookeeper": Sweep(range(1000, 1010), 110),
+    "services": Sweep(range(2000, 2030), 30),
     "real_redis": Sweep(range(200, 201), 10),
 }
 

@@ -38,7 +38,7 @@ NAVIGATION = {
     "Learn": ["tutorial", "tutorial-2", "concepts", "troubleshooting", "which-check", "library", "editors"],
     "How to": [
         "finding-a-bug", "exploring", "comparing", "verdicts", "checking-in-ci", "testing", "generated-tests",
-        "your-code", "simulator",
+        "your-code", "services", "simulator",
         "other-languages", "go", "rust",
         "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
         "refinement", "clusters", "databases", "large-models", "diagrams", "sphinx-and-mkdocs",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import inspect
 import os
+import re
 import traceback
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -24,9 +25,13 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.queries.phrases import load_vocabulary
+from pyspec.services.deployments import CASE_OF, DEFAULTS, SERVICE_FAULTS, Deployment
+from pyspec.services.loading import load_service
 
 ATTRIBUTE = "__pyspec_implements__"
 MOST_NODES = 32
+#: The time scale of a program with services. Measuring would find the timers of their clients, not the program's.
+SERVICE_TIMESCALE = 1.0
 CRASHES = ("crash", "power_loss", "crash_in_write")
 FAULTS = ("delay", "pause", "preemption", "partition", "reset", "loss", "duplication", "reordering", *CRASHES)
 #: Correct programs may rely on the absence of these, so they are injected only on request.
@@ -63,6 +68,7 @@ class Declaration:
     timescale: Any
     settings: Mapping[str, Any]
     timer_only: Any = ()
+    services: Any = None
 
     def invalid(self, message: str, hint: str | None = None) -> SpecError:
         """Returns the error for a wrong argument."""
@@ -87,6 +93,7 @@ class Adapter:
     assumptions: VerdictScope = field(default_factory=VerdictScope)  # the `assume` lines, for these nodes and constants
     sizes_at_import: Mapping[str, int | None] = field(default_factory=measure_variables, repr=False, compare=False)
     timer_only: frozenset[str] = frozenset()  # actions of the specification
+    services: Mapping[str, Deployment] = field(default_factory=dict)
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -137,20 +144,22 @@ def prepare(cls: type) -> Adapter:
         raise error("E0872", f"{spec.name} declares no message for `view_message`", _place_of(method, given.place))
     roles = _roles(given, spec)
     checker = _checker(given, spec, roles)
+    services = _read_services(given, [node for nodes in roles.values() for node in nodes])
     return Adapter(
         cls=cls,
         place=given.place,
         spec=path,
         checker=checker,
         roles={node: role for role, nodes in roles.items() for node in nodes},
-        faults=_faults(given, checker),
+        faults=_faults(given, checker, services),
         ignore=_ignored(given),
         runs=given.runs,
         steps=given.steps,
-        timescale=given.timescale,
+        timescale=given.timescale or (SERVICE_TIMESCALE if services else None),
         named_faults=_named_faults(given),
         assumptions=VerdictScope() if checker is None else _check_assumptions(checker),
         timer_only=_read_timer_actions(given, spec),
+        services=services,
     )
 
 
@@ -245,13 +254,44 @@ def _names(given: Declaration, nodes: object, prefix: str) -> list[str]:
     raise given.invalid(f"nodes must be a count from 1 to {MOST_NODES} or a list of names, not {nodes!r}")
 
 
+def _read_services(given: Declaration, nodes: list[str]) -> dict[str, Deployment]:
+    if given.services is None:
+        return {}
+    if not isinstance(given.services, Mapping):
+        raise given.invalid("services= must be a dict of names and kinds", "for example services={'cache': 'redis'}")
+    for name in given.services:
+        # Clients put the host of a URL into lower case.
+        if not isinstance(name, str) or not re.fullmatch(r"[a-z][a-z0-9_-]*(\.[a-z0-9_-]+)*", name):
+            raise given.invalid(f"the name of a service must be a host name in lower case, not {name!r}")
+        if name in (*nodes, "localhost"):
+            raise given.invalid(f"a service cannot be called {name!r}: another host has that name")
+    return {name: _read_deployment(given, kind) for name, kind in given.services.items()}
+
+
+def _read_deployment(given: Declaration, kind: object) -> Deployment:
+    if isinstance(kind, str) and kind not in DEFAULTS:
+        raise given.invalid(f"there is no kind of service {kind!r}", _suggestion(kind.lower(), DEFAULTS))
+    deployment = DEFAULTS[kind] if isinstance(kind, str) else kind
+    if not isinstance(deployment, Deployment):
+        hint = "write 'redis', or Redis(replicas=0) after `from pyspec.services import Redis`"
+        raise given.invalid(f"a service must be a kind or a deployment, not {kind!r:.60}", hint)
+    try:
+        load_service(deployment)
+    except ImportError as problem:
+        hint = "install it with: pip install 'pyspec-protocols[services]'"
+        raise given.invalid(f"the kind {deployment.kind!r} needs the extra `services`: {problem}", hint) from None
+    return deployment
+
+
 def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[str]]) -> Checker | None:
     flaws = (given.flaws,) if isinstance(given.flaws, str) else given.flaws
     if not isinstance(flaws, list | tuple | set) or not all(isinstance(flaw, str) for flaw in flaws):
         raise given.invalid(f"flaws= must be a list of names, not {given.flaws!r}")
     if spec is None:
         if unused := [*given.settings, *(name for name in ("flaws", "model", "timer_only") if getattr(given, name))]:
-            raise given.invalid(f"{unused[0]}= is no option, or needs a specification")
+            near = difflib.get_close_matches(unused[0], vars(given).keys() - {unused[0], "place", "settings"}, 1, 0.85)
+            hint = f"did you mean {near[0]}=?" if near else None
+            raise given.invalid(f"{unused[0]}= is no option, or needs a specification", hint)
         return None
     try:
         return Checker(spec, roles=roles, settings=dict(given.settings), model=given.model, flaws=tuple(sorted(flaws)))
@@ -286,20 +326,27 @@ def _check_assumptions(checker: Checker) -> VerdictScope:
     return VerdictScope(checked, (), tuple(SkippedClaim(claim.claim, reason, excused=True) for claim in scope.skipped))
 
 
-def _faults(given: Declaration, checker: Checker | None) -> frozenset[str]:
-    """The faults that the specification allows, changed as `faults=` asks."""
+def _faults(given: Declaration, checker: Checker | None, services: Mapping[str, Deployment]) -> frozenset[str]:
+    """The faults that the specification and the services allow, changed as `faults=` asks."""
     chosen = set(FAULTS) if checker is None else _allowed(checker)
+    of_services = sorted({fault for deployment in services.values() for fault in deployment.faults})
+    chosen.update(of_services)
+    known = (*FAULTS, *OPTIONAL_FAULTS, *of_services)
     changes = {} if given.faults is None else given.faults
     if isinstance(changes, list | tuple | set):
         chosen, changes = set(), dict.fromkeys(map(str, changes), True)
     if not isinstance(changes, Mapping):
         raise given.invalid("faults= must be a list of names or a dict", "for example faults={'power_loss': False}")
     for name, wanted in changes.items():
-        if name not in FAULTS + OPTIONAL_FAULTS:
-            raise given.invalid(f"there is no fault {name!r}", _suggestion(name, FAULTS + OPTIONAL_FAULTS))
+        if name in SERVICE_FAULTS and name not in known and wanted:
+            hint = f"they have {', '.join(of_services)}" if services else "name one with services="
+            raise given.invalid(f"no service of this test has the fault {name!r}", hint)
+        if name not in known and name not in SERVICE_FAULTS:
+            raise given.invalid(f"there is no fault {name!r}", _suggestion(name, known))
         chosen = chosen | {name} if wanted else chosen - {name}
     if not changes.get("crash", True):
         chosen -= {name for name in CRASHES if not changes.get(name)}
+    chosen -= {case for case, fault in CASE_OF.items() if not changes.get(fault, True) and not changes.get(case)}
     if "sqlite_rollback" in chosen and changes.get("power_loss", True):
         chosen.add("power_loss")
     return frozenset(chosen)

@@ -7,6 +7,7 @@ from collections import defaultdict
 from pyspec.codecheck.coverage import actions_taken
 from pyspec.codecheck.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.services import MOST_FAULTS
 from pyspec.sim import Step
 
 ROWS = 25
@@ -17,7 +18,7 @@ def message_chart(run: Run, last: int, *, is_blamed: bool = True) -> list[str]:
 
     If that step `is_blamed`, it has a row in any case, and so have those that sent to it.
     """
-    nodes = run.adapter.nodes
+    nodes = (*run.adapter.nodes, *run.adapter.services)
     width = max(4, *(len(node) + 2 for node in nodes))
     actions: dict[int, list[str]] = defaultdict(list)
     for index, action in actions_taken(run):
@@ -28,19 +29,40 @@ def message_chart(run: Run, last: int, *, is_blamed: bool = True) -> list[str]:
         if before <= last and event.action != "client":
             rows.append((before - 0.5, event.time, f"[{event}]"))
     for step, signature in zip(run.steps[: last + 1], run.signatures):
-        if step.index in causes or step.kind == "crash" or (signature and signature.changes):
+        is_telling = step.index in causes or step.kind == "crash" or (signature and signature.changes)
+        if is_telling and step.node not in run.adapter.services:
             rows.append((step.index, step.time, step))
+    rows += [(step.index, step.time, step) for step in _list_remarks(run, last)]
+    # What a fault did to a service may show only much later.
+    faults = [index for index, remarks in run.services.remarks.items() if any(remark.fault for remark in remarks)]
+    kept = (*causes, *faults[-MOST_FAULTS:])
     rows.sort(key=lambda row: row[0])
     lines = [f"{'time':>9}  {''.join(node.ljust(width) for node in nodes)}".rstrip()]
     if len(rows) > ROWS:
         lines.append(f"{'':>9}  (earlier rows are left out)")
-        rows = [row for row in rows[:-ROWS] if row[0] in causes] + rows[-ROWS:]
+        rows = [row for row in rows[:-ROWS] if row[0] in kept] + rows[-ROWS:]
     for _, time, shown in rows:
         lanes = _lanes(nodes, width, None if isinstance(shown, str) else shown)
         first, *others = [shown] if isinstance(shown, str) else _text(run, shown, actions[shown.index])
         lines.append(f"{time:9.3f}  {lanes}{first}")
         lines += [f"{'':9}  {_lanes(nodes, width, None)}  {text}" for text in others]
     return lines
+
+
+def _list_remarks(run: Run, last: int) -> list[Step]:
+    """Returns a step for each remark of a service, with the text as its data. A read that is only repeated has none."""
+    shown: list[Step] = []
+    reads: dict[tuple[str, str | None, str], int] = {}  # since the data last changed, with their places in `shown`
+    for step in run.steps[: last + 1]:
+        for remark in run.services.remarks.get(step.index, ()):
+            if remark.is_write or remark.command is None:
+                reads.clear()
+            place = reads.setdefault((step.node, remark.client, remark.text), len(shown))
+            if place < len(shown):
+                shown[place] = shown[place]._replace(data=f"{remark.text} (repeated until {step.time:.3f})")
+            else:
+                shown.append(step._replace(sender=remark.client, data=remark.text))
+    return shown
 
 
 def _lanes(nodes: tuple[str, ...], width: int, step: Step | None) -> str:
@@ -57,13 +79,17 @@ def _lanes(nodes: tuple[str, ...], width: int, step: Step | None) -> str:
 
 
 def _text(run: Run, step: Step, actions: list[str]) -> list[str]:
+    if step.node in run.adapter.services:
+        return [str(step.data)]
     earlier = [other for other in reversed(run.steps[: step.index]) if other.node == step.node]
     effects: list[str] = []
     for name, value in (run.changes[step.index] or {}).items():
         changes = (run.changes[other.index] or {} for other in earlier)
         effects += describe_change(name, next((change[name] for change in changes if name in change), ...), value)
     what: list[str] = [step.kind]
-    if step.data is not None:
+    if step.kind == "message" and step.sender in run.adapter.services:
+        what = ["reply"]
+    elif step.data is not None:
         previous = next((other.data for other in earlier if (other.sender, other.kind) == (step.sender, step.kind)), "")
         what = excerpt_message(step.data, previous, effects)
     if step.causes and step.time - (sent := run.steps[step.causes[0]].time) > 2 * run.schedule.latency:

@@ -25,6 +25,11 @@ NO_EFFECT = MappingProxyType(
         **dict.fromkeys(("delay", "partition", "reset"), "no message or connection met it"),
         "preemption": "no thread was switched between two lines",
         "unreliable_send": "no message of `me.send` was lost, duplicated or reordered",
+        **dict.fromkeys(("lost_reply", "failover", "unsynced_restart"), "no write met it"),
+        "expiry_in_pause": "no key expired while its writer was paused",
+        "rollback": "it met no write that lacked a majority",
+        "retried_write": "no driver repeated a write that had taken effect",
+        "stale_read": "no read missed a write",
     }
 )
 
@@ -35,13 +40,17 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_specification(adapter, totals, is_replay),
         *_judge_methods(adapter, totals),
         *_judge_work(totals, is_replay),
+        *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
         *_judge_leftovers(totals),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
+    deployments = (
+        f"{name} is {deployment}, with {deployment.assumption}" for name, deployment in adapter.services.items()
+    )
     return VerdictScope(
         (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
-        tuple(f"the flaw {flaw} is tolerated" for flaw in flaws),
+        (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
 
@@ -124,6 +133,14 @@ def _judge_work(totals: Totals, is_replay: bool) -> Iterator[Claim]:
         yield SkippedClaim("requests", reason, is_replay)
     elif not is_replay and (deaf := totals.reach.work.deaf):
         yield SkippedClaim(f"what is sent to {name_files(deaf)}", "nothing ever listened there", excused=True)
+
+
+def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    for name in adapter.services:
+        if commands := totals.reach.commands[name]:
+            yield CheckedClaim(f"the use of {name}", "sampled", plural(commands, "command"))
+        else:
+            yield SkippedClaim(f"the use of {name}", "no node ever read or wrote its data", is_replay)
 
 
 def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:

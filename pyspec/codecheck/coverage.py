@@ -11,6 +11,7 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.strength import Sought
 from pyspec.codecheck.views import SEQUENCES, View, label
+from pyspec.services.records import Remark
 
 MOST_FEATURES = 100_000
 MOST_ENTRIES = 1_000
@@ -21,7 +22,7 @@ Features = dict[int, float]  # the hash of each feature, with the time at which 
 def features(run: Run) -> Features:
     """Returns the coverage of the specification, of abstracted views and of message ages."""
     found: Features = {}
-    for source in (_actions, _states, _ages):
+    for source in (_actions, _states, _ages, _commands):
         for index, feature in source(run):
             found.setdefault(hash(feature), run.steps[index].time)
     return found
@@ -85,7 +86,7 @@ def _ages(run: Run) -> Iterator[tuple[int, Any]]:
     history: dict[str, list[tuple[int, View]]] = {node: [] for node in run.adapter.nodes}
     modes: dict[str, dict[str, Any]] = {node: {} for node in run.adapter.nodes}
     for index, step in enumerate(run.steps):
-        own = history[step.node]
+        own = history.get(step.node, [])  # a service has none
         for cause in step.causes:
             if own and own[-1][0] > cause:
                 counts: dict[str, int] = {}
@@ -98,6 +99,16 @@ def _ages(run: Run) -> Iterator[tuple[int, Any]]:
         if change := run.changes[index]:  # type: ignore[assignment]
             own.append((index, change))
             modes[step.node].update((name, label(value)) for name, value in change.items())
+
+
+def _commands(run: Run) -> Iterator[tuple[int, Any]]:
+    """Each pair of consecutive commands or faults at the services, and whether they concerned the same client."""
+    last = Remark("")
+    for index, remarks in run.services.remarks.items():
+        for remark in remarks:
+            kinds = [(each.command or each.fault or "", each.is_write) for each in (last, remark)]
+            yield index, (*kinds, last.client == remark.client)
+            last = remark
 
 
 @dataclass

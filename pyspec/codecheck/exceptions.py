@@ -22,6 +22,8 @@ CLIENT_ERRORS = frozenset(
         *("aiohttp.ClientConnectionError", "aiohttp.ClientPayloadError", "http.IncompleteRead"),
         *("urllib3.TimeoutError", "urllib3.ProtocolError", "urllib3.MaxRetryError"),
         *("trio.BrokenResourceError", "trio.TooSlowError"),
+        *("redis.ConnectionError", "redis.TimeoutError", "pymongo.ConnectionFailure"),
+        *("kazoo.ConnectionLoss", "kazoo.ConnectionDropped", "kazoo.SessionExpiredError", "kazoo.KazooTimeoutError"),
     }
 )
 #: No program refuses a client's request with one of these.
@@ -45,7 +47,7 @@ def is_expected(problem: BaseException, ignore: tuple[type[BaseException], ...])
 
 
 def _is_network_error_of_client(problem: BaseException) -> bool:
-    """HTTP clients have classes of their own for connection errors and timeouts."""
+    """The clients of HTTP and of services have classes of their own for connection errors and timeouts."""
     names = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(problem).__mro__}
     reason = getattr(problem, "reason", None) if "urllib.URLError" in names else None
     return bool(names & CLIENT_ERRORS) or (isinstance(reason, OSError) and is_expected(reason, ()))
@@ -58,6 +60,19 @@ def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ())
     is_misuse = type(problem) is RuntimeError and MISUSE.search(str(problem)) is not None
     is_misuse = is_misuse or (type(problem).__module__, type(problem).__name__) == ("sqlite3", "ProgrammingError")
     return (is_misuse or isinstance(problem, BUGS)) and not isinstance(problem, ignore)
+
+
+def uncover_assertion(problem: BaseException) -> BaseException:
+    """Returns the user's failed assertion if a library's exception has replaced it, and otherwise that exception.
+
+    The assertion within `with lock:` fails just when the lock is lost, and then releasing it raises too.
+    """
+    cause: BaseException | None = problem
+    while cause is not None and (frames := traceback.extract_tb(cause.__traceback__)):
+        if is_user_code(frames[-1].filename):
+            return cause if isinstance(cause, AssertionError) else problem
+        cause = cause.__context__
+    return problem
 
 
 def is_standard(problem: BaseException) -> bool:

@@ -26,10 +26,12 @@ from pyspec.codecheck.exceptions import (
     is_standard,
     locate_exception,
     refuses_connection,
+    uncover_assertion,
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
-from pyspec.codecheck.schedule import HARMLESS, Event, Schedule, measure_faults
+from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
+from pyspec.codecheck.services import RunningServices
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
@@ -37,7 +39,10 @@ from pyspec.codecheck.unawaited import noting_unawaited
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation, Outcome
+from pyspec.inference.stepper import ENVIRONMENT
+from pyspec.services.clients import separating_clients
 from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
+from pyspec.sim.process import CURRENT
 from pyspec.sim.records import DiskMark
 
 INSTANT = 1e-7  # of the time scale: far less than any latency
@@ -95,7 +100,7 @@ class Run:
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
         conditions = replace(conditions, stall=STALL * schedule.timescale)
         self.sim = Simulation(
-            adapter.nodes,
+            (*adapter.services, *adapter.nodes),  # the services start first
             self._start,
             schedule.seed,
             self._observe,
@@ -105,6 +110,7 @@ class Run:
             sqlite_rollback="sqlite_rollback" in adapter.faults,
         )
         self.sim.record_transmissions()
+        self.services = RunningServices(adapter, self.sim)
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
@@ -126,7 +132,13 @@ class Run:
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
+        with separating_clients() if self.adapter.services else nullcontext():
+            return self._execute(attach)
+
+    def _execute(self, attach: Callable[[], None] | None) -> Run:
         self._instance = self._call("__init__", self.adapter.cls)
+        if self.adapter.services and not hasattr(self._instance, "services"):
+            self._call("__init__", partial(setattr, self._instance, "services", self.services.by_name))
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
@@ -226,6 +238,8 @@ class Run:
                 sim.call(arguments[0], partial(self._client, arguments[1]))
         elif action in ("kill", "power_loss"):
             sim.kill(arguments[0], power_loss=action == "power_loss", after_writes=arguments[1])
+        elif action in SERVICE_ACTIONS:
+            self.services.inject(event)
         elif action == "latency":
             sim.conditions = replace(sim.conditions, delay=_latencies(arguments[0]))
         elif action == "late_stall":
@@ -275,11 +289,12 @@ class Run:
         began = self.sim.now
         settled = began + SETTLING * self.schedule.timescale
         # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
-        periods = [(10, settled), (100, settled)]
+        lease = self.services.end_faults()
+        periods = [(10, settled), (100, settled + lease)]
         longest = max(self.fault_lengths.values(), default=0)
         if self.schedule.form >= 4 and began + longest > settled:
             # Retries that double their delay can wait for as long again as the fault has lasted.
-            periods[1] = (100, settled + 2 * longest)
+            periods[1] = (100, settled + lease + 2 * longest)
         for factor, end in periods:
             self._step_limit += factor * self.adapter.steps
             self._advance(end)
@@ -296,6 +311,9 @@ class Run:
         self.judged["unsettled"] += 1
 
     def _start(self, host: Host) -> Any:
+        if host.name in self.adapter.services:
+            return self.services.start(host.name)
+        self.services.introduce(host)
         host.role = self.adapter.roles[host.name]
         host.context = self.transcript
         return self._instance.start(host)
@@ -326,6 +344,10 @@ class Run:
             self.work.end_call(index in self.sim.dialed)
 
     def _client_raised(self, index: int, problem: Exception) -> None:
+        if CURRENT.process is not None and CURRENT.process.dead:
+            return  # closing the coroutine of a killed node raised it
+        if self.adapter.services and (assertion := uncover_assertion(problem)) is not problem:
+            raise assertion from None
         self.work.end_call(index in self.sim.dialed, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
         if is_bug(problem, self.adapter.ignore):
@@ -339,8 +361,37 @@ class Run:
         if self._dormant is not None and self.sim.has_threads:
             self.applied.insert(0, (0, self._dormant))
             self._dormant = None
+        program = self.sim.program(step.node)
+        signature = None
+        if step.node in self.adapter.services:
+            self._record_service_step(step)
+        else:
+            signature = self._record_step(step, program)
+        if self._logged:
+            self._judge_logged(step)
+        if self._check is not None or program is None or self._errors_seen < len(self._errors):
+            self._check_step(step, program)
+        self._busy += signature is not None
+        if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
+            self.sim.stop()
+        elif self.on_step is not None:
+            self.on_step(step, signature)
+        if self.tracer is not None:
+            self.tracer.resume()
+
+    def _record_service_step(self, step: Step) -> None:
+        self.services.record(step)
+        # A fault reaches a service as a call, but is no request.
+        self.steps.append(step._replace(kind="network") if step.kind == "client" else step)
+        self.changes.append(None)
+        self.disk_marks.append(self.sim.mark_disk(step.node))
+        self.signatures.append(None)
+        self.observations.append(Observation(ENVIRONMENT, None))
+        if self.tracer is not None:
+            self.lines[-1].clear()
+
+    def _record_step(self, step: Step, program: Any) -> Signature | None:
         node = step.node
-        program = self.sim.program(node)
         view = change = signature = None
         if program is not None and self._view is not None:
             view, change, signature = self._read_view(step, program)
@@ -354,25 +405,18 @@ class Run:
             self.messages.read(step, self.sim.transmissions[step.index]) if self.messages and step.sent_to else ()
         )
         barred = self._timers.list_barred(step, has_view=view is not None)
-        self.observations.append(
-            Observation(node, view, step.kind, step.causes, bool(step.sent_to), step.sent_to, messages, barred)
+        observation = Observation(
+            node, view, step.kind, step.causes, bool(step.sent_to), step.sent_to, messages, barred
         )
-        if self._logged:
-            self._judge_logged(step)
-        if self._check is not None or program is None or self._errors_seen < len(self._errors):
-            self._check_step(step, program)
-        self._busy += signature is not None
-        if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
-            self.sim.stop()
-        elif self.on_step is not None:
-            self.on_step(step, signature)
-        if self.tracer is not None:
-            self.tracer.resume()
+        self.observations.append(self.services.bypass(observation))
+        return signature
 
     def _check_step(self, step: Step, program: Any) -> None:
         self._read_errors()
         if self.failure is not None:
             return
+        if step.node in self.adapter.services and not self.services.remarks[step.index]:
+            return  # its data is unchanged, and the other services may not have started
         if step.kind == "start" and program is None:
             raise error("E0872", "`start` returned None", self.adapter.place_of("start"), "return the node")
         if self._check is not None and not self._is_any_midway():
@@ -479,6 +523,8 @@ class Run:
     def _read_errors(self) -> None:
         errors, self._errors_seen = self._errors[self._errors_seen :], len(self._errors)
         for raised in errors:
+            if self.adapter.services and (assertion := uncover_assertion(raised.exception)) is not raised.exception:
+                raised = raised._replace(exception=assertion, traceback=format_frames(assertion))
             if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
                 kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
                 kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
@@ -492,6 +538,9 @@ class Run:
         """Returns whether an unhandled exception fails the run. Raises SpecError if the adapter is to blame."""
         problem, frames = raised.exception, find_frames(raised.traceback)
         place = Span(frames[-1].file, frames[-1].line, 1) if frames else None
+        if raised.node in self.adapter.services:
+            message = f"the service {raised.node} cannot simulate a request: {type(problem).__name__}: {problem}"
+            raise error("E0876", message, self.adapter.place)
         if raised.in_start and all(event.action == "client" for _, event in self.applied):
             raise self.adapter.raised("start", problem, place)
         if is_expected(problem, self.adapter.ignore):

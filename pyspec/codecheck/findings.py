@@ -103,6 +103,7 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         reason=(
             *explain_with_early_send(run, failure),
             *lost_writes(run, step.index),
+            *run.services.describe_faults(step.index),
             *(torn_step(run, failure.index) if rejected else ()),
         ),
         schedule=run.failing_schedule(failure),

@@ -69,6 +69,8 @@ class MessageReader:
         """Returns the messages that one step has completed. Raises SpecError."""
         messages: list[WireMessage] = []
         for transmission in transmissions:
+            if transmission.receiver in self._adapter.services:
+                continue
             try:
                 results = list(self._call(step.node, transmission))
             except Exception as problem:  # noqa: BLE001 - the user's code

@@ -24,13 +24,14 @@ from pyspec.sim import Step
 MOST_EVENTS = 600
 LATE_STALLS = 0.3  # of the runs with preemption: they find races anywhere, but are not compared with a specification
 Ending = tuple[str, tuple[str, ...]]  # the action and arguments that end a fault
+Injector = Callable[[str, Sequence[str]], None]
 
 
 @dataclass
 class Rule:
     """A fault to inject after each step with a certain signature."""
 
-    inject: Callable[[str, Sequence[str]], None]
+    inject: Injector
     probability: float
     burst: bool  # whether client calls come with it
     ready: float = 0.0  # the earliest time for the next injection
@@ -98,7 +99,7 @@ class Nemesis:
         else:
             self.thread_random = None
 
-    def _draw_mix(self) -> list[Callable[[str, Sequence[str]], None]]:
+    def _draw_mix(self) -> list[Injector]:
         offered = {
             "delay": (self._delay_messages, self._isolate, self._flap, self._flap, self._slow_network),
             "partition": (self._partition,),
@@ -205,12 +206,16 @@ class Nemesis:
         if step.kind == "client" and self.due is not None and self._has_room():
             self.due = None
             self._inject(self.random.choice(self.mix), step.node, step.sent_to, burst=self.random.random() < 0.5)
+        self._apply_rule(signature, step.node, step.sent_to)
+
+    def _apply_rule(self, signature: Signature, node: str, receivers: Sequence[str]) -> None:
+        now = self.run.sim.now
         if signature not in self.rules:
             self.rules[signature] = self._draw_rule(signature)
         rule = self.rules[signature]
-        if rule and step.time >= rule.ready and self._has_room() and self.random.random() < rule.probability:
-            rule.ready = step.time + self.pace * self.random.choice((0.1, 0.5, 2))
-            self._inject(rule.inject, step.node, step.sent_to, burst=rule.burst)
+        if rule and now >= rule.ready and self._has_room() and self.random.random() < rule.probability:
+            rule.ready = now + self.pace * self.random.choice((0.1, 0.5, 2))
+            self._inject(rule.inject, node, receivers, burst=rule.burst)
 
     def _draw_rule(self, signature: Signature) -> Rule | None:
         random = self.random
@@ -219,9 +224,7 @@ class Nemesis:
         probability = random.choice((1, 0.6, 0.3) if signature.changes else (0.1, 0.02))
         return Rule(random.choice(self.mix), probability, burst=random.random() < 0.4)
 
-    def _inject(
-        self, inject: Callable[[str, Sequence[str]], None], node: str, receivers: Sequence[str], *, burst: bool
-    ) -> None:
+    def _inject(self, inject: Injector, node: str, receivers: Sequence[str], *, burst: bool) -> None:
         self.injections += 1
         inject(node, [other for other in dict.fromkeys(receivers) if other != node and other in self.nodes])
         if burst:
@@ -313,7 +316,7 @@ class Nemesis:
         self._kill(self.random.choice([node, *receivers]), self.random.choice((0, 1, 1, 2, 2, 3, 4, 5, 7)))
 
     def _crash_many(self, node: str, receivers: Sequence[str]) -> None:
-        for victim in (node, *self._some(self._others(node))):
+        for victim in (node, *self._some([other for other in self.nodes if other != node])):
             self._kill(victim, None)
 
     def _kill(self, node: str, after_writes: int | None, delay: float = 0) -> None:
@@ -354,7 +357,7 @@ class Nemesis:
         if modes and random.random() < 0.6:
             waiting = Waiting(endings, random.choice(modes), 0)
         else:
-            change = random.choice([None, *self.seen[self.run.adapter.roles[node]]])
+            change = random.choice([None, *self.seen[self.run.adapter.roles.get(node)]])
             waiting = Waiting(endings, change, random.choice((0, 0, 1, 2)))
         self.waiting[node].append(waiting)
         self._end_after(patience * self._duration(), endings)
@@ -389,7 +392,8 @@ class Nemesis:
         return math.exp(self.random.uniform(math.log(low), math.log(high)))
 
     def _others(self, node: str) -> list[str]:
-        return [other for other in self.nodes if other != node]
+        """The nodes and services to which a node has links."""
+        return [other for other in (*self.nodes, *self.run.adapter.services) if other != node]
 
     def _some(self, nodes: Sequence[str]) -> list[str]:
         """At least one of the nodes, if there are any."""

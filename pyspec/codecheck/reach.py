@@ -32,6 +32,7 @@ class Reach:
     shown: set[str] = field(default_factory=set)  # the variables that some view has shown
     streams: Counter[tuple[str, str]] = field(default_factory=Counter)  # see `MessageReader.count_streams`
     work: WorkDone = field(default_factory=WorkDone)
+    commands: Counter[str] = field(default_factory=Counter)  # how many each service has answered
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -45,7 +46,8 @@ class Reach:
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
             longest_pause=run.fault_lengths.get("pause", 0.0),
             uninterleaved=set(map(os.path.basename, sim.uninterleaved)),
-            effects=sim.effects,
+            effects=sim.effects + run.services.effects,
+            commands=Counter(run.services.count_commands()),
             judged=run.judged,
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
@@ -75,6 +77,7 @@ class Reach:
         self.uninterleaved |= other.uninterleaved
         self.shown |= other.shown
         self.streams += other.streams
+        self.commands += other.commands
         self.work.add(other.work)
 
 

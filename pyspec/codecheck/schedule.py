@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -15,15 +15,44 @@ from pyspec.base.text import Undecodable, read_text
 from pyspec.sim.records import MODEL_VERSION
 
 FORM = MODEL_VERSION  #: the layout is the same in all forms; each names the version of the simulator that runs it
-#: Each action with the kinds of its arguments, and its description.
+
+
+class ServiceAction(NamedTuple):
+    """An event at a service. Its name is that of the service's method."""
+
+    fault: str
+    arguments: tuple[str, ...]
+    text: str
+
+
+_TIMED, _LOSSY = ("service", "positive"), ("service", "count", "positive")
+SERVICE_ACTIONS = MappingProxyType(
+    {
+        "lose_reply": ServiceAction(
+            "lost_reply", ("service", "node", "count"), "{0} loses its reply to a write of {1}, after {2} more"
+        ),
+        "shut_down": ServiceAction("outage", _TIMED, "{0} is down for {1:.3g} s"),
+        "fail_over": ServiceAction("failover", _LOSSY, "{0} fails over in {2:.3g} s, without up to {1} of its writes"),
+        "restart_unsynced": ServiceAction(
+            "unsynced_restart", _LOSSY, "{0} restarts in {2:.3g} s, without up to {1} of its writes"
+        ),
+        "disconnect": ServiceAction("connection_loss", ("service", "node"), "{0} disconnects {1}"),
+        "lag": ServiceAction("stale_read", _TIMED, "the replicas of {0} lag for up to {1:.3g} s"),
+        "step_down": ServiceAction("step_down", _TIMED, "{0} has no primary for {1:.3g} s"),
+        "roll_back": ServiceAction(
+            "rollback", _LOSSY, "{0} elects a primary in {2:.3g} s, without up to {1} of its writes"
+        ),
+    }
+)
+#: Each action with the kinds of its arguments, and its description. A host is a node or a service.
 ACTIONS = MappingProxyType(
     {
         "client": (("node", "count"), "client call at {0}"),
-        "hold": (("node", "node"), "hold messages {0} -> {1}"),
-        "release": (("node", "node"), "release messages {0} -> {1}"),
-        "cut": (("node", "node"), "cut the link {0} - {1}"),
-        "heal": (("node", "node"), "heal the link {0} - {1}"),
-        "reset": (("node", "node"), "reset the connections {0} - {1}"),
+        "hold": (("host", "host"), "hold messages {0} -> {1}"),
+        "release": (("host", "host"), "release messages {0} -> {1}"),
+        "cut": (("host", "host"), "cut the link {0} - {1}"),
+        "heal": (("host", "host"), "heal the link {0} - {1}"),
+        "reset": (("host", "host"), "reset the connections {0} - {1}"),
         "pause": (("node",), "pause {0}"),
         "resume": (("node",), "resume {0}"),
         "drift": (("node", "positive"), "the clock of {0} runs at {1:.2f} times the speed"),
@@ -44,6 +73,7 @@ ACTIONS = MappingProxyType(
             ("positive",),
             "a thread stalls for up to {0:.3g} s, also after it has sent or changed the view",
         ),
+        **{name: (action.arguments, action.text) for name, action in SERVICE_ACTIONS.items()},
     }
 )
 #: The actions that keep no request from being served.
@@ -122,42 +152,43 @@ class Schedule:
         return f'{json.dumps(data)[:-1]}, "events": [\n{events}\n]}}\n'
 
 
-def read_schedule(path: str, nodes: Collection[str]) -> Schedule:
-    """Reads a saved schedule for these nodes. Raises SpecError."""
+def read_schedule(path: str, nodes: Collection[str], services: Collection[str] = ()) -> Schedule:
+    """Reads a saved schedule for these nodes and services. Raises SpecError."""
+    names = {"node": nodes, "service": services, "host": (*nodes, *services)}
     try:
-        return _parsed(json.loads(read_text(path)), nodes)
+        return _parsed(json.loads(read_text(path)), names)
     except OSError as wrong:
         raise error("E0877", f"cannot read the schedule: {wrong.strerror}", Span(path)) from None
     except (ValueError, Undecodable, RecursionError, OverflowError) as wrong:
         raise error("E0877", f"not a valid schedule: {wrong}", Span(path)) from None
 
 
-def _parsed(data: Any, nodes: Collection[str]) -> Schedule:
+def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:
     if not isinstance(data, dict) or type(data.get("form")) is not int:
         raise ValueError("it has no `form`")
     if not 1 <= data["form"] <= FORM:
         raise ValueError(f"it has version {data['form']}, and this pyspec reads versions 1 to {FORM}")
     for name, kind in (("seed", "count"), ("timescale", "positive"), ("until", "time"), ("events", "list")):
-        if not _is(kind, data.get(name), nodes):
+        if not _is(kind, data.get(name), names):
             raise ValueError(f"`{name}` is missing or invalid")
-    events = sorted((_event(row, nodes) for row in data["events"]), key=lambda event: event.time)
+    events = sorted((_event(row, names) for row in data["events"]), key=lambda event: event.time)
     return Schedule(data["seed"], data["timescale"], data["until"], tuple(events), data["form"])
 
 
-def _event(row: Any, nodes: Collection[str]) -> Event:
+def _event(row: Any, names: Mapping[str, Collection[str]]) -> Event:
     known = isinstance(row, list) and len(row) > 2 and isinstance(row[1], str) and row[1] in ACTIONS
-    if not known or not _is("time", row[0], nodes) or len(row) != 2 + len(ACTIONS[row[1]][0]):
+    if not known or not _is("time", row[0], names) or len(row) != 2 + len(ACTIONS[row[1]][0]):
         raise ValueError(f"{json.dumps(row)[:80]} is no event")
     for kind, value in zip(ACTIONS[row[1]][0], row[2:]):
-        if not _is(kind, value, nodes):
-            wanted = f"one of the nodes {', '.join(nodes)}" if kind == "node" else "a valid argument"
+        if not _is(kind, value, names):
+            wanted = f"one of the nodes {', '.join(names[kind])}" if names.get(kind) else "a valid argument"
             raise ValueError(f"in {json.dumps(row)[:80]}, {json.dumps(value)[:40]} is not {wanted}")
     return Event(row[0], row[1], tuple(row[2:]))
 
 
-def _is(kind: str, value: Any, nodes: Collection[str]) -> bool:
-    if kind == "node":
-        return isinstance(value, str) and value in nodes
+def _is(kind: str, value: Any, names: Mapping[str, Collection[str]]) -> bool:
+    if kind in names:
+        return isinstance(value, str) and value in names[kind]
     if kind == "list":
         return isinstance(value, list)
     if kind in ("count", "writes"):

@@ -22,6 +22,7 @@ from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.codecheck.service_faults import LEASE_FAULTS, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.strength import Sightings, Sought, find_sightings
@@ -144,7 +145,8 @@ def attempt(cls: type, plan: Plan) -> Trial:
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
     run = Run(adapter, plan.schedule, Tracer() if is_traced else None)
     if plan.single is None:
-        nemesis = Nemesis(run, plan.seed, plan.start, plan.budget)
+        mixed = ServiceNemesis if adapter.services else Nemesis
+        nemesis = mixed(run, plan.seed, plan.start, plan.budget)
     else:
         kind, turn = plan.single
         nemesis = kind(run, plan.seed, turn)
@@ -181,6 +183,8 @@ def search(
             missing = totals.sightings.list_missing(adapter)
             plan = _plan(next(numbers), random, corpus, timescales, missing)
             plan = _vary_density(plan, turns, handovers)
+            if adapter.services:
+                plan = _aim_at_services(plan, adapter)
             plan = replace(plan, sought=missing)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
@@ -209,6 +213,8 @@ def search(
 
 def _can_hand_over(adapter: Adapter) -> bool:
     """Whether a node can be cut off from two others of its role, which may then replace it."""
+    if adapter.services:  # the leader is then not the node that broadcasts
+        return False
     return max(Counter(adapter.roles.values()).values()) >= 3 and not adapter.faults.isdisjoint(("partition", "delay"))
 
 
@@ -230,6 +236,19 @@ def _vary_density(plan: Plan, turns: Iterator[int], handovers: Iterator[int] | N
         return replace(fresh, single=(LongFault, cycle))
     if place == 7:
         return replace(plan, budget=2 + cycle % 3)
+    return plan
+
+
+def _aim_at_services(plan: Plan, adapter: Adapter) -> Plan:
+    """Returns the plan, or in its place one in which a lease expires, or one with a single fault of the whole mix."""
+    cycle, place = divmod(plan.number, CYCLE)
+    place ^= cycle % 2  # as in `_vary_density`
+    timescale = plan.schedule.timescale
+    fresh = Plan(plan.number, Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)), 0.0, plan.seed)
+    if place in (3, 4) and not adapter.faults.isdisjoint(LEASE_FAULTS):
+        return replace(fresh, single=(LeaseExpiry, cycle))
+    if place == 5:
+        return replace(fresh, budget=1)
     return plan
 
 

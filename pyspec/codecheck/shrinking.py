@@ -13,6 +13,7 @@ from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Event, Schedule
 
 MOST_RUNS = 600
+LONG_WAIT = 5  # in time scales
 TRIES = 500  # of the checker's fast search, for each step of a candidate
 MOST_SECONDS = 6.0  # of CPU time
 
@@ -63,6 +64,10 @@ class _Shrinker:
         halfway = (time.process_time() + self._deadline) / 2
         any(map(self._try, takewhile(lambda _: time.process_time() < halfway, _endings(self.best))))
         self._try(replace(self.best, events=tuple(event for event in self.best.events if event.action != "repeat")))
+        if self.adapter.services:
+            # Their clients never rest. Once the pause of one is removed, each run through a long wait takes seconds.
+            while any(map(self._try, _earlier(self.best, LONG_WAIT))):
+                pass
         while True:
             before = self.best
             self._remove(_faults)
@@ -173,12 +178,12 @@ def _milder(schedule: Schedule) -> Iterator[Schedule]:
             yield replace(schedule, events=(*events[:index], between, *events[index + 1 :]))
 
 
-def _earlier(schedule: Schedule) -> Iterator[Schedule]:
-    """Variants in which a long wait between two events is shorter."""
+def _earlier(schedule: Schedule, least: float = 0.5) -> Iterator[Schedule]:
+    """Variants in which a long wait between two events is shorter, by at least so many time scales."""
     times = [0.0, *(event.time for event in schedule.events), schedule.until]
     for index in reversed(range(len(times) - 1)):
         gap = times[index + 1] - times[index]
         for cut in (gap * 0.9, gap * 0.5, gap * 0.25):
-            if cut > schedule.timescale / 2:
+            if cut > schedule.timescale * least:
                 moved = tuple(event._replace(time=event.time - cut) for event in schedule.events[index:])
                 yield replace(schedule, until=schedule.until - cut, events=schedule.events[:index] + moved)

@@ -6,12 +6,12 @@ lease that the program only compares with its clock.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
 from pyspec.codecheck.execution import IDLE_STEPS, Run, Signature
-from pyspec.codecheck.nemesis import Ending, Nemesis
+from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
 from pyspec.sim import Step
 
 #: The lengths of long faults, in seconds: past the usual leases of half a minute, one minute and five.
@@ -23,7 +23,6 @@ PRELUDE, AFTERMATH = 4, 6
 #: A long fault ends early when it has used this share of the run's steps, so that its end is seen too.
 MOST_STEPS = 0.6
 MOST_OPERATIONS = 6  # enough to write a new file, sync it, rename it and sync its folder
-Injector = Callable[[str, Sequence[str]], None]
 
 
 class SingleFault(Nemesis):

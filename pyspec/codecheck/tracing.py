@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from pyspec.base.code_owners import find_owner
 from pyspec.codecheck.views import ATOMS
 from pyspec.sim.cleanup import trace_nothing
+from pyspec.sim.program_files import SERVICE_LIBRARIES
 
 MOST_LINES = 100_000  # in one step; an endless loop must not fill the memory
 
@@ -34,6 +35,11 @@ class SourceLine(NamedTuple):
 def is_program(file: str) -> bool:
     """Returns whether a file is part of neither Python nor pyspec. An installed package may be the program."""
     return find_owner(file).kind in ("user", "library")
+
+
+@functools.cache
+def _is_traced(file: str) -> bool:
+    return is_program(file) and find_owner(file).top not in SERVICE_LIBRARIES
 
 
 class Tracer:
@@ -67,7 +73,7 @@ class Tracer:
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
         # Reading `f_code` runs the audit hooks. So other modules are told by their globals, and it is read once a call.
         module_file = frame.f_globals.get("__file__")
-        if type(module_file) is str and not is_program(module_file):
+        if type(module_file) is str and not _is_traced(module_file):
             return None
         code = frame.f_code
         place = (code.co_filename, code.co_name)

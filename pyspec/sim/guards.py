@@ -41,6 +41,7 @@ _NETWORK = (
 _SOCKET_EVENTS = ("__new__", "bind", "connect", "sendto", "sendmsg")
 _SOCKET_METHODS = "accept bind connect recv recv_into recvfrom recvfrom_into send sendall sendmsg sendto"
 _NAME_EVENTS = ("getaddrinfo", "gethostbyname", "gethostbyaddr", "getnameinfo")
+_OUTGOING_EVENTS = ("socket.connect", "socket.sendto", "socket.getaddrinfo", "socket.gethostbyname")
 _PROCESS_EVENTS = ("subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.exec", "os.posix_spawn", "os.spawn")
 #: audit event -> what the program does
 _REFUSED = {
@@ -63,6 +64,8 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
     if event == "sqlite3.connect":
         sqlite.route_next_connection(CURRENT.process)
     if (process := CURRENT.process) is None:
+        if CURRENT.is_offline and event in _OUTGOING_EVENTS:
+            raise RuntimeError("this would use the real network; only `start` and `client` can reach a service")
         if (
             event in ("socket.connect", "socket.sendto")
             and isinstance(args[1], tuple)

@@ -218,6 +218,7 @@ class Process:
 class _Current(threading.local):
     process: Process | None = None
     node_ips: frozenset[str] = frozenset()  #: of the open simulation; a real socket must not go to them
+    is_offline = False  #: whether code outside the nodes may use no real network at all
     # These stay the real ones while those of `threading.local` are patched.
     __getattribute__ = threading.local.__getattribute__
     __setattr__ = threading.local.__setattr__

@@ -8,8 +8,10 @@ from functools import cache
 from pyspec.base.code_owners import find_owner
 from pyspec.sim.process import stack
 
+#: The stock clients of services, and the engine of one. A single command runs hundreds of their lines.
+SERVICE_LIBRARIES = frozenset({"bson", "fakeredis", "kazoo", "motor", "pymongo", "redis"})
 #: Their threads switch only where they wait. They fill caches in the first run alone, which must equal later runs.
-_FRAMEWORKS = frozenset(
+_FRAMEWORKS = SERVICE_LIBRARIES.union(
     """_pytest aiohttp annotated_types anyio attr blinker bottle certifi charset_normalizer cheroot click coverage
     cryptography fastapi flask google h11 h2 httpcore httpcore2 httpx httpx2 idna itsdangerous jinja2 loguru markupsafe
     msgpack multidict numpy opentelemetry outcome pluggy propcache pydantic pydantic_core requests rich six.py sniffio

@@ -263,6 +263,16 @@ class Simulation:
         """Return whether the node has a process, which may be paused or still starting."""
         return self._machine(node).process is not None
 
+    def is_paused(self, node: str) -> bool:
+        """Return whether the node is between `pause` and `resume`."""
+        return "paused" in self._machine(node).reasons
+
+    def find_peer(self, node: str, descriptor: int) -> str:
+        """Return the node at the other end of an open connection of a node."""
+        process = self._machine(node).process
+        assert process is not None
+        return str(process.sockets[descriptor].peer_node)
+
     def stall_only_while(self, is_unchanged: Callable[[str], bool] | None) -> None:
         """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""
         self._run.stalls.is_unchanged = is_unchanged

@@ -80,6 +80,12 @@ class StreamSocket(Socket):
             raise make_error(errno.ENOTCONN)
         return address
 
+    @property
+    def peer_node(self) -> str:
+        """The node at the other end. Its address does not tell, since all nodes share the loopback."""
+        assert self._channel is not None
+        return self._channel.link.target.name
+
     def listen(self, backlog: int = 0, /) -> None:
         self._check_open()
         if self._peer is not None:

@@ -1,4 +1,4 @@
-"""Real ZooKeeper and MongoDB servers on loopback, with which the front ends are compared, and their recorded replies.
+"""Real ZooKeeper, MongoDB and Redis servers on loopback, with which ours are compared, and their recorded replies.
 
 Programs are found on PATH or in $PYSPEC_SERVERS/*/bin, and jars in $PYSPEC_SERVERS/NAME-VERSION/lib.
 """
@@ -84,6 +84,18 @@ def mongodb(folder: Path) -> Iterator[str]:
     command = [str(found[max(found, key=_numbers)]), "--dbpath", str(folder), "--port", str(port), "--nounixsocket"]
     command += ["--bind_ip", "127.0.0.1", "--setParameter", "diagnosticDataCollectionEnabled=false"]
     with _serving(command, port, folder) as address:
+        yield address
+
+
+@contextlib.contextmanager
+def redis(folder: Path) -> Iterator[str]:
+    """Run the latest installed redis-server, and yield its address."""
+    found = installations("redis-server")
+    if not found:
+        pytest.skip("apt-get install redis-server")
+    (port,) = free_ports(1)
+    command = [str(found[max(found, key=_numbers)]), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(folder)]
+    with _serving([*command, "--save", "", "--hz", "500"], port, folder) as address:
         yield address
 
 

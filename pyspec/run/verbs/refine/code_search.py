@@ -74,7 +74,7 @@ class Job:
 
     def _check(self, cls: type, seconds: float | None, progress: Progress) -> Findings:
         adapter, began = prepared(cls), time.monotonic()
-        schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes)
+        schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
         with _silenced():
             timescales, failed_probe = campaign.probe(adapter)
         if schedule is not None:

@@ -1,0 +1,129 @@
+"""Faults for programs that use services.
+
+Such a program breaks between two of its commands, and often has no view that would show where it is. So faults follow
+commands here, as they follow changes of a view elsewhere.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+
+from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
+from pyspec.codecheck.schedule import SERVICE_ACTIONS
+from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault
+from pyspec.sim import Step
+
+LEASE_FAULTS = ("expiry_in_pause", "session_expiry")
+LONGEST_LEASE = 3600.0  # in seconds
+#: In time scales. All nodes sleep through most of a longer lease, since polling for it would use up the run's steps.
+LONGEST_POLLED = 12
+TOGETHER = 0.4  # of the client calls come with one at another node
+
+
+class ServiceNemesis(Nemesis):
+    """Adds the faults of services to the mix, and makes client calls that race."""
+
+    def _draw_mix(self) -> list[Injector]:
+        own = self._list_service_faults()
+        mix = self.random.sample(own, min(len(own), self.random.choice((1, 2, 3))))
+        return mix if mix and self.random.random() < 0.3 else mix + super()._draw_mix()
+
+    def _list_service_faults(self) -> list[Injector]:
+        injectors: list[Injector] = []
+        for service, deployment in self.run.adapter.services.items():
+            faults = set(self.faults.intersection(deployment.faults))
+            if "retried_write" in faults:
+                faults.add("lost_reply")
+            actions = [name for name, action in SERVICE_ACTIONS.items() if action.fault in faults]
+            injectors += [partial(self._disturb, service, action) for action in actions]
+        if "delay" in self.faults:
+            injectors.append(self._delay_command)
+        return injectors
+
+    def _disturb(self, service: str, action: str, node: str, receivers: Sequence[str]) -> None:
+        # After a short interruption the clients are still in the middle of their work; a long one ends their retries.
+        seconds = self._duration() * (1 if action == "lag" else self.random.choice((0.02, 0.2, 1)))
+        counts = (0, 0, 1, 2) if action == "lose_reply" else (1, 1, 2, 3, 8)
+        values = {"service": service, "node": node, "count": self.random.choice(counts), "positive": seconds}
+        self._add(0, action, *(values[kind] for kind in SERVICE_ACTIONS[action].arguments))
+        self.reserved = self.run.sim.now + seconds
+
+    def _delay_command(self, node: str, receivers: Sequence[str]) -> None:
+        """Lets other clients get ahead of the node's next command."""
+        endings = [ending for service in self.run.adapter.services for ending in self._begin("hold", node, service)]
+        self._end_after(self._duration() * self.random.choice((0.1, 0.3, 1)), endings)
+        self._call_rival(node)
+
+    def _random_call(self) -> None:
+        if self.requests_left > 0:
+            node = self.random.choice(self.nodes)
+            self._call(0, node)
+            if self.random.random() < TOGETHER:
+                self._call_rival(node)
+
+    def _call_rival(self, node: str) -> None:
+        rivals = [other for other in self.nodes if other != node] or [node]
+        self._call(self.run.schedule.latency * self._between(0.1, 10), self.random.choice(rivals))
+
+    def _on_step(self, step: Step, signature: Signature | None) -> None:
+        super()._on_step(step, signature)
+        for remark in self.run.services.remarks.get(step.index, ()):
+            if remark.client is not None and remark.command is not None and step.time >= self.start:
+                self._on_command(
+                    step, remark.client, Signature(step.node, remark.command, (("wrote", remark.is_write),))
+                )
+
+    def _on_command(self, step: Step, client: str, signature: Signature) -> None:
+        self._apply_rule(signature, client, ())
+
+
+class LeaseExpiry(ServiceNemesis, LongFault):
+    """Silences a client just after a command, until its key or session has expired, however long that takes."""
+
+    def __init__(self, run: Run, seed: int, turn: int) -> None:
+        super().__init__(run, seed, turn)
+        self.has_struck = False
+        self.requests_left = 100
+        self.earliest = self.scale * self.random.choice((0, self.random.uniform(0, PRELUDE)))
+        run.schedule = replace(run.schedule, until=LONGEST_LEASE + (PRELUDE + 4 * AFTERMATH) * self.scale)
+
+    def _draw_conditions(self) -> None:
+        self.run.sim.at((PRELUDE + AFTERMATH) * self.scale, self._give_up)
+
+    def _give_up(self) -> None:
+        if not self.has_struck and self.run.on_step is not None:
+            self.run.schedule = replace(self.run.schedule, until=self.run.sim.now)
+            self._stop()
+
+    def _on_command(self, step: Step, client: str, signature: Signature) -> None:
+        if self.has_struck or step.time < self.earliest or self.random.random() < 0.6:
+            return
+        faults = self.faults.intersection(LEASE_FAULTS, self.run.adapter.services[step.node].faults)
+        leases = [lease for lease in self.run.services.by_name[step.node].list_leases(client) if lease <= LONGEST_LEASE]
+        if faults and leases:
+            self.has_struck = True
+            may_pause = "expiry_in_pause" in faults or "pause" in self.faults
+            pauses = "expiry_in_pause" in faults or (may_pause and self.random.random() < 0.5)
+            # Before the reply arrives, just after that, or in the work that follows.
+            delay = self.random.choice((0, self.run.schedule.latency, self.scale * self._between(0.02, 1)))
+            silence = partial(self._silence, client, step.node, self.random.choice(leases), pauses)
+            self.run.sim.at(step.time + delay, silence)
+
+    def _silence(self, client: str, service: str, lease: float, pauses: bool) -> None:
+        sim = self.run.sim
+        self.is_lasting = True
+        if pauses:
+            self._begin("pause", client)
+        else:
+            self._begin("hold", client, service)
+            self._begin("hold", service, client)
+        # Calls that piled up at the silent node would all begin at once, and only lengthen the report.
+        self.asleep_until = sim.now + lease - self.scale
+        if pauses and lease > LONGEST_POLLED * self.scale:
+            sleepers: list[Ending] = [ending for node in self.nodes for ending in self._begin("pause", node)]
+            sim.at(self.asleep_until, partial(self._end, sleepers))
+        sim.at(sim.now + lease, partial(self._call_rival, client))
+        sim.at(sim.now + lease + self.scale * self._between(0.1, 3), self._recover)

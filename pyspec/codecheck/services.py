@@ -1,0 +1,104 @@
+"""The services of one run: starts them, passes their faults on, and keeps what they report."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from operator import methodcaller
+
+from pyspec.base.diagnostics import error
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.schedule import SERVICE_ACTIONS, Event
+from pyspec.inference import Observation
+from pyspec.services.loading import load_service
+from pyspec.services.records import Remark
+from pyspec.services.service import SimulatedService
+from pyspec.sim import Host, Simulation, Step
+
+MOST_FAULTS = 5  # at the head of a report
+LONGEST_AWAITED_LEASE = 120.0  # seconds; a key that lives longer is more likely a cached value than a lock
+
+
+class ServicesByName(dict[str, SimulatedService]):
+    """What a test gets as `me.services` and `self.services`."""
+
+    def __missing__(self, name: str) -> SimulatedService:
+        raise LookupError(f"there is no service {name!r}; services= has {', '.join(map(repr, self)) or 'none'}")
+
+
+class RunningServices:
+    """Each service is a node of the simulation, but none of the program or of its specification."""
+
+    def __init__(self, adapter: Adapter, sim: Simulation) -> None:
+        self._adapter = adapter
+        self._sim = sim
+        self.by_name = ServicesByName()
+        for name, deployment in adapter.services.items():
+            self.by_name[name] = load_service(deployment)(name, deployment, sim)
+        self.remarks: dict[int, list[Remark]] = {}  # for each step of a service
+        self._heard: dict[str, dict[str, int]] = defaultdict(dict)  # each service's latest step of each client
+        self._relayed: dict[int, tuple[int, ...]] = {}  # those steps, as they were at each step of a service
+
+    @property
+    def effects(self) -> Counter[str]:
+        """How often each fault of a service took effect."""
+        return sum((service.effects for service in self.by_name.values()), Counter())
+
+    def start(self, name: str) -> SimulatedService:
+        """Starts a service on its node."""
+        deployments = self._adapter.services
+        first = next(other for other in deployments if deployments[other].kind == deployments[name].kind)
+        self.by_name[name].start("localhost" if name == first else name)
+        return self.by_name[name]
+
+    def introduce(self, host: Host) -> None:
+        """Shows the services to a node of the program, apart from its peers."""
+        host.services = self.by_name
+        host.peers = tuple(peer for peer in host.peers if peer not in self.by_name)
+        for name in self.by_name:
+            del host.addresses[name]
+
+    def inject(self, event: Event) -> None:
+        """Applies a fault. One that the deployment lacks does nothing: a saved schedule may be for another."""
+        name, *arguments = event.arguments
+        if SERVICE_ACTIONS[event.action].fault in self._adapter.services[name].faults:
+            self._sim.call(name, methodcaller(event.action, *arguments))
+
+    def end_faults(self) -> float:
+        """Lets no more faults begin. Returns the seconds for which what a client has left may still block others."""
+        leases = [0.0]
+        for service in self.by_name.values():
+            service.spare_replies()
+            leases += [seconds for node in self._adapter.nodes for seconds in service.list_leases(node)]
+        return max(seconds for seconds in leases if seconds <= LONGEST_AWAITED_LEASE)
+
+    def record(self, step: Step) -> None:
+        """Keeps what a service did in a step. Raises SpecError if it was asked for something that it lacks."""
+        service = self.by_name[step.node]
+        if service.lacking is not None:
+            system = type(self._adapter.services[step.node]).__name__
+            message = f"{step.sender or 'a client'} uses {service.lacking}, which the simulated {system} lacks"
+            raise error("E0876", message, self._adapter.place, "docs/services.md lists what each service has")
+        self.remarks[step.index] = service.remarks
+        service.remarks = []
+        heard = self._heard[step.node]
+        if step.sender is not None and step.causes:
+            heard[step.sender] = max(heard.get(step.sender, 0), *step.causes)
+        self._relayed[step.index] = tuple(heard.values())
+
+    def bypass(self, observation: Observation) -> Observation:
+        """Returns a node's step as the specification sees it: a reply may carry all that the service has heard."""
+        if not self.by_name:
+            return observation
+        causes = (origin for cause in observation.causes or () for origin in self._relayed.get(cause, (cause,)))
+        receivers = () if self.by_name.keys() & observation.receivers else observation.receivers
+        return observation._replace(causes=tuple(dict.fromkeys(causes)), receivers=receivers)
+
+    def describe_faults(self, last: int) -> list[str]:
+        """Returns what the latest faults up to a step have done."""
+        remarks = (remark for index in self.remarks if index <= last for remark in self.remarks[index])
+        return list(dict.fromkeys(remark.text for remark in remarks if remark.fault))[-MOST_FAULTS:]
+
+    def count_commands(self) -> Mapping[str, int]:
+        """Returns how many commands on its data each service has answered."""
+        return {name: service.commands for name, service in self.by_name.items()}

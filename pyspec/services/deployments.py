@@ -1,0 +1,104 @@
+"""How a service is deployed, and which faults follow from that."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import ClassVar, Literal
+
+COMMON_FAULTS = ("lost_reply", "outage")
+#: Each of these faults is a case of another, and is turned off with it.
+CASE_OF = MappingProxyType({"expiry_in_pause": "pause", "retried_write": "lost_reply", "rollback": "step_down"})
+MOST_SERVERS = 50
+
+
+class Deployment(ABC):
+    """The settings of one service. Wrong ones raise ValueError."""
+
+    kind: ClassVar[str]
+    port: ClassVar[int]
+    scheme: ClassVar[str]  #: what its clients expect before host and port
+    assumption: ClassVar[str]  #: where the real system can do worse
+
+    @property
+    @abstractmethod
+    def faults(self) -> tuple[str, ...]:
+        """The faults that clients of such a deployment can meet."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Redis(Deployment):
+    """A master with asynchronous replicas behind one address; without replicas, one server with an append-only file."""
+
+    kind = "redis"
+    port = 6379
+    scheme = "redis://"
+    assumption = "one master at a time, and no eviction"
+
+    replicas: int = 1
+    appendfsync: Literal["always", "everysec"] = "everysec"
+
+    def __post_init__(self) -> None:
+        _require_count("replicas", self.replicas, 0)
+        if self.appendfsync not in ("always", "everysec"):
+            raise ValueError(f"appendfsync must be 'always' or 'everysec', not {self.appendfsync!r}")
+
+    @property
+    def faults(self) -> tuple[str, ...]:
+        faults = (*COMMON_FAULTS, "expiry_in_pause")
+        if self.replicas:  # a replica lacks the last writes, however often the master syncs
+            return (*faults, "failover")
+        if self.appendfsync == "everysec":
+            return (*faults, "unsynced_restart")
+        return faults
+
+
+@dataclass(frozen=True, kw_only=True)
+class ZooKeeper(Deployment):
+    """An ensemble, or a standalone server."""
+
+    kind = "zookeeper"
+    port = 2181
+    scheme = ""
+    assumption = "one leader at a time"
+
+    servers: int = 3
+
+    def __post_init__(self) -> None:
+        _require_count("servers", self.servers, 1)
+
+    @property
+    def faults(self) -> tuple[str, ...]:
+        faults = (*COMMON_FAULTS, "connection_loss", "session_expiry")
+        return faults if self.servers == 1 else (*faults, "stale_read")
+
+
+@dataclass(frozen=True, kw_only=True)
+class MongoDB(Deployment):
+    """A replica set whose default write concern is "majority"."""
+
+    kind = "mongodb"
+    port = 27017
+    scheme = "mongodb://"
+    assumption = "one primary at a time, and each command atomic"
+
+    members: int = 3
+
+    def __post_init__(self) -> None:
+        _require_count("members", self.members, 1)
+
+    @property
+    def faults(self) -> tuple[str, ...]:
+        faults = (*COMMON_FAULTS, "retried_write")
+        return faults if self.members == 1 else (*faults, "step_down", "rollback", "stale_read")
+
+
+def _require_count(name: str, value: object, least: int) -> None:
+    if type(value) is not int or not least <= value <= MOST_SERVERS:
+        raise ValueError(f"{name} must be a whole number from {least} to {MOST_SERVERS}, not {value!r}")
+
+
+#: What the name of a kind stands for.
+DEFAULTS = MappingProxyType({deployment.kind: deployment for deployment in (Redis(), ZooKeeper(), MongoDB())})
+SERVICE_FAULTS = frozenset(Redis(replicas=0).faults).union(*(deployment.faults for deployment in DEFAULTS.values()))

@@ -1,0 +1,1 @@
+"""Redis, ZooKeeper and MongoDB inside the simulator."""

@@ -1,0 +1,248 @@
+"""The argument `services=`: its errors, its claims, its reports, and the examples of the manual."""
+
+import socket
+import sys
+import time
+from contextlib import suppress
+
+import pymongo
+import pytest
+import redis
+import redis.asyncio
+from kazoo.client import KazooClient
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.user_modules import Reference
+from pyspec.codecheck import campaign
+from pyspec.codecheck.schedule import read_schedule
+from pyspec.codecheck.search import prepared
+from pyspec.services import MongoDB, Redis, ZooKeeper
+from tests.codecheck.conftest import checked, error_of, plain
+from tests.codecheck.planted import EXAMPLE
+
+CACHE = {"cache": "redis"}
+SYNCED = {"cache": Redis(replicas=0, appendfsync="always")}
+EXAMPLES = [
+    ("test_lock", "TestLock", "TestFencedLock"),
+    ("test_increment", "TestIncrement", "TestIncrementOnce"),
+    ("test_leader", "TestLeader", "TestFencedLeader"),
+]
+
+
+def start_kazoo():
+    client = KazooClient()
+    client.start()
+    return client
+
+
+#: With default settings, which reach the simulated loopback.
+CONNECT = {"redis": redis.Redis, "zookeeper": start_kazoo, "mongodb": lambda: pymongo.MongoClient().shop}
+
+
+def using(kind, call, **options):
+    members = {"start": lambda self, me: CONNECT[kind](), "client": lambda self, client, random: call(client)}
+    return plain(members, **{"services": {"cache": kind}, **options})
+
+
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        ({"services": "redis"}, "must be a dict"),
+        ({"services": {"db": "mongo"}}, "did you mean 'mongodb'?"),
+        ({"services": {"redis": "cache"}}, "choose from: redis, zookeeper, mongodb"),
+        ({"services": {"cache": Redis}}, "Redis(replicas=0)"),
+        ({"services": {"n1": "redis"}}, "another host"),
+        ({"services": {"My Cache": "redis"}}, "host name"),
+        ({"service": CACHE}, "did you mean services=?"),
+        ({"services": CACHE, "faults": ["fail_over"]}, "did you mean 'failover'?"),
+        ({"services": SYNCED, "faults": ["failover"]}, "no service of this test has"),
+        ({"faults": ["outage"]}, "name one with services="),
+    ],
+)
+def test_a_wrong_argument(options, text):
+    found = error_of(plain({}, **options))
+    assert found.code == "E0871"
+    assert text in f"{found.message} {found.hint}"
+
+
+@pytest.mark.parametrize(
+    "make", [lambda: Redis(appendfsync=True), lambda: ZooKeeper(servers=0), lambda: MongoDB(members="3")]
+)
+def test_a_wrong_deployment(make):
+    with pytest.raises(ValueError, match="must be"):
+        make()
+
+
+def test_a_wrong_name():
+    assert (
+        "services= has 'cache'"
+        in error_of(plain({"start": lambda self, me: me.services["db"]}, services=CACHE)).message
+    )
+
+
+@pytest.mark.parametrize("package", ["fakeredis", "lupa"])
+def test_a_missing_extra(package, monkeypatch):
+    prepared(plain({}, services=CACHE))
+    monkeypatch.setitem(sys.modules, package, None)
+    for module in ("engine", "service"):
+        monkeypatch.delitem(sys.modules, f"pyspec.services.redis.{module}")
+    assert "pyspec-protocols[services]" in error_of(plain({}, services=CACHE)).hint
+
+
+@pytest.mark.parametrize(
+    ("kind", "call", "name"),
+    [
+        ("redis", lambda cache: cache.execute_command("MIGRATE"), "MIGRATE"),
+        ("redis", lambda cache: cache.eval("redis.pcall('object', 'freq', 'k')", 0), "OBJECT"),
+        ("redis", lambda cache: cache.eval("return cmsgpack.pack(1)", 0), "cmsgpack"),
+        ("redis", lambda cache: cache.pubsub().subscribe("__keyevent@0__:expired"), "keyspace notifications"),
+        ("zookeeper", lambda zk: zk.reconfig(None, "1", None), "reconfig"),
+        ("mongodb", lambda shop: shop.command("dbStats"), "dbStats"),
+        ("mongodb", lambda shop: shop.items.update_one({}, {"$bit": {"n": {"or": 1}}}), "$bit"),
+        ("mongodb", lambda shop: shop.items.watch(), "$changeStream"),
+    ],
+)
+def test_what_a_service_lacks_is_an_error_even_if_swallowed(kind, call, name):
+    def swallow(client):
+        with suppress(Exception):
+            call(client)
+
+    found = error_of(using(kind, swallow))
+    assert found.code == "E0876"
+    assert name in found.message
+
+
+@pytest.mark.parametrize(
+    ("kind", "call"),
+    [("redis", redis.Redis.ping), ("zookeeper", bool), ("mongodb", lambda shop: shop.command("ping"))],
+)
+def test_a_service_that_is_only_greeted_is_no_pass(kind, call):
+    result = checked(using(kind, call), runs=2)
+    assert result.verdict == "unknown"
+    assert [claim.claim for claim in result.scope.skipped] == ["the use of cache"]
+
+
+def test_a_named_fault_without_effect_is_no_pass():
+    assert checked(using("redis", lambda cache: cache.get("k"), faults=["failover"]), runs=3).verdict == "unknown"
+
+
+def test_only_the_first_of_a_kind_is_on_localhost():
+    def start(self, me):
+        assert (me.peers, list(me.addresses)) == ((), ["n1"])
+        redis.Redis().set("k", "local")
+        redis.Redis.from_url(me.services["b"].url).set("k", "named")
+        return me
+
+    def finish(self, nodes):
+        assert [service.read() for service in self.services.values()] == [{"k": "local"}, {"k": "named"}]
+
+    assert checked(plain({"start": start, "finish": finish}, services={"a": "redis", "b": "redis"})).verdict == "passed"
+
+
+@pytest.mark.parametrize("module", [redis, redis.asyncio])
+@pytest.mark.parametrize("pool", ["ConnectionPool", "BlockingConnectionPool"])
+def test_a_redis_client_of_a_module_has_connections_for_each_node(module, pool):
+    shared = module.Redis(connection_pool=getattr(module, pool)(host="cache"))
+
+    def compare(self, me, number):
+        assert vars(self).setdefault(str(number), me) is me
+
+    def call(self, me, random):
+        compare(self, me, shared.pipeline().incr("n").client_id().execute()[1])
+
+    async def call_async(self, me, random):
+        compare(self, me, (await shared.pipeline().incr("n").client_id().execute())[1])
+
+    result = checked(plain({"client": call if module is redis else call_async}, nodes=2, services=CACHE, faults=None))
+    assert (result.verdict, result.warnings) == ("passed", ())
+
+
+@pytest.mark.parametrize(
+    ("kind", "source"),
+    [
+        ("zookeeper", "from kazoo.client import *\nzk = KazooClient('cache')\ndef use(): zk.start(); zk.exists('/')"),
+        ("mongodb", "from pymongo import *\ndb = MongoClient('cache', connect=False).a\ndef use(): db.b.find_one()"),
+    ],
+)
+def test_other_clients_of_a_module_need_a_private_copy(kind, source, tmp_path, monkeypatch):
+    name = f"app_with_{kind}"
+    (tmp_path / f"{name}.py").write_text(source)
+    monkeypatch.syspath_prepend(tmp_path)
+    shared = __import__(name)
+    options = {"nodes": 2, "services": {"cache": kind}}
+    assert "me.load" in error_of(plain({"start": lambda self, me: [shared.use()]}, **options)).message
+    assert checked(plain({"start": lambda self, me: [me.load(name).use()]}, **options), runs=2).verdict == "passed"
+
+
+@pytest.mark.parametrize("method", ["__init__", "check", "finish", "close"])
+@pytest.mark.parametrize(
+    "use", [lambda address: redis.Redis(*address, socket_timeout=1).get("k"), socket.create_connection]
+)
+def test_code_outside_the_nodes_reaches_no_real_server(method, use):
+    with socket.create_server(("127.0.0.1", 0)) as real:
+        address = real.getsockname()
+        assert error_of(plain({method: lambda *_: use(address)}, services=CACHE)).code in ("E0873", "E0876")
+        real.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            real.accept()
+
+
+def test_a_set_of_clients_has_the_same_order_in_every_run():
+    def start(self, me):
+        return [cache.incr("n") for cache in {redis.Redis(name) for name in me.services}]
+
+    assert checked(plain({"start": start}, services=dict.fromkeys("abcde", "redis")), runs=2).verdict == "passed"
+
+
+def claim_once(self, me, random):
+    if redis.Redis().set("lock", me.name, nx=True):
+        assert not hasattr(self, "owner")
+        self.owner = me.name
+
+
+def test_a_failover_is_reported_in_commands_and_replayed(tmp_path):
+    cls = plain({"client": claim_once}, nodes=2, services=CACHE, faults=None)
+    found = checked(cls, runs=200).counterexample
+    chart = "\n".join(found.chart)
+    assert found.chart[0].split() == ["time", "n1", "n2", "cache"]
+    assert chart.count("NX -> OK") == 2
+    assert "failover: `SET lock` was forgotten" in chart
+    path = tmp_path / "schedule.json"
+    path.write_text(found.schedule.to_text())
+    schedule = read_schedule(str(path), ["n1", "n2"], ["cache"])
+    assert campaign.replay(prepared(cls), schedule).counterexample.chart == found.chart
+    synced = plain({"client": claim_once}, nodes=2, services=SYNCED, faults=None)
+    assert campaign.replay(prepared(synced), schedule).verdict == "passed"
+    with pytest.raises(SpecError):
+        read_schedule(str(path), ["n1", "n2"])
+
+
+def test_a_lease_of_any_length_expires_in_a_pause(monkeypatch):
+    monkeypatch.setattr(campaign, "shrink", lambda *arguments: [])
+
+    def client(self, me, random):
+        # The lock's `__exit__` raises an error of its own, which hides the assertion.
+        with redis.Redis().lock("lock", timeout=1800, blocking=False):
+            self.holder = me.name
+            time.sleep(0.3)
+            assert self.holder == me.name
+
+    found = checked(plain({"client": client}, nodes=2, services=CACHE, faults=["expiry_in_pause"]), runs=100)
+    assert "expiry_in_pause: `lock` expired while" in found.counterexample.reason[-1]
+
+
+def test_finish_waits_for_the_lease_of_a_dead_client():
+    def finish(self, nodes):
+        assert not self.services["cache"].read()
+
+    members = {"start": lambda self, me: redis.Redis().set("lock", 1, ex=100), "finish": finish}
+    assert checked(plain(members, services=CACHE)).verdict == "passed"
+
+
+@pytest.mark.parametrize("runs", [10, pytest.param(1000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("module", "wrong", "repaired"), EXAMPLES)
+def test_the_examples_fail_and_their_repairs_pass(module, wrong, repaired, runs, monkeypatch):
+    monkeypatch.syspath_prepend(EXAMPLE.parent / "services")
+    monkeypatch.setattr(campaign, "shrink", lambda *arguments: [])
+    assert checked(Reference(module, wrong).load(), runs=200).counterexample.kind == "assertion"
+    assert checked(Reference(module, repaired).load(), runs=runs).verdict == "passed"
