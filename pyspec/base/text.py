@@ -109,7 +109,7 @@ def read_text(path: str | Path, encoding: str | None = None, most_bytes: int = M
 
 def with_line_feeds(text: str) -> str:
     """The text with one kind of line end."""
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+    return text.replace("\r\n", "\n").replace("\r", "\n") if "\r" in text else text
 
 
 def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = False) -> Iterator[str]:

@@ -10,81 +10,22 @@ any later time. A whole operation may also be one line with `start`, `end` and `
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from pyspec.base.diagnostics import error
 from pyspec.base.garbage import collector_paused
 from pyspec.base.source import Span
-from pyspec.histories.operations.calls import FOREVER, Call, Fault, Recording, make_calls, read_calls
+from pyspec.histories.linear.in_order import UnusualHistory, read_in_order
+from pyspec.histories.linear.operation import UNKNOWN, Operation, shown
+from pyspec.histories.operations.calls import FOREVER, Call, Fault, Recording, make_calls, read_file
+from pyspec.histories.operations.formats import records
 from pyspec.histories.operations.tables import GETS
 
 __all__ = ["FOREVER", "UNKNOWN", "Fault", "History", "Operation", "make_history", "read_history", "shown"]
-
-
-class _Unknown:
-    __slots__ = ()
-
-    def __repr__(self) -> str:
-        return "?"
-
-
-UNKNOWN: Final = _Unknown()
-"""The result of an operation that did not return one."""
-
-
-@dataclass(slots=True)
-class Operation:
-    """One call. With the `outcome` "info", `end` is infinite and `result` is UNKNOWN.
-
-    `order` is its position in the commit order, if known. `args` has the call's other fields. `after` is the id of an
-    operation that precedes it although their times tie. `part_of` is the id of the operation that it was split from.
-    """
-
-    id: int
-    process: str
-    f: str
-    args: dict[str, Any]
-    start: float
-    line: int
-    end: float = FOREVER
-    result: Any = UNKNOWN
-    outcome: str = "info"
-    order: float | None = None
-    after: int | None = None
-    part_of: int | None = None
-
-    @property
-    def key(self) -> Any:
-        """The key that the operation is about, if it names one."""
-        return self.args.get("key")
-
-    @property
-    def value(self) -> Any:
-        """Its first argument besides the key."""
-        return self.args.get("value")
-
-    def __str__(self) -> str:
-        args = ", ".join(shown(v) for k, v in self.args.items() if v is not None)
-        result = "" if self.outcome == "info" or self.result is UNKNOWN else f" -> {shown(self.result)}"
-        return f"{self.f}({args}){result}"
-
-
-def shown(value: Any) -> str:
-    """Formats a value for messages."""
-    if isinstance(value, str):
-        return value
-    try:
-        return json.dumps(value, ensure_ascii=False, default=_listed)
-    except TypeError:
-        return str(value)
-
-
-def _listed(value: Any) -> list[Any]:
-    return sorted(value, key=str) if isinstance(value, frozenset) else [str(value)]
 
 
 @dataclass
@@ -107,7 +48,11 @@ META = frozenset({
 @collector_paused()
 def read_history(path: str | Path) -> History:
     """Reads a history file. Raises SpecError at an invalid line."""
-    return _history(read_calls(path))
+    text = read_file(path)
+    name = str(path)
+    with suppress(UnusualHistory):
+        return _assemble(name, *read_in_order(records(text, name)), [])
+    return make_history(records(text, name), name)
 
 
 @collector_paused()
@@ -118,13 +63,18 @@ def make_history(rows: Iterable[tuple[int, dict[str, Any]]], name: str = "<histo
 
 def _history(recording: Recording) -> History:
     made = [_operation(number, call) for number, call in enumerate(recording.calls)]
+    return _assemble(recording.file, made, recording.faults, recording.notes)
+
+
+def _assemble(file: str, made: list[Operation], faults: list[Fault], notes: list[str]) -> History:
     found = [one for one in made if one.outcome != "fail"]
     if not found:
-        raise error("E0828", "the history has no operation that may have happened", Span(recording.file))
+        raise error("E0828", "the history has no operation that may have happened", Span(file))
     failed = [one for one in made if one.outcome == "fail"]
     silent = sum(one.outcome == "ok" and one.result is UNKNOWN and one.f in GETS for one in found)
-    notes = [f"{silent:,} of the reads have no result: they match any value"] if silent else []
-    return History(recording.file, found, recording.faults, failed, [*recording.notes, *notes])
+    if silent:
+        notes = [*notes, f"{silent:,} of the reads have no result: they match any value"]
+    return History(file, found, faults, failed, notes)
 
 
 def _operation(number: int, call: Call) -> Operation:

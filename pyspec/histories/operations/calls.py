@@ -66,9 +66,14 @@ def read_calls(path: str | Path, lenient: bool = False) -> Recording:
     With `lenient`, a line may omit its process or operation, and a return needs no call, as in published transaction
     histories. Such a call starts when it ends.
     """
+    return make_calls(records(read_file(path), str(path)), str(path), lenient)
+
+
+def read_file(path: str | Path) -> str:
+    """The text of a history. Raises SpecError."""
     name = str(path)
     try:
-        text = read_text(path)
+        return read_text(path)
     except OSError as wrong:
         raise error("E0825", f"cannot read the history: {wrong.strerror or wrong}", Span(name)) from None
     except TooLarge as wrong:
@@ -76,7 +81,6 @@ def read_calls(path: str | Path, lenient: bool = False) -> Recording:
     except Undecodable as wrong:
         span = Span(name, wrong.line, 1, wrong.line, 2)
         raise error("E0825", f"cannot read the history: {wrong.why}", span, "save it as UTF-8") from None
-    return make_calls(records(text, name), name, lenient)
 
 
 def make_calls(rows: Iterable[tuple[int, dict[str, Any]]], name: str = "<history>", lenient: bool = False) -> Recording:
@@ -86,7 +90,7 @@ def make_calls(rows: Iterable[tuple[int, dict[str, Any]]], name: str = "<history
     running: dict[str | None, Call] = {}
     for event in events:
         if event.type == "fault":
-            _fault(event, found.faults)
+            add_fault(event, found.faults)
             continue
         if event.process is None and not lenient:
             raise bad(name, event.line, "this line has no process (or client)")
@@ -124,7 +128,7 @@ def _end(call: Call, event: Event, name: str) -> None:
 _HEALS = ("stop", "heal", "end", "restart")
 
 
-def _fault(event: Event, faults: list[Fault]) -> None:
+def add_fault(event: Event, faults: list[Fault]) -> None:
     """Starts a fault, or ends the latest active one."""
     until = event.fields.get("until", event.fields.get("end"))
     name = event.f or str(event.fields.get("fault", "fault"))

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.limits import check_json, load_json, too_long
+from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, check_json, load_json, too_long
 from pyspec.base.source import Span
 from pyspec.base.text import MOST_CHARACTERS, TooLarge, with_line_feeds
 from pyspec.histories.operations import edn
@@ -24,6 +24,7 @@ _LOGGED = re.compile(
 )
 _EDN_OPERATION = re.compile(r"[\[(\s]*(?:\{|:?\w+\s+:(?:invoke|ok|fail|info)\b.*\])")
 _PREFIX = 100_000  # characters of a line that determine its format
+_BLOCK = 50_000  # characters that are decoded at once; their records still fit the processor's cache
 _KINDS = ("invoke", "ok", "fail", "info")
 
 
@@ -55,7 +56,7 @@ def read_value(text: str) -> Any:
 
 def _records(text: str, name: str) -> Iterator[Record]:
     start = text.lstrip("\ufeff \t\n")
-    first = start.partition("\n")[0]
+    first = start[: start.find("\n")] if "\n" in start else start  # `partition` would copy the rest
     if _is_json(start, first):
         return _json(text, name)
     if not _EDN_OPERATION.match(first) and _LOGGED.match(first[:_PREFIX]):
@@ -112,6 +113,9 @@ def _json(text: str, name: str) -> Iterator[Record]:
         skip(at + 1)
         listed = True
     letter = past_space()
+    while not listed and (end := text.find("\n{", at + _BLOCK)) > 0 and (block := _decode_flat(text[at:end], decoder)):
+        yield from enumerate(block, line)
+        skip(end + 1)
     while letter and not (listed and letter == "]"):
         try:
             value, end = decoder.raw_decode(text, at)
@@ -136,6 +140,22 @@ def _json(text: str, name: str) -> Iterator[Record]:
         letter = past_space()
     if listed and (letter != "]" or text[at + 1 :].strip()):
         raise bad(name, line, "the list is not closed" if not letter else "there is text after the end of the list")
+
+
+def _decode_flat(text: str, decoder: json.JSONDecoder) -> list[dict[str, Any]] | None:
+    """Decodes lines in one call, if each has one object with no other in it, and is within the limits."""
+    lines = text.split("\n")
+    # Only the start of each line has a brace. So as many objects as lines means that each line has its own.
+    if not text.startswith("{") or not text.count("{") == text.count("\n{") + 1 == len(lines):
+        return None
+    longest = max(map(len, lines))
+    if longest > MOST_DIGITS or (longest > MOST_DEPTH and max(line.count("[") for line in lines) >= MOST_DEPTH):
+        return None
+    try:
+        objects: list[dict[str, Any]] = decoder.decode("[" + ",\n".join(lines) + "]")
+    except (ValueError, RecursionError):
+        return None
+    return objects if len(objects) == len(lines) and {dict}.issuperset(map(type, objects)) else None
 
 
 def _no_json(text: str, name: str, line: int, wrong: json.JSONDecodeError) -> SpecError:

@@ -51,7 +51,7 @@ def _times(events: Sequence[Event], name: str) -> list[Exact]:
     found: list[Exact] = []
     kinds: dict[str, Event] = {}
     for event in events:
-        if event.time is None and event.joint:
+        if event.time is None and event.joint and event.type != "invoke":
             found.append(found[-1])
             continue
         try:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from pyspec.base.garbage import collector_paused
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.histories.linear import History, Verdict, check_history, read_history
@@ -45,6 +46,7 @@ def linearizable(
         raise UsageError("--html takes only one history")
     table = _make_model(model, initial)
 
+    @collector_paused()  # otherwise it scans the whole history after each phase
     def check(file: str) -> CheckedHistory:
         history = read_history(file)
         verdict = check_history(history, table, max_seconds)
