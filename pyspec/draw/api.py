@@ -184,7 +184,7 @@ class Graphing:
         else:
             self.columns = quotient.columns(spec, projection.labels, instance.view)
             values = quotient.projected(self.explored, projection.member is not None)
-            self.quotient = quotient.quotient(self.explored, values)
+            self.quotient = quotient.quotient(self.explored, values, self.explored.same_view)
 
     def request(self, stutter: bool, most: int, links: dict[quotient.Pair, str] | None = None) -> quotient.Request:
         """The options for drawing the graph."""

@@ -14,6 +14,7 @@ from pyspec.draw.analysis.explored import Explored
 from pyspec.draw.diagrams import quotient
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
+from pyspec.run.verbs import diagrams
 from tests.draw.specs import LIFT
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
@@ -74,6 +75,7 @@ def test_the_native_engine_gives_the_same_quotient(monkeypatch: pytest.MonkeyPat
     native = graphing(TWO, by)
     assert isinstance(interpreted.explored.states, list) and not isinstance(native.explored.states, list)
     assert edges_of(native) == edges_of(interpreted)
+    assert len(native.explored.edges) == len(interpreted.explored.edges)
     assert native.quotient.values == interpreted.quotient.values
     assert native.quotient.states == interpreted.quotient.states
     first, second = (found.diagram().content for found in (interpreted, native))
@@ -165,3 +167,45 @@ def test_elements_of_sizes_from_the_command_line(tmp_path: Path) -> None:
     with pytest.raises(SpecError) as wrong:
         draw.state_graph(TWO, "phase[RM3]", RM=2)
     assert wrong.value.diagnostics[0].code == "E0203"
+
+
+QUEUE = """protocol queue
+var items: seq[0..99, 30] = []
+var n: 0..4 = 0
+action push(v: 0..19):
+    when v == 0 or len(items) == 0
+    items = items + [v]
+action count(by: 1..20): n = (n + by) % 5
+model ci: limit len(items) < 4
+"""
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("by", ["len(items)", "n", "n == len(items)"])
+def test_both_engines_project_states_of_varying_length(by: str, tmp_path: Path, monkeypatch) -> None:
+    path = tmp_path / "queue.pspec"
+    path.write_text(QUEUE)
+    interpreted = graphing(str(path), by)
+    monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", 1)
+    monkeypatch.setattr("pyspec.native.search.explore.BATCH", 7)
+    native = graphing(str(path), by)
+    assert native.explored.same_view and native.explored.beyond and not interpreted.explored.same_view
+    assert native.explored.edges == interpreted.explored.edges
+    assert native.quotient == interpreted.quotient
+
+
+def test_a_diagram_is_cached_until_its_text_or_options_change(tmp_path: Path, monkeypatch) -> None:
+    path = tmp_path / "queue.pspec"
+    path.write_text(QUEUE)
+
+    def draw_by(by: str) -> str:
+        diagrams.draw(diagrams.Wanted(str(path), by=by, output=str(tmp_path / "out.mmd")))
+        return (tmp_path / "out.mmd").read_text()
+
+    first = draw_by("n")
+    assert draw_by("len(items)") != first
+    with monkeypatch.context() as patched:
+        patched.setattr(diagrams, "Maker", None)
+        assert draw_by("n") == first
+    path.write_text(QUEUE.replace("% 5", "% 2"))
+    assert draw_by("n") != first

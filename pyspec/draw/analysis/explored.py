@@ -12,9 +12,11 @@ from array import array
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from operator import and_
 from typing import Any, overload
 
 from pyspec.check import driver
+from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
@@ -28,7 +30,7 @@ from pyspec.native.search.explore import Graph
 from pyspec.native.search.explore import explore as explore_native
 
 #: Above this many states the native engine is used. Below it, compiling takes longer than exploring.
-SMALL = 3_000
+SMALL = 500
 
 
 class Packed(Sequence[State]):
@@ -66,6 +68,8 @@ class Explored:
     complete: bool = True
     stopped_by: str = ""
     beyond: bool = False  # whether states beyond a limit were skipped
+    #: For each state, the first one that agrees on the variables that the view reads. Empty if that is not known.
+    same_view: list[int] = field(default_factory=list)
 
     @property
     def instance(self) -> Instance:
@@ -163,33 +167,36 @@ def _native(machine: Machine, max_states: int, deadline: float) -> Explored:
     with explore_native(instance, max_states=max_states + 1) as graph:
         if not graph.complete:
             return _unfinished(found, graph, machine, deadline, max_states)
-        words: list[tuple[int, ...]] = []
-        numbers: dict[tuple[int, ...], int] = {}
-        at_of: dict[int, int] = {}
-        for node in graph.states():
-            at_of[node.at] = numbers[node.words] = len(words)
-            found.parents.append(-1 if node.parent is None else at_of[node.parent])
-            words.append(node.words)
+        words, found.parents = graph.number_states()
         found.states = Packed(machine, words, graph.values)
-        actions = {runner.name: number for number, runner in enumerate(machine.runners)}
-        for source, packed in enumerate(words):
-            if source % 256 == 0 and time.monotonic() > deadline:
+        functions = {function.name: function for function in instance.spec.functions}
+        mask = graph.find_bits(variables_read(machine.instance.view, functions))
+        first: dict[tuple[int, ...], int] = {}
+        found.same_view = [first.setdefault(tuple(map(and_, state, mask)), at) for at, state in enumerate(words)]
+        for sources, actions, targets in graph.number_steps(words):
+            if time.monotonic() > deadline:
                 found.complete, found.stopped_by = False, "time"
                 break
-            for edge in graph.edges(packed):
-                target = numbers.get(edge.words)
-                if target is None:
-                    found.beyond = True
-                else:
-                    found.edges.extend((source, actions[edge.action], target))
+            _add_edges(found, [sources, actions, targets])
     return found
+
+
+def _add_edges(found: Explored, columns: list[array[int]]) -> None:
+    if -1 in columns[-1]:
+        found.beyond = True
+        is_inside = [target >= 0 for target in columns[-1]]
+        columns = [array("l", itertools.compress(column, is_inside)) for column in columns]
+    rows = columns[0] * len(columns)
+    for place, column in enumerate(columns):
+        rows[place :: len(columns)] = column
+    found.edges += rows
 
 
 def _unfinished(found: Explored, graph: Graph, machine: Machine, deadline: float, max_states: int) -> Explored:
     """Handles an incomplete native search: too many states, or an evaluation error for the interpreter to raise."""
     if graph.distinct <= max_states:
         return interpret(machine.instance, max_states, deadline)
-    found.states = Packed(machine, [node.words for node in graph.states()], graph.values)
+    found.states = Packed(machine, graph.number_states()[0], graph.values)
     found.complete, found.stopped_by = False, "states"
     return found
 

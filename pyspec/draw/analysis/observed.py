@@ -22,6 +22,8 @@ from pyspec.native.search.explore import explore
 
 #: The maximum number of states to expand. It is not a time limit, so the diagram is the same on any machine.
 MOST = 60_000
+#: The same, where the native engine cannot run.
+MOST_INTERPRETED = 3_000
 
 
 @dataclass
@@ -47,26 +49,32 @@ def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen
     probes = with_probes(instance, wanted)[1]
     instance = instance.derive(lambda plain: with_probes(plain, wanted)[0])
     try:
-        small = driver.explore(instance, partial(interpret, max_states=SMALL, deadline=float("inf")))
+        widened = _interpret(instance, found, probes, SMALL)
+        if found.complete or found.covers(wanted):
+            return found
+        try:
+            if _native(widened, found, wanted, probes):
+                engines = driver.EngineChoice(partial(engine.check, fallback=False))
+                _native(driver.make_room(widened, SearchOptions(max_states=MOST + 1), engines), found, wanted, probes)
+        except (CannotBuild, CannotEmit, SpecError):
+            _interpret(widened, found, probes, MOST_INTERPRETED)
     except EvaluationError:
-        return found
-    actions = [runner.name for runner in small.machine.runners]
-    states = [state.values() for state in small.states]
-    for name in names:
-        steps = {(states[source][name], states[target][name], action) for source, action, target in small.transitions()}
-        for old, new, action in steps:
-            found.met[name].update(_transitions(name, old, new, actions[action], probes))
-    found.complete = small.complete
-    if found.complete or found.covers(wanted):
-        return found
-    try:
-        if _native(small.instance, found, wanted, probes):
-            engines = driver.EngineChoice(partial(engine.check, fallback=False))
-            wider = driver.make_room(small.instance, SearchOptions(max_states=MOST + 1), engines)
-            _native(wider, found, wanted, probes)
-    except (CannotBuild, CannotEmit, SpecError):
-        return found
+        pass  # what was observed before the error does occur
     return found
+
+
+def _interpret(instance: Instance, found: Observed, probes: Probes, max_states: int) -> Instance:
+    """Observes with the interpreter, and returns the instance with the room that it needed. Raises EvaluationError."""
+    explored = driver.explore(instance, partial(interpret, max_states=max_states, deadline=float("inf")))
+    actions = [runner.name for runner in explored.machine.runners]
+    states = [state.values() for state in explored.states]
+    for name, met in found.met.items():
+        values = [state[name] for state in states]
+        steps = {(values[source], values[target], action) for source, action, target in explored.transitions()}
+        for old, new, action in steps:
+            met.update(_transitions(name, old, new, actions[action], probes))
+    found.complete = explored.complete
+    return explored.instance
 
 
 def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], probes: Probes) -> bool:

@@ -6,6 +6,7 @@ to a state with the other. It is exact: every explored step is included.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -45,28 +46,42 @@ class Quotient:
     initial: set[int] = field(default_factory=set)
 
 
-def quotient(explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]]) -> Quotient:
+def quotient(
+    explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]], same_as: Sequence[int] = ()
+) -> Quotient:
     """The quotient by a projection. `projected` has one value for each state, or one for each member of a sort. In the
-    second case the graph shows the behaviour of a single member, and another member's step is a self-loop."""
+    second case the graph shows the behaviour of a single member, and another member's step is a self-loop.
+
+    `same_as` saves time: it has for each state the first one that is known to have the same projection.
+    """
     found = Quotient()
     numbers: dict[tuple[Value, ...], int] = {}
-    rows: list[tuple[int, ...]] = []
-    for state, values in enumerate(projected):
-        for value in values:
+    kinds = same_as or range(len(projected))
+    rows: dict[int, tuple[int, ...]] = {}
+    for state, count in Counter(kinds).items():
+        for value in projected[state]:
             if value not in numbers:
                 numbers[value] = len(found.values)
                 found.values.append(value)
                 found.states.append(0)
                 found.first.append(state)
-        row = tuple(numbers[value] for value in values)
-        rows.append(row)
-        for node in dict.fromkeys(row):
-            found.states[node] += 1
-    found.initial = {node for state in explored.initial() for node in rows[state]}
-    for source, action, target in explored.transitions():
-        for pair in dict.fromkeys(zip(rows[source], rows[target], strict=True)):
+        rows[state] = tuple(numbers[value] for value in projected[state])
+        for node in dict.fromkeys(rows[state]):
+            found.states[node] += count
+    found.initial = {node for state in explored.initial() for node in rows[kinds[state]]}
+    for source, action, target in _list_first_steps(explored, kinds):
+        for pair in dict.fromkeys(zip(rows[kinds[source]], rows[kinds[target]], strict=True)):
             found.edges.setdefault(pair, {}).setdefault(action, (source, target))
     return ordered(explored, found)
+
+
+def _list_first_steps(explored: Explored, kinds: Sequence[int]) -> list[Sequence[int]]:
+    """The first step of each action between each two kinds of states, as its source, action and target."""
+    edges = explored.edges
+    # Backwards, so that the first one stays in the dictionary.
+    keys = zip(map(kinds.__getitem__, edges[-3::-3]), edges[-2::-3], map(kinds.__getitem__, edges[::-3]))
+    places = dict(zip(keys, reversed(range(0, len(edges), 3))))
+    return [edges[place : place + 3] for place in sorted(places.values())]
 
 
 def whole(explored: Explored) -> Quotient:
@@ -95,8 +110,11 @@ def projected(explored: Explored, member: bool) -> list[list[tuple[Value, ...]]]
     """The projection of each state, or with `member` of each member in each state. The projection is the instance's
     view (see `pyspec.lang.queries.projection`). Raises EvaluationError."""
     found: list[list[tuple[Value, ...]]] = []
-    for state in explored.states:
-        value = explored.machine.view(state)
+    for number, first in enumerate(explored.same_view or range(len(explored.states))):
+        if first < number:
+            found.append(found[first])
+            continue
+        value = explored.machine.view(explored.states[number])
         rows = list(value.values()) if member and isinstance(value, Map) else [value]
         found.append([tuple(row[:-1]) for row in rows if isinstance(row, tuple)])
     return found

@@ -33,9 +33,9 @@ class Compiled:
 
 @phase("translating the model to C")
 def compile_model(
-    instance: Instance, symmetry: bool = True, draft: bool | None = False, kind: SearchOptions = USUAL
+    instance: Instance, symmetry: bool = True, draft: bool | None = False, kind: SearchOptions = USUAL, suffix: str = ""
 ) -> Compiled:
-    """Generate, compile and load, for a `kind` of search. Raises CannotEmit and CannotBuild."""
+    """Generate, compile and load, for a `kind` of search. `suffix` is further C. Raises CannotEmit and CannotBuild."""
     began = time.perf_counter()
     try:
         if kind.partial_order:
@@ -52,7 +52,7 @@ def compile_model(
         "SAVED": kind.checkpoint and kind.ranks is None,
     }
     switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
-    code = code_of(switch + made.source, instance, draft)
+    code = code_of(switch + made.source + suffix, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
 
 

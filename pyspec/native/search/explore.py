@@ -8,9 +8,14 @@ from __future__ import annotations
 
 import shutil
 import tempfile
-from collections.abc import Iterator, Sequence
+from array import array
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import cache
+from itertools import repeat
+from operator import and_
 
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.values import Value
@@ -19,6 +24,11 @@ from pyspec.native.codegen.layout import Known, bits_of, decode_state, decode_va
 from pyspec.native.search.code import MANY
 from pyspec.native.search.compiled import Compiled, c_options, compile_model
 from pyspec.native.search.library import NO_PARENT, Search
+
+#: How many states are expanded in one call of C.
+BATCH = 1024
+_ALL_BITS = 2**64 - 1
+Words = tuple[int, ...]
 
 
 @dataclass(frozen=True)
@@ -77,18 +87,52 @@ class Graph:
     def changes(self, names: Sequence[str]) -> Iterator[list[tuple[tuple[int, ...], Edge]]]:
         """For each state, breadth first, the steps that change these variables in a way not yet seen for that
         action."""
-        made = self._compiled.made
-        bits = bits_of([cell for name in names for cell in made.layout.cells.get(name, ())]).items()
-        fixed = all(name in made.em.bits for name in names)
-        seen = set()
-        for node in self.states():
-            before, fresh = tuple([node.words[at] & mask for at, mask in bits]), []
-            for step in self._search.successors(list(node.words)):
-                key = before, step.action, tuple([step.words[at] & mask for at, mask in bits])
-                if key not in seen or not fixed:
-                    seen.add(key)
-                    fresh.append((node.words, Edge(made.actions[step.action], step.words, step.representative)))
-            yield fresh
+        states = [words for _, _, words in self._search.log()]
+        mask = self.find_bits(names)
+        seen: set[tuple[Words, int, bytes]] = set()
+        for first in range(0, len(states), BATCH):
+            batch = states[first : first + BATCH]
+            sources, actions, targets = self._search.list_steps(list(map(self._pad, batch)), 0, self._pad(mask))
+            before = [tuple(map(and_, words, mask)) for words in batch]
+            steps = list(zip(map(before.__getitem__, sources), actions, targets))
+            fresh: list[list[tuple[Words, Edge]]] = [[] for _ in batch]
+            first_places = dict(zip(reversed(steps), reversed(range(len(steps)))))
+            edges_of = cache(self.edges)
+            for place in sorted(map(first_places.__getitem__, first_places.keys() - seen)):
+                source = sources[place]
+                edge = edges_of(batch[source])[place - bisect_left(sources, source)]
+                fresh[source].append((batch[source], edge))
+            seen.update(first_places)
+            yield from fresh
+
+    def find_bits(self, names: Iterable[str]) -> Words:
+        """A mask that covers these variables in a packed state. Those of varying length share the last words."""
+        layout = self._compiled.made.layout
+        mask = [0] * self._search.most
+        for name in names:
+            if name in layout.streams:
+                mask[layout.words :] = [_ALL_BITS] * (len(mask) - layout.words)
+            for word, bits in bits_of(layout.cells.get(name, ())).items():
+                mask[word] |= bits
+        return tuple(mask)
+
+    def number_states(self) -> tuple[list[Words], list[int]]:
+        """Every state, breadth first, and the number of the parent of each; -1 for an initial one."""
+        records = list(self._search.log())
+        numbers = {at: number for number, (at, _, _) in enumerate(records)} | {NO_PARENT: -1}
+        return [words for _, _, words in records], [numbers[parent] for _, parent, _ in records]
+
+    def number_steps(self, states: Sequence[Words]) -> Iterator[tuple[array[int], array[int], array[int]]]:
+        """Batches of sources, actions and targets, all as numbers. A target that is not in `states` is -1."""
+        padded = list(map(self._pad, states))
+        numbers = dict(zip(padded, range(len(padded))))
+        mask = self._pad((_ALL_BITS,) * self._search.most)
+        for first in range(0, len(states), BATCH):
+            sources, actions, targets = self._search.list_steps(padded[first : first + BATCH], first, mask)
+            yield sources, actions, array("l", map(numbers.get, targets, repeat(-1)))
+
+    def _pad(self, words: Words) -> bytes:
+        return array("Q", words).tobytes().ljust(8 * self._search.most, b"\0")
 
     def edges(self, words: tuple[int, ...]) -> list[Edge]:
         """The steps from a packed state, those beyond a limit included."""
@@ -102,7 +146,9 @@ def explore(
 ) -> Iterator[Graph]:
     """Find all states; properties are not checked. Raises CannotEmit and CannotBuild."""
     bare = replace(instance, spec=replace(instance.spec, properties=()))
-    compiled = compile_model(bare, symmetry, draft=max_states is not None and max_states < MANY)
+    compiled = compile_model(
+        bare, symmetry, draft=max_states is not None and max_states < MANY, suffix='#include "steps.h"\n'
+    )
     asked = SearchOptions(
         threads=threads, symmetry=symmetry, max_states=max_states, only=(), keep_going=True, whole=True
     )

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import ctypes as c
+import itertools
 import os
+import struct
+from array import array
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple, Self
@@ -171,11 +174,13 @@ class Search:
             to = (U64 * n)()
             if self.lib.search_log(self.handle, U64(at), U64(n), to):
                 raise OSError("the log of states cannot be read")
+            words = tuple(array("Q", bytes(to)))
+            last = min(n, step)
             i = 0
-            while i < min(n, step):
-                size = to[i] & 0xFFFF
+            while i < last:
+                size = words[i] & 0xFFFF
                 if size:
-                    yield at + i, to[i] >> 16, tuple(to[i + 1 : i + 1 + size])
+                    yield at + i, words[i] >> 16, words[i + 1 : i + 1 + size]
                 i += size + 1
             at += i
 
@@ -220,6 +225,23 @@ class Search:
         rows = [to[i * stride : (i + 1) * stride] for i in range(n)]
         at = 3 + self.most
         return [Successor(row[0], tuple(row[3 : 3 + row[1]]), tuple(row[at : at + row[2]])) for row in rows]
+
+    def list_steps(self, states: list[bytes], first: int, mask: bytes) -> tuple[array[int], array[int], list[bytes]]:
+        """The sources, actions and masked targets of all steps from some states: see runtime/steps.h."""
+        self.lib.search_steps.restype = I64
+        given = (self.handle, b"".join(states), U64(first), U64(len(states)), (U64 * self.most).from_buffer_copy(mask))
+        room = 16 * len(states)  # a guess; the first call returns the number
+        while True:
+            columns = [(U64 * room)(), (U64 * room)(), (U64 * (room * self.most))()]
+            count = self.lib.search_steps(*given, *columns, U64(room))
+            if count < 0:
+                raise MemoryError("no memory for successors")
+            if count <= room:
+                break
+            room = count
+        sources, actions, targets = map(bytes, columns)
+        packed = struct.iter_unpack(f"{len(mask)}s", targets[: count * len(mask)])
+        return array("l", sources)[:count], array("l", actions)[:count], list(itertools.chain.from_iterable(packed))
 
     def chain(self, at: int) -> list[list[int]]:
         """The packed states from an initial one to the one at a log position."""

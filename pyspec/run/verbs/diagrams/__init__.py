@@ -18,6 +18,7 @@ from pyspec.run.search import tla
 from pyspec.run.verbs.diagrams.maker import LONG, SMALL, Maker
 from pyspec.run.verbs.diagrams.options import Wanted, is_folder
 from pyspec.run.verbs.diagrams.searching import BudgetSpent
+from pyspec.run.verbs.diagrams.stored import RenderedFile, Rendering, load_rendering, make_key, store_rendering
 
 __all__ = [
     "CURRENT",
@@ -89,31 +90,44 @@ def draw(wanted: Wanted) -> Drawn:
 
 def _draw(wanted: Wanted) -> Drawn:
     _check_suffix(wanted.output or ".")
-    maker = Maker(wanted)
+    key = make_key(wanted)
+    rendering = load_rendering(key) if key else None
+    if rendering is None:
+        maker = Maker(wanted)
+        rendering = _render(maker, wanted)
+        if key:
+            store_rendering(key, rendering, maker.spec.files)
+    titles = [(file.path, file.title) for file in rendering.files]
+    drawn = Drawn(rendering.protocol, titles, rendering.notes, rendering.printed)
+    if not wanted.check:
+        write_all((Path(file.path), file.content) for file in rendering.files)
+        return drawn
+    drawn.status = {file.path: _status(Path(file.path), file.content) for file in rendering.files}
+    if wanted.all_to is not None:
+        _add_obsolete(drawn, Path(wanted.all_to))
+    return drawn
+
+
+def _render(maker: Maker, wanted: Wanted) -> Rendering:
     pictures = list(maker.pictures())
-    drawn = Drawn(maker.name, notes=maker.notes)
+    notes = maker.notes
     if not pictures:
         raise error("E0808", f"there is nothing to draw of {maker.name}", hint="try --map, or --by with an expression")
     if wanted.output == "-":
-        drawn.printed = _printed(pictures, wanted)
-        drawn.notes += print_notes(pictures[0], wanted.forms[0] if wanted.forms else "svg")
-        return drawn
+        printed = _printed(pictures, wanted)
+        notes += print_notes(pictures[0], wanted.forms[0] if wanted.forms else "svg")
+        return Rendering(maker.name, [], notes, printed)
     if wanted.single_file and len(pictures) > 1:
         names = ", ".join(picture.name for picture in pictures)
         raise error(
             "E0806", f"{len(pictures)} diagrams do not fit into one file: {names}", hint="name a folder with -o"
         )
-    ready = [(path, picture, content) for picture in pictures for path, content in _contents(picture, wanted, drawn)]
-    if not wanted.check:
-        write_all((path, content) for path, _, content in ready)
+    ready = [(path, picture, content) for picture in pictures for path, content in _contents(picture, wanted, notes)]
+    files = []
     for path, picture, content in ready:
-        if wanted.check:
-            drawn.status[str(path)] = _status(path, content)
-        drawn.files.append((str(path), picture.title))
-        drawn.notes += [f"{path}: {note}" for note in print_notes(picture, form_of(path))]
-    if wanted.check and wanted.all_to is not None:
-        _add_obsolete(drawn, Path(wanted.all_to))
-    return drawn
+        files.append(RenderedFile(str(path), picture.title, content))
+        notes += [f"{path}: {note}" for note in print_notes(picture, form_of(path))]
+    return Rendering(maker.name, files, notes)
 
 
 def print_notes(picture: Diagram, form: str | None) -> Iterator[str]:
@@ -160,7 +174,7 @@ def _printed(pictures: list[Diagram], wanted: Wanted) -> str:
         raise no_graphviz(missing, form) from None
 
 
-def _contents(picture: Diagram, wanted: Wanted, drawn: Drawn) -> Iterator[tuple[Path, bytes]]:
+def _contents(picture: Diagram, wanted: Wanted, notes: list[str]) -> Iterator[tuple[Path, bytes]]:
     if wanted.single_file:
         target = Path(str(wanted.output))
         form = form_of(target)
@@ -178,7 +192,8 @@ def _contents(picture: Diagram, wanted: Wanted, drawn: Drawn) -> Iterator[tuple[
             if wanted.forms:
                 raise no_graphviz(missing, form) from None
             note = f"{missing}: diagrams that need it are written as Mermaid text; for SVG {INSTALL}"
-            drawn.notes += [note] if note not in drawn.notes else []
+            if note not in notes:
+                notes.append(note)
             yield folder / f"{picture.name}{FORMS['mermaid']}", picture.bytes("mermaid")
 
 
