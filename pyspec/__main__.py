@@ -15,12 +15,15 @@ BUDGET = 3  # as in pyspec.run.reports.exits, which may not be loaded yet
 
 def main() -> None:
     """Runs the command line. Ctrl-C gives a message and no traceback, even during imports."""
-    gc.set_threshold(50_000, 20, 20)  # syntax trees and states are many objects, and hardly any is in a cycle
+    gc.set_threshold(400_000, 20, 20)  # syntax trees and states are many objects, and hardly any is in a cycle
     sys.unraisablehook = repeat_interrupt
     try:
-        from pyspec.cli.main import main as run
+        from pyspec.base.class_code import keeping_class_code
 
-        run()
+        with keeping_class_code():
+            from pyspec.cli.main import main as run
+
+            run()
     except KeyboardInterrupt:
         leave(interrupted("--json" in sys.argv))
     except RuntimeError as wrong:  # Python 3.11 wraps an interrupt that arrives while a class is created

@@ -25,7 +25,7 @@ _PART = r"tmp[a-z0-9_]{8}\.part"
 _WORK = r"pyspec-[a-z0-9_]{8}"
 #: Folder -> the names of pyspec's entries in it. Nothing else is deleted: PYSPEC_CACHE may name a shared folder.
 _ENTRIES = {
-    "": rf"{_COMMON}|grammar-[0-9][\w.+]*-[a-z]+-?[0-9]+\.lark",
+    "": rf"{_COMMON}|grammar-[0-9][\w.+]*-[a-z]+-?[0-9]+\.lark|start-[0-9a-f]{{8}}\.marshal",
     "native": rf"{_COMMON}|[0-9a-f]{{32}}\.(so|sum)",
     "verdicts": _RECORD,
     "tla": _RECORD,

@@ -9,6 +9,7 @@ from textwrap import shorten
 
 from pyspec.base.codes import codes
 from pyspec.base.library import library, manual_page
+from pyspec.base.text import read_text
 from pyspec.run.reports.text import WIDTH, plain
 from pyspec.run.verbs.arguments import UsageError
 
@@ -44,10 +45,7 @@ def list_library() -> str:
 
 def about(path: Path) -> str:
     """The first sentence of a specification's description."""
-    from pyspec.lang import syntax
-    from pyspec.lang.modules.link import read
-    from pyspec.lang.text.parser import parse
-
-    texts = [d.text for d in parse(read(path)).decls if isinstance(d, syntax.DocDecl)]
-    first = " ".join(texts[0].split()) if texts else ""
+    # Without the parser, which takes seconds for the whole library.
+    description = re.search(r'^("""|")(.*?)\1', read_text(path), re.MULTILINE | re.DOTALL)
+    first = " ".join(description[2].split()) if description else ""
     return first.partition(". ")[0].rstrip(".")

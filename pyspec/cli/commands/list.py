@@ -7,7 +7,6 @@ import json
 import click
 
 from pyspec.base.library import library
-from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.run.reference import about, list_library
 from pyspec.run.reports import exits
@@ -21,5 +20,5 @@ def command(as_json: bool) -> int:
         rows = [{"name": name, "about": about(path), "file": str(path)} for name, path in library().items()]
         print(json.dumps({"specifications": rows}))
     else:
-        make_console().print(list_library())
+        print(list_library())
     return exits.OK

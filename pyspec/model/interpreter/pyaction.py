@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import descendants
+from pyspec.lang.core.walk import children
 from pyspec.model.data.domains import needs_check
 from pyspec.model.interpreter.layout import Code, Module, call, listed, quoted, text, tupled
 from pyspec.model.interpreter.pyexpr import Writer, always_fits
@@ -22,7 +22,8 @@ Finish = Callable[[int], None]
 
 def splits(statement: core.Stmt) -> bool:
     """Whether one run may become several in a statement."""
-    return any(isinstance(node, core.Any | core.Either) for node in descendants(statement))
+    inner = (child for child in children(statement) if isinstance(child, core.Stmt))
+    return isinstance(statement, core.Any | core.Either) or any(map(splits, inner))
 
 
 class ActionWriter:

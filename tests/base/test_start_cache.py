@@ -1,0 +1,65 @@
+"""What is kept between starts of the command never changes a result."""
+
+import dataclasses
+import os
+
+import pytest
+
+from pyspec.base import class_code, program
+from pyspec.base.library import library
+from pyspec.base.start_cache import load_record, store_record
+from pyspec.run.reference import about
+from tests.library import library_spec
+
+
+@pytest.fixture(autouse=True)
+def cache(tmp_path, monkeypatch):
+    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path / "cache"))
+    return tmp_path / "cache"
+
+
+def test_a_damaged_record_is_empty(cache):
+    store_record("name", {"a": b"b"})
+    assert load_record("name") == {"a": b"b"}
+    [path] = cache.glob("start-*")
+    content = path.read_bytes()
+    for place in range(len(content)):
+        for damaged in (content[:place], content[:place] + bytes([content[place] ^ 1]) + content[place + 1 :]):
+            path.write_bytes(damaged)
+            assert load_record("name") == {}
+
+
+def test_classes_of_one_shape_share_code_but_not_defaults(monkeypatch):
+    def make_point(default):
+        with class_code.keeping_class_code():
+            return dataclasses.make_dataclass("Point", [("x", int, default)], frozen=True)()
+
+    assert make_point(1).x == 1
+    assert load_record("classes")
+    monkeypatch.setattr(class_code, "compile", None, raising=False)
+    assert make_point(2).x == 2
+    assert "exec" not in vars(dataclasses)
+
+
+def test_the_identity_is_kept_until_a_file_is_replaced(tmp_path, monkeypatch):
+    package = tmp_path / "package"
+    package.mkdir()
+    source = package / "a.py"
+    source.write_text("1")
+    monkeypatch.setattr(program, "PACKAGE", package)
+    monkeypatch.setattr(program, "SETTLED", -(10**18))
+    identify = program.identity.__wrapped__
+    first = identify()
+    with monkeypatch.context() as patched:
+        patched.setattr(program, "digest", None)
+        assert identify() == first
+    (tmp_path / "a.py").write_text("2")
+    os.utime(tmp_path / "a.py", ns=(0, source.stat().st_mtime_ns))
+    (tmp_path / "a.py").replace(source)
+    assert identify() != first
+
+
+@pytest.mark.library
+def test_the_list_has_the_first_sentence_that_the_parser_finds():
+    for path in library().values():
+        assert about(path) == " ".join(library_spec(path).doc.split()).partition(". ")[0].rstrip(".")
