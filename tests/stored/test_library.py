@@ -17,7 +17,7 @@ from tests.stored import files
 pytestmark = [pytest.mark.compiler, pytest.mark.library]
 
 SPECS = Path(__file__).resolve().parents[2] / "specs"
-#: Claims that correct systems break; the changelog names them.
+#: Claims that correct systems break; docs/upgrading.md names them.
 WITHDRAWN = {"redlock": {"unlock_frees"}, "zab_core": {"leaders_have_it_all"}}
 
 

@@ -28,7 +28,7 @@ RELEASES = {
     path.name.removesuffix(".json.xz"): json.loads(lzma.decompress(path.read_bytes()))
     for path in sorted(RECORDS.glob("*.json.xz"))
 }
-#: Claims that correct systems violate. Keeping their names would make the library fail; the changelog names them.
+#: Claims that correct systems violate. Keeping their names would make the library fail; docs/upgrading.md names them.
 WITHDRAWN = {
     ("419b15f", "redlock.pspec"): {"property unlock_frees"},
     ("419b15f", "zab_core.pspec"): {"property leaders_have_it_all"},

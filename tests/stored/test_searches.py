@@ -93,12 +93,20 @@ def resume(text: str, folder: Path, **options: int) -> tuple[CheckResult, list[s
     return result, [warning.message for warning in result.warnings if warning.code == "W0903"]
 
 
-def released(name: str, to: Path) -> Path:
-    """The folder of a search that f3dd30c saved."""
-    folder = files.unpacked(name, to, files.V2)
+def released(name: str, to: Path, version: Path = files.V2) -> Path:
+    """The folder of a search that a release saved."""
+    folder = files.unpacked(name, to, version)
     if json.loads((folder / "seal.json").read_bytes())["machine"] != platform.machine():
         pytest.skip("the search was saved on another architecture")
     return folder
+
+
+def test_a_search_of_the_latest_release_resumes(tmp_path: Path) -> None:
+    version = files.V2.with_name("v3")
+    text = (version / "relay.pspec").read_text(encoding="utf-8")
+    result, restarts = resume(text, released("relay", tmp_path, version))
+    assert not restarts
+    assert result.distinct == engine.check(instantiate(load_text(text)), draft=True).distinct
 
 
 def test_a_search_of_the_second_release_restarts_and_is_kept(tmp_path: Path) -> None:

@@ -1,6 +1,6 @@
 """Saves an unfinished search of each specification in a folder, for later versions to resume.
 
-Run it in a checkout of the release. `v2/` was written by f3dd30c:
+Run it in a checkout of the release. `v2/` was written by f3dd30c, and `v3/` by 3b0d4e04:
 
     cd CHECKOUT && .venv/bin/python .../tests/stored/write_searches.py .../tests/stored/v2
 """

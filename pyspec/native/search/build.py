@@ -32,6 +32,8 @@ from pyspec.base.deadline import GRACE, POLL, OutOfTime, is_overdue, phase, seco
 from pyspec.check.options import NativeUnavailable
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
+#: No search includes these files, so a change in them restarts no saved one.
+NOT_IN_SEARCHES = ("steps.h",)
 COMMON = '#include "common/all.c"\n'
 #: `-fno-sanitize=all` turns off Zig's default checks for undefined behaviour.
 FLAGS = (
@@ -91,8 +93,9 @@ def runtime_text() -> bytes:
 
 @cache
 def runtime_digest() -> str:
-    """A digest of the runtime's code that ignores comments, indentation and blank lines."""
-    files = (path.name + without_comments(path.read_text("utf-8")) for path in sorted(RUNTIME.rglob("*.[ch]")))
+    """A digest of the code that a saved search depends on. It ignores comments, indentation and blank lines."""
+    paths = (path for path in sorted(RUNTIME.rglob("*.[ch]")) if path.name not in NOT_IN_SEARCHES)
+    files = (path.name + without_comments(path.read_text("utf-8")) for path in paths)
     return hashlib.sha256("\0".join(files).encode()).hexdigest()
 
 

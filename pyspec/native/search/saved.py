@@ -162,7 +162,7 @@ def restart_reason(path: Path, keys: Container[int] = (), question: Question | N
         return None  # within one version another key means another model, which the search reports as an error
     return (
         "it was saved by a version of pyspec that generated other code for this model: "
-        "a correction changes its states (see the changelog), or the model was changed"
+        "a correction changes its states (see docs/upgrading.md), or the model was changed"
     )
 
 
