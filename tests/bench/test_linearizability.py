@@ -25,6 +25,7 @@ WORKLOADS = {
     "register, crashes": ("register", Workload(10_000, 5, crashing=0.002)),
     "register, stale reads": ("register", Workload(10_000, 10, stale=0.02)),
     "50 registers, 20 clients": ("register", Workload(30_000, 20, keys=50)),
+    "the same, long": ("register", Workload(200_000, 20, keys=50)),
     "appends, 5 clients": ("kv", Workload(20_000, 5, TEXTS)),
     "appends, 10 keys, 20 clients": ("kv", Workload(30_000, 20, TEXTS, values=0, keys=10)),
 }

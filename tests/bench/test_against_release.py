@@ -1,0 +1,115 @@
+"""`make bench`: what users wait for, against release 0.3.0 on that release's specifications.
+
+Each figure is the least CPU time of the whole process, with its compiler. The two versions take turns.
+"""
+
+import compileall
+import itertools
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.bench.peers import ROOT, measured
+from tests.stored.releases import checkout
+
+pytestmark = pytest.mark.bench
+
+RELEASE = "3b0d4e04"
+TRIALS = 3
+PROVED = "fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core"
+PROVED_ALONE = (
+    "raft_membership_core multi_voting replica_set zab_core redis_lock redlock galera crdt_set crdt_map "
+    "multi_value_register pbft_core proofs/binlog_durability"
+)
+COUNTER = """---- MODULE Counter ----
+EXTENDS Naturals
+VARIABLE n
+Init == n = [i \\in 1..3 |-> 0]
+Next == \\E i \\in 1..3 : n' = [n EXCEPT ![i] = (@ + 1) % 5]
+Small == \\A i \\in 1..3 : n[i] < 5
+====
+"""
+
+
+class Version:
+    """A source tree, with a cache that starts with only what all specifications share."""
+
+    def __init__(self, source: Path, cache: Path) -> None:
+        self.cache = cache
+        self.environment = {"PYTHONPATH": str(source), "PYSPEC_CACHE": str(cache)}
+        compileall.compile_dir(source / "pyspec", quiet=2)
+        self.time_python("-c", "from pyspec.native.search.build import prepare; prepare()")
+        self.time_command("check specs/consensus.pspec")
+
+    def time_python(self, *words: str) -> float:
+        return measured([sys.executable, *words], **self.environment)[1]
+
+    def time_command(self, command: str) -> float:
+        return self.time_python("-m", "pyspec", *shlex.split(command))
+
+    def time_uncached(self, *commands: str) -> float:
+        for folder in ("native", "verdicts", "tla", "proofs"):
+            shutil.rmtree(self.cache / folder, ignore_errors=True)
+        return sum(map(self.time_command, commands))
+
+
+@pytest.fixture
+def compare(tmp_path, monkeypatch):
+    """A function that prints a row, given how to time one version."""
+    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
+    shutil.copytree(release / "specs", tmp_path / "specs")
+    monkeypatch.chdir(tmp_path)
+    versions = [Version(release, tmp_path / "old"), Version(ROOT, tmp_path / "new")]
+
+    def print_row(work, time, trials=TRIALS):
+        old, new = map(min, zip(*([time(version) for version in versions] for _ in range(trials))))
+        print(f"{work:44}{old:8.2f}{new:8.2f}{new / old:8.2f}")
+
+    print(f"{'CPU seconds':44}{'0.3.0':>8}{'now':>8}{'ratio':>8}")
+    return print_row
+
+
+def uncached(*commands):
+    return lambda version: version.time_uncached(*commands)
+
+
+def repeated(command):
+    return lambda version: min(version.time_command(command) for _ in range(3))
+
+
+def test_commands(publish, compare):
+    Path("Counter.tla").write_text(COUNTER)
+    Path("Counter.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Small\n")
+    raft = Path("specs/raft.pspec")
+    text = raft.read_text()
+    bounds = itertools.count(10)
+
+    def time_edit(version):
+        raft.write_text(f"{text}\ninvariant added: all s in Server: s.term != {next(bounds)}\n")
+        return version.time_command(f"check {raft}")
+
+    commit = "specs/two_phase_commit.pspec"
+    machine = f"diagram {raft} --machine -o out.svg"
+    compare("Python with click", lambda version: version.time_python("-c", "import click"), trials=9)
+    compare("list", repeated("list"))
+    compare("check raft, unchanged", repeated(f"check {raft}"))
+    compare("check raft, an edited invariant", time_edit)
+    compare("diagram raft --machine", uncached(machine))
+    compare("the same, unchanged", repeated(machine), trials=1)
+    compare("check two_phase_commit", uncached(f"check {commit}"))
+    compare("the same, -m six", uncached(f"check {commit} -m six"))
+    compare("diagram of that, --by", uncached(f"diagram {commit} -m six --by 'r in RM: phase[r], decision' -o out.svg"))
+    compare("check of a small TLA+ module", uncached("check Counter.tla"))
+    publish("Commands")
+
+
+def test_proofs(publish, compare):
+    def prove(names, options=""):
+        return f"prove --no-search {options} " + " ".join(f"specs/{name}.pspec" for name in names.split())
+
+    compare("prove paxos", uncached(prove("paxos")))
+    compare("20 proofs of `make prove`", uncached(prove(PROVED), prove(PROVED_ALONE, "--no-refinement")), trials=1)
+    publish("Proofs")
