@@ -46,6 +46,7 @@ NAVIGATION = {
     ],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
     "Reference": ["glossary", "language", "timers", "scenarios", "cli", "python", "errors", "formats", "performance", "api"],
+    "Releases": ["changelog", "upgrading", "compatibility"],
     "Background": ["findings", "benchmarks", "architecture", "decisions/index", "contributing"],
 }  # fmt: skip
 

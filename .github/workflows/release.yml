@@ -1,0 +1,15 @@
+name: release
+on:
+  push:
+    tags: ["v*"]
+jobs:
+  wheel:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.11"}
+      - run: sh .ci/release "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with: {name: wheel, path: dist/*.whl, if-no-files-found: error}
