@@ -221,8 +221,11 @@ class Behaviour:
                 raise error("E0027", f"the specification does not define `{name.text}`", name.span)
         for name in config.postconditions:
             self.omissions.append(Omission(name.text, UNDECIDED, name.span))
-        for name in (*config.possible, *filter(None, [config.periodic])):
-            self.omissions.append(Omission(name.text, "it is about TLC's search, not about behaviours", name.span))
+        for name in config.possible:
+            self.omissions.append(Omission(name.text, "only a search without types decides _POSSIBLE", name.span))
+        if periodic := config.periodic:
+            reason = "it is about TLC's search, not about behaviours"
+            self.omissions.append(Omission(periodic.text, reason, periodic.span))
         if reward := config.reward:
             self.unapplied.append(
                 Omission(f"_RL_REWARD {reward.text}", "it only guides TLC's random walks", reward.span)

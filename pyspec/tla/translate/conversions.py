@@ -46,7 +46,9 @@ class Conversions(Types):
         with self.inside(Frame()):
             parameters = [Code(self.new_local(wish), arg.rep) for wish, arg in args.items()]
             found = body(*parameters)
-            declared = self.declare(Declaration("helpers", name, self.definition(name, parameters, found)))
+            declared = self.declare(
+                Declaration("helpers", name, self.definition(name, parameters, found), span=self.emitting)
+            )
         return c.applied(declared, args.values(), found.rep)
 
     def avoid(self, *inner: Code) -> None:

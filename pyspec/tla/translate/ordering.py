@@ -43,7 +43,9 @@ class Ordering(Functions):
             unique = Code(f"choose any {item.text} in {given.text}: {agreed.text}", agreed.rep, Level.BINDER)
             first = part(self.choose(item.text, given, TRUE))
             docs = [self.definition("chosen", [given], body) for body in (first, unique)]
-        name = self.declare(Declaration("helpers", "chosen", lambda bounds: docs[bounds.unique_choices]))
+        name = self.declare(
+            Declaration("helpers", "chosen", lambda bounds: docs[bounds.unique_choices], span=self.emitting)
+        )
         return c.applied(name, [candidates], agreed.rep)
 
     def choose(self, name: str, over: Code, condition: Code) -> Code:

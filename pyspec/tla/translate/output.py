@@ -109,6 +109,7 @@ class Output:
         self.variable_names: set[str] = set()
         self.locals: set[str] = set()
         self.frame = Frame()
+        self.emitting = NOWHERE  # the term whose code is being written; a helper gets the place of its first use
         self.merged: dict[tuple[str, str], str] = {}
         self.placeholders: dict[str, str] = {}
 

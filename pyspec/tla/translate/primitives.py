@@ -141,6 +141,8 @@ def primitive(name: str, args: tuple[Term, ...], span: Span) -> Term:
         return Term("record", span, (literal("bfs", span), literal(1, span)), ("mode", "worker"))
     if name == "TLCGet":
         return Term("unsupported", span, value=_ABOUT_SEARCH)
+    if name in ("IOEnv", "JsonDeserialize", "ndJsonDeserialize", "atoi"):
+        return Term("unsupported", span, value=f"what `{name}` reads is known only when the model runs")
     if name == "BOOLEAN":
         return Term("set", span, (literal(False, span), literal(True, span)))
     if name in ("Nat", "Int", "STRING"):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
+from pyspec.tla.syntax.modules import BUILT_IN_FILE
 from pyspec.tla.translate import code as c
 from pyspec.tla.translate.code import Code, Dead, Level
 from pyspec.tla.translate.conversions import covers
@@ -64,6 +65,9 @@ class Writer(Ordering):
     def _emit(self, term: Term, want: Rep) -> Code:
         errors = self.error_count
         forget_operands(term, self.emitted)
+        outer = self.emitting
+        if term.span.file != BUILT_IN_FILE:
+            self.emitting = term.span
         try:
             own = self._keep_operands(term, self.rules[term.kind](self, term, want))
             found = self.convert(own, want)
@@ -73,6 +77,7 @@ class Writer(Ordering):
         except Dead:
             found = self.undefined(want)
             can_fail = True
+        self.emitting = outer
         can_fail = can_fail and not term.temporal and _computes(found)
         if can_fail != found.can_fail:
             found = replace(found, can_fail=can_fail)

@@ -141,3 +141,15 @@ def test_an_endless_simulation_stops_as_asked(write):
     write("P == floor < 3", config="INVARIANT P")
     result = run.tlc(["-Dtlc2.TLC.stopAfter=5", "-simulate", "Lift"])
     assert result.exit_code == 0 and "The search is incomplete" in result.text
+
+
+@pytest.mark.compiler
+def test_a_dropped_symmetry_names_the_line_that_chooses(write):
+    Path("Cars.tla").write_text("""---- MODULE Cars ---- EXTENDS Integers, TLC  CONSTANT Cars  VARIABLE up
+First == CHOOSE c \\in Cars : up[c] >= 0
+Init == up = [c \\in Cars |-> 0]
+Next == up' = [up EXCEPT ![First] = 1]
+P == \\A c \\in Cars : up[c] < 2
+Perms == Permutations(Cars) ====""")
+    Path("Cars.cfg").write_text("INIT Init NEXT Next INVARIANT P SYMMETRY Perms CONSTANT Cars = {a, b}")
+    assert "`choose` at Cars.tla:2:" in run.tlc(["Cars"]).text
