@@ -61,6 +61,7 @@ SWEEPS = {
     "whole_language_native": Sweep(range(5, 6), 24),  # 1
     "guards": Sweep(range(2), 60),  # 0.65
     "tla_expressions": Sweep(range(8), 400),  # 0.15
+    "tla_engines": Sweep(range(40), 400),  # 0.15
     "mutated_text": Sweep(range(100), 1500),  # 0.028
     "imports": Sweep(range(60), 1000),  # 0.008
     # logs and histories

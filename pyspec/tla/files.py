@@ -6,9 +6,10 @@ This needs no parser, so that a cached verdict is found quickly.
 from __future__ import annotations
 
 import copy
+import hashlib
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Self
@@ -20,6 +21,10 @@ from pyspec.base.text import Undecodable, read_text
 from pyspec.tla.config import Config, embedded_config, parse_config
 
 MOST_BYTES = 4 << 20
+#: In the place of a path, among what a model has read.
+ENVIRONMENT = "$environment"
+#: The file of a saved search without types.
+UNTYPED_CHECKPOINT = "untyped-checkpoint"
 _WORD = re.compile(r"\w+")
 _INPUT = re.compile("IOEnv|JsonDeserialize")
 _ALGORITHM = re.compile(r"--(fair\s+)?algorithm\s+\w+")
@@ -137,6 +142,21 @@ class ModelFiles(ForeignPath):
             for file, original in self._copies(map(Path, self.files()))
             if file.suffix == ".tla" and _text(file) != _text(original)
         ]
+
+
+def digest_input(path: str) -> str:
+    """A digest of a file that a model reads, or of the ENVIRONMENT. It is empty for what cannot be read twice."""
+    if path == ENVIRONMENT:
+        return hashlib.sha256(ascii(list(os.environ.items())).encode()).hexdigest()
+    if os.path.isfile(path):
+        with suppress(OSError), open(path, "rb") as stream:
+            return hashlib.file_digest(stream, "sha256").hexdigest()
+    return ""
+
+
+def are_inputs_unchanged(digests: Mapping[str, str]) -> bool:
+    """Whether a model would read the same again."""
+    return all(digest and digest == digest_input(path) for path, digest in digests.items())
 
 
 def _with_suffix(stem: str, suffix: str) -> str:

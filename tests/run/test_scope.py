@@ -228,7 +228,7 @@ def test_a_budget_that_runs_out_does_not_make_the_verdict_forget_a_scenario(writ
     assert (verdicts["far"], result.to_json()["verdict"], result.exit_code) == ("incomplete", "incomplete", 3)
 
 
-@pytest.mark.parametrize("options", [{"model": "big"}, {"flaws": "typo"}, {"engine": "native"}])
+@pytest.mark.parametrize("options", [{"model": "big"}, {"flaws": "typo"}])
 def test_walks_without_types_refuse_the_options_that_they_cannot_follow(write, options):
     write("INIT Init NEXT Next", "M.cfg")
     steps = 'Init == x = "a"\nNext == x\' = x \\o "a"\n'

@@ -34,13 +34,15 @@ def command(arguments: tuple[str, ...]) -> int:
     -coverage MINUTES     print how often each action was taken
     -dump [dot] FILE      write all states; also dot,actionlabels,colorize
     -dumpTrace KIND FILE  write the counterexample as json or tla
+    -checkpoint MINUTES   save the search in a new folder of -metadir DIR
+    -recover FOLDER       continue a search that pyspec has saved
     -tool                 numbered messages, for editors
     -difftrace            show only the variables that a step changes
     -nowarning            print no warnings
     -DTLA-Library=DIRS    folders with other modules
     -Dtlc2.TLC.stopAfter=S  stop after S seconds; no violation so far is exit code 0
 
-    Options that only tune Java or TLC's storage, such as -metadir and -cleanup, are ignored with a note.
+    Options that only tune Java or TLC's storage, such as -fp and -cleanup, are ignored with a note.
 
     \b
     Exit codes: 0 no error, 1 a wrong command line, 10 a false assumption,

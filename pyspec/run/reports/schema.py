@@ -199,6 +199,8 @@ class ContextFields(TypedDict):
     each: bool  # whether the text shows every counterexample in full
     # Only of a search:
     printed: NotRequired[list[str]]  # by Print and PrintT, in a TLA+ search without types
+    error_in_step: NotRequired[bool]  # there: the error is in a step from the end of its trace, not in a property
+    inputs: NotRequired[dict[str, str]]  # in every such search: a digest of each file read, and of the environment
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
     guided: NotRequired[bool]  # then there is a seed, too

@@ -62,10 +62,21 @@ def load(name: Key) -> dict[str, object] | None:
         checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
         if checksum == _checksum(text):
             used(record)
-            return renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
+            report = renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
+            return report if _reads_the_same(report) else None
     except (OSError, RuntimeError, ValueError, AttributeError):
         pass  # a missing or damaged record is a cache miss
     return None
+
+
+def _reads_the_same(report: Mapping[str, object]) -> bool:
+    """What a TLA+ model reads is known only after its search, so that part of the key is in the report."""
+    inputs = report.get("inputs")
+    if not inputs or not isinstance(inputs, dict):
+        return True
+    from pyspec.tla.files import are_inputs_unchanged
+
+    return are_inputs_unchanged(inputs)
 
 
 def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None:
@@ -76,7 +87,7 @@ def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None
     import tempfile  # not at the top: a cached verdict does not need it
 
     main = name.sources.files[0]
-    if isinstance(main, ForeignPath) and main.reads_input():  # the key does not cover what it has read
+    if isinstance(main, ForeignPath) and "inputs" not in report and main.reads_input():
         return
     covered = set(map(Path, files)) <= set(map(Path, name.sources.files))
     if not covered or not os.path.isfile(main) or resolve(main) != name.sources:

@@ -1,14 +1,16 @@
 """The way out for a TLA+ model whose typed translation cannot give its verdict: the general representation.
 
-The translation is tried first, since its search is far faster. A violation that it finds stands. The general
+The translation is tried first, since its reports explain more. A violation that it finds stands. The general
 representation takes over if the translation is refused, cannot hold a value, leaves a property out, or may have passed
 over a place where TLC stops with an error.
+
+`tlc` shows nothing of the translation, so it begins without types, and translates only a model whose search is long.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
@@ -21,6 +23,7 @@ from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import ContextFields, DiagnosticReport, EngineReport, Report
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
+from pyspec.run.search.tla_handover import HandOver, HandoverWatch, has_time_to_translate, is_translated_whole
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
@@ -34,10 +37,20 @@ T = TypeVar("T")
 MISMATCH = "W0720"
 #: A search of so many states shows whether the general representation can check what the translation left out.
 TRIAL_STATES = 200
+#: The codes for what the general representation cannot evaluate or hold.
+_LIMITS = ("E0028", "E0031")
 WITHOUT_TYPES = "checked without types"
 #: A step: the number of its source (None before an initial state), its label, the number of its target, and with the
 #: first step to a target the text of its variables.
 Edge = tuple[int | None, str, int, dict[str, str] | None]
+
+
+@dataclass(frozen=True)
+class TlcRequest(Request):
+    """A search for `tlc`. Its report also has what the model prints."""
+
+    def decides(self) -> dict[str, object]:
+        return {**super().decides(), "command": "tlc"}
 
 
 def write_note(problem: DiagnosticReport) -> str:
@@ -74,7 +87,10 @@ def _to_report(checked: Checked, path: str, each: bool) -> Report:
 
     instance, result, scope = checked
     context: ContextFields = {"constants": describe_constants(instance), "notes": list(result.notes), "each": each}
-    context["printed"] = cast("Outline", instance.spec.origin).printed
+    outline = cast("Outline", instance.spec.origin)
+    context["printed"] = outline.printed
+    context["inputs"] = outline.inputs
+    context["error_in_step"] = outline.has_error_in_step
     return {**of_result(result, path), **context, **scope.to_json()}
 
 
@@ -85,17 +101,24 @@ def check_without_types(request: Request, note: str) -> Checked:
 
     _require_plain(request.model, request.flaws, request.path)
     files = tla.model(tla.with_constants(request.path, request.consts))
-    return check(files, read_config(files), request, [note], request.without)
+    notes = [note] if note else []
+    prints = isinstance(request, TlcRequest)
+    engine = "python" if request.recheck else request.engine  # there is no audit of a sample without types
+    return check(files, read_config(files), request, notes, request.without, engine=engine, prints=prints)
 
 
 def walk_without_types(runs: int, steps: int, request: Request, note: str, with_liveness: bool = False) -> Checked:
     """Like `check_without_types`, for random walks."""
     from pyspec.tla.general.checking import simulate
+    from pyspec.tla.general.walks import WalkPlan
     from pyspec.tla.loading import read_config
 
     _require_plain(request.model, request.flaws, request.path)
     files = tla.model(request.path)
-    return simulate(files, read_config(files), [note], request.without, runs, steps, request.seed, with_liveness)
+    notes = [note] if note else []
+    prints = isinstance(request, TlcRequest)
+    plan = WalkPlan(runs, steps, request.seed, with_liveness=with_liveness)
+    return simulate(files, read_config(files), notes, request.without, plan, engine=request.engine, prints=prints)
 
 
 def report_search(request: Request, note: str) -> Report:
@@ -125,45 +148,56 @@ def choose_representation(
 
     If `general` has confirmed the result of `typed`, a note that says so is returned with it.
     """
-    needs_native = bool(request.engine == "native" or request.checkpoint or request.resume or request.ranks)
-    needs_native = needs_native or request.guided
+    if _resumes_without_types(request):
+        return general(request, f"{WITHOUT_TYPES}, as the saved search was"), None
+    needs_types = bool(request.resume or request.ranks or request.guided)
     try:
         result = typed()
     except SpecError as refusal:
         note = explain_refusal(refusal)
-        if needs_native:
-            raise SpecError([replace(refusal.diagnostics[0], hint=_write_hint(request, is_sampled))]) from None
+        if needs_types:
+            raise SpecError([replace(refusal.diagnostics[0], hint=_write_hint(request))]) from None
         return general(request, note), None
     report = read(result)
     if report["verdict"] == "violated" or report["stopped_by"]:
         return result, None
     omitted = _list_warnings(report, NOT_TRANSLATED)
-    if omitted and not needs_native and _checks_more(request, len(omitted)):
+    if omitted and not needs_types and _checks_more(request, len(omitted)):
         return general(request, write_note(omitted[0])), None
     passing = ("holds", "unknown") if is_sampled else ("holds",)
     doubt = tla.imported(request.path).find_doubt() if report["verdict"] in passing else None
     if doubt is None:
         return result, None
     note = write_note(to_json(doubt))
-    second = general(replace(request, checkpoint=None, resume=None), note)
+    second = general(_follow(request, report), note)
     report = read(second)
     if report["verdict"] not in passing or report["stopped_by"]:
         return second, None
     return result, f"also {note}; {'no walk got there' if is_sampled else 'that never happens'}"
 
 
-def _write_hint(request: Request, is_sampled: bool) -> str:
+def _resumes_without_types(request: Request) -> bool:
+    from pyspec.tla.files import UNTYPED_CHECKPOINT
+
+    return bool(request.resume) and Path(str(request.folder), UNTYPED_CHECKPOINT).is_file()
+
+
+def _follow(request: Request, typed: EngineReport) -> Request:
+    """The request for a search without types after one of the translation, which has tested the SYMMETRY."""
+    engine = "auto" if request.engine == "native" else request.engine
+    return replace(request, checkpoint=None, resume=None, engine=engine, symmetry=bool(typed["symmetry"]))
+
+
+def _write_hint(request: Request) -> str:
     """For a model without a translation, and options that need one."""
-    if is_sampled:
-        return "it may be simulated without types, but not with --engine native"
     if request.guided:
         return "--guided needs types; `pyspec simulate`, or `check` without it, may do without them"
-    return "it may be checked without types, but not with --engine native, --checkpoint, --resume or --mpi"
+    return "it may be checked without types, but not with --mpi, nor from a search that was saved with types"
 
 
 def _checks_more(request: Request, omitted: int) -> bool:
     try:
-        trial = report_search(replace(request, max_states=TRIAL_STATES, progress=None), "")
+        trial = report_search(replace(request, max_states=TRIAL_STATES, progress=None, checkpoint=None), "")
     except SpecError:
         return False
     return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
@@ -173,11 +207,58 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: P
     """The report of `typed`, which searches the translation, or else that of a search without types."""
     if not isinstance(request.path, ForeignPath):
         return typed()
-    report, note = choose_representation(replace(request, progress=progress), typed, report_search, lambda same: same)
+    request = replace(request, progress=progress)
+    if isinstance(request, TlcRequest) and (untyped := _begin_without_types(request)):
+        return untyped
+    report, note = choose_representation(request, typed, report_search, lambda same: same)
+    if isinstance(request, TlcRequest):
+        report = _add_printed(request, report)
     if note is None:
         return report
     warnings = [warning for warning in report["warnings"] if warning["code"] != MISMATCH]
     return {**report, "warnings": warnings, "notes": [*report["notes"], note]}
+
+
+def _begin_without_types(request: Request) -> Report | None:
+    """The report without types; None if the translation is to be searched, which alone tests a SYMMETRY."""
+    if request.resume:
+        return None
+    if not has_time_to_translate(request.max_seconds):
+        report = try_without_types(request.path, partial(report_search, request, ""))
+        return None if report and report["symmetry"] and report["verdict"] == "holds" else report
+    if tla.model(request.path).read_config().symmetry:
+        return None
+    watched = replace(request, progress=HandoverWatch(request.path, request.progress))
+    try:
+        return try_without_types(request.path, partial(report_search, watched, ""))
+    except HandOver:
+        return None
+
+
+def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:
+    """A report of the general representation; None if that meets a limit that the translation may not have."""
+    try:
+        report = make_report()
+    except SpecError as refusal:
+        if refusal.diagnostics[0].code in _LIMITS and is_translated_whole(path):
+            return None
+        raise
+    has_gap = report["verdict"] != "violated" and not report["stopped_by"] and _list_warnings(report, NOT_TRANSLATED)
+    return None if has_gap and is_translated_whole(path) else report
+
+
+def _add_printed(request: Request, report: Report) -> Report:
+    """The translation prints nothing, so a model that does is searched again."""
+    from pyspec.tla.translate.result import PRINTING
+
+    skipped = [omission for omission in report["skipped"] if omission["claim"] not in PRINTING]
+    if skipped == report["skipped"] or report["stopped_by"]:
+        return report
+    try:
+        again = report_search(_follow(request, report), "")
+    except SpecError:
+        return report
+    return {**report, "printed": again["printed"], "skipped": report["skipped"] if again["stopped_by"] else skipped}
 
 
 def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, steps: int) -> Report:
@@ -191,7 +272,7 @@ def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, st
 
 def is_without_types(report: Report) -> bool:
     """Whether the states of a report were counted in the general representation."""
-    return any(note.startswith(WITHOUT_TYPES) for note in report["notes"])
+    return "inputs" in report
 
 
 def list_steps_generally(path: str, report: Report) -> Iterator[Edge]:

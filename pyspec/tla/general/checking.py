@@ -7,42 +7,47 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase, seconds_left
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.program import digest
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.check.claims import NOT_NAMED, scope_of_search, scope_of_walks
 from pyspec.check.options import SearchOptions
-from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.lang.text.messages import closest
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, exhaustive
 from pyspec.tla.config import Config
 from pyspec.tla.files import ModelFiles
+from pyspec.tla.general.engines import UntypedEngine
 from pyspec.tla.general.judging import Findings, Finished, Judge
 from pyspec.tla.general.levels import IMPURE
 from pyspec.tla.general.model import Claim, Model, State, describe_place, omit
 from pyspec.tla.general.presenting import Presenter
 from pyspec.tla.general.program import FAILURES
-from pyspec.tla.general.search import Search
 from pyspec.tla.general.symmetry import Keys, generate_group
-from pyspec.tla.general.system import ModuleSystem
 from pyspec.tla.general.values import REGISTERS, STRINGS, from_printed, make_function, session, to_printed
-from pyspec.tla.general.walks import take_walks
+from pyspec.tla.general.walks import WalkPlan
 from pyspec.tla.translate.result import Omission
 from pyspec.tla.values import TlaValue, text
+
+if TYPE_CHECKING:
+    from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions
 
 #: The outline of the model, the result, and what that checked, assumed and skipped.
 Checked = tuple[Instance, CheckResult, VerdictScope]
 
 
 @contextmanager
-def _compiled(files: ModelFiles, config: Config, mode: str = "bfs") -> Iterator[Model]:
-    with session():
+def _compiled(
+    files: ModelFiles, config: Config, mode: str = "bfs", prints: bool = False, seed: int | None = None
+) -> Iterator[Model]:
+    with session(prints):
         try:
             with phase("compiling the TLA+ module", Span(str(files))):
-                model = Model(Path(files), config, files.search_path(), mode)
+                model = Model(Path(files), config, files.search_path(), mode, seed)
         except (RecursionError, SyntaxError, MemoryError):  # the last two are how Python's compiler says so
             raise error("E0031", "the definitions are nested too deeply", Span(str(files), 1, 1)) from None
         except SpecError as wrong:
@@ -65,11 +70,20 @@ def _select(model: Model, only: Sequence[str] | None, without: Sequence[str]) ->
 
 
 def check(
-    files: ModelFiles, config: Config, options: SearchOptions, notes: Sequence[str], without: Sequence[str] = ()
+    files: ModelFiles,
+    config: Config,
+    options: SearchOptions,
+    notes: Sequence[str],
+    without: Sequence[str] = (),
+    *,
+    engine: str = "auto",
+    prints: bool = False,
 ) -> Checked:
-    """Searches all states. Raises SpecError."""
+    """Searches all states. With `prints`, the outline gets what the model prints. Raises SpecError."""
     began = time.monotonic()
-    with _compiled(files, config) as model:
+    with _compiled(files, config, prints=prints) as model:
+        model.fingerprint = repr([*map(digest, files.files()), files.constants]) if options.folder else ""
+        search = UntypedEngine(model, engine).search
         claims = _select(model, options.only, without)
         lively = [claim for claim in claims if claim.kind == "temporal"]
         # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
@@ -81,12 +95,10 @@ def check(
         # The length of the queue is a fact about the search with the view, so such a formula is decided there.
         reads_queue = "queue" in model.modules.words() and any(atom.level & IMPURE for atom in model.formulas.atoms)
         first = [claim for claim in claims if reads_queue or not (viewed and claim in lively)]
-        limited = replace(options, max_seconds=seconds_left(options.max_seconds))
-        found = Search(model, first, replace(limited, whole=options.whole or first != claims), group, viewed).run()
+        found = search(first, replace(options, whole=options.whole or first != claims), group, viewed)
         is_clean = found.complete and (options.keep_going or not found.violations)
         if first != claims and is_clean:  # a view merges states that liveness must tell apart
-            limited = replace(options, max_seconds=seconds_left(options.max_seconds))
-            _add_liveness(found, Search(model, lively, limited, [], viewed=False).run())
+            _add_liveness(found, search(lively, replace(options, checkpoint=None, resume=None), [], viewed=False))
         elif first != claims:
             found.complete = False
         evidence = exhaustive(limited=found.limited, viewed=viewed)
@@ -129,9 +141,11 @@ def check(
 def _add_liveness(found: Findings, second: Findings) -> None:
     found.violations |= second.violations
     found.omitted |= second.omitted
+    found.notes += second.notes
     found.undecided = second.undecided
     found.stranded = second.stranded
     found.error = second.error
+    found.failed_claim = second.failed_claim
     found.error_run = second.error_run
     found.stopped_by = second.stopped_by
     found.complete = second.complete
@@ -172,7 +186,7 @@ def has_liveness(files: ModelFiles) -> bool:
     config = files.read_config()
     if not config.properties:
         return False
-    with _compiled(files, config, "simulate") as model:
+    with _compiled(files, config, "simulate", seed=0) as model:
         is_omitted = any(omission.of_property for omission in model.omissions)  # its kind is then unknown
         return is_omitted or any(claim.kind == "temporal" for claim in model.claims)
 
@@ -182,21 +196,23 @@ def simulate(
     config: Config,
     notes: Sequence[str],
     without: Sequence[str],
-    runs: int,
-    steps: int,
-    seed: int,
-    with_liveness: bool = False,
+    plan: WalkPlan,
+    *,
+    engine: str = "auto",
+    prints: bool = False,
 ) -> Checked:
     """Takes random walks, until the current time limit. Raises SpecError."""
     began = time.monotonic()
-    with _compiled(files, config, "simulate") as model:
+    with _compiled(files, config, "simulate", prints, plan.seed) as model:
         claims = _select(model, None, without)
-        found = take_walks(model, claims, runs, steps, seed, seconds_left(None), with_liveness)
+        found = UntypedEngine(model, engine).walk(claims, replace(plan, max_seconds=seconds_left(plan.max_seconds)))
         too_large = [SkippedClaim(claim.name, reason) for claim, reason in found.undecided.items()]
-        instance, result = _present_runs(files, model, claims, found, notes, f"sampled: {runs} runs, seed {seed}")
+        instance, result = _present_runs(
+            files, model, claims, found, notes, f"sampled: {plan.runs} runs, seed {plan.seed}"
+        )
         result = replace(result, seconds=time.monotonic() - began)
-        scope = scope_of_walks(instance, result, runs, seed)
-        if with_liveness:
+        scope = scope_of_walks(instance, result, plan.runs, plan.seed)
+        if plan.with_liveness:
             lively = [prop.name for prop in result.properties if prop.kind == "temporal"]
             checked = (*(replace(scope.checked[-1], claim=name) for name in lively), *scope.checked)
             skipped = (*(omission for omission in scope.skipped if omission.claim not in lively), *too_large)
@@ -208,6 +224,9 @@ def generate(
     files: ModelFiles, config: Config, options: GenerationOptions
 ) -> tuple[Instance, CheckResult, GeneratedTests]:
     """Generates tests, until the current time limit. Raises SpecError."""
+    from pyspec.check.testgen.generating import generate_tests
+    from pyspec.tla.general.system import ModuleSystem
+
     began = time.monotonic()
     with _compiled(files, config, "bfs" if options.cover else "simulate") as model:
         claims = _select(model, None, ())

@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 
 from pyspec.base.source import Span
 from pyspec.tla import config
-from pyspec.tla.general.levels import ACTION, BOUND, IMPURE, STATE, TEMPORAL, Held, Levels
+from pyspec.tla.general.levels import ACTION, BOUND, EFFECT, IMPURE, STATE, TEMPORAL, Held, Levels
 from pyspec.tla.general.names import Names, Use
 from pyspec.tla.general.operations import Partial
 from pyspec.tla.general.program import Mark, Program, Routine
@@ -102,6 +102,7 @@ class Compiler:
         #: The steps of the next-state relation from a state, once that is compiled.
         self.successors: Callable[[Value], Iterable[Partial]] = lambda _: ()
         self.random_choices: list[Span] = []  # those that are replaced by all their values
+        self.draws = False  # whether they are drawn instead
         self._rules = rules
         self._built_in = built_in
         self._steps = steps
@@ -206,17 +207,25 @@ class Compiler:
             return Code(self.program.constant(MODEL_VALUES[definition.name]), "value")
         if not arguments and definition.body.kind == "literal":
             return Code(self.emit(definition.body, operator.scope, place, mode), mode)
-        if not arguments and not self.levels.of_meaning(operator):
+        if not arguments and not self.levels.of_meaning(operator) & ~EFFECT:
             if operator not in self._constants:
                 with self.program.routine(packed=True) as routine:
                     self._constants[operator] = self.program.shared_cell(routine)
                     inner = Place(caller=_caller(operator, span, place), once=True)
-                    routine.lines = [f"return {self._body(operator, operator.scope, inner, 'lazy')}"]
+                    routine.lines = [f"return {self._constant_body(operator, inner)}"]
             return self._force(self._constants[operator], mode)
         if call := self.call(operator, arguments, span, place, mode):
             return Code(call, mode)
         bindings, scope, inner = self.copy(operator, arguments, span, place)
         return Code(after(bindings, self._body(operator, scope, inner, mode)), mode)
+
+    def _constant_body(self, operator: Operator, place: Place) -> str:
+        if not (self.draws and self.levels.of_meaning(operator)):
+            return self._body(operator, operator.scope, place, "lazy")
+        number = len(self._constants)
+        with self.program.routine() as routine:  # listed, since a lazy function would draw later
+            routine.lines = [f"return {self._body(operator, operator.scope, place, 'value')}"]
+        return f"draw_constant({number}, {routine.closure()})"
 
     def _body(self, operator: Operator, scope: Scope, place: Place, mode: Mode) -> str:
         definition = operator.definition

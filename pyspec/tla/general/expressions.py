@@ -63,11 +63,11 @@ def _quantifier(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode)
 
 
 def collect(c: Compiler, image: Node, scope: Scope, place: Place, mode: Mode) -> str:
-    """The list of the values of `{e : x \\in S}`."""
+    """The generator of the values of `{e : x \\in S}`."""
     with c.program.routine() as routine:
         heads, elements, inner = loops(c, image.bounds, scope, place.inside())
         item = c.emit(image.args[0], inner, place.inside(), mode)
-        routine.lines = ["items = []", *heads, *indent([f"items.append({item})"], len(elements)), "return items"]
+        routine.lines = [*heads, *indent([f"yield {item}"], len(elements))]
     return routine.call()
 
 
@@ -141,7 +141,7 @@ def _except(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> 
             new = update(old, path[1:], replace(inner, depth=inner.depth + 1))
         else:
             new = c.emit(path[1], Scope(scope, {"@": Held(Symbol(old))}), inner, "value")
-        return f"({whole} if ({old} := {lookup}) is None else put({whole}, {key}, {new}))"
+        return f"(put({whole}, {key}, {new}) if ({old} := {lookup}) is not None else {whole})"
 
     return Code(update(c.emit(node.args[0], scope, place, "value"), node.args[1:], place), "value")
 

@@ -8,8 +8,10 @@ import re
 from decimal import Decimal
 
 from pyspec.base.text import Undecodable, read_text
+from pyspec.tla.files import ENVIRONMENT, digest_input
 from pyspec.tla.general.values import (
     FALSE,
+    INPUTS,
     STRINGS,
     TRUE,
     String,
@@ -23,6 +25,7 @@ from pyspec.tla.general.values import (
 
 def read_environment() -> Value:
     """IOEnv."""
+    INPUTS[ENVIRONMENT] = digest_input(ENVIRONMENT)
     return make_function({STRINGS[name]: STRINGS[value] for name, value in os.environ.items()})
 
 
@@ -47,6 +50,7 @@ def read_json_lines(path: Value) -> Value:
 def _read(path: Value) -> str:
     if type(path) is not String:
         raise Undefined(f"{describe(path)} is used as the name of a file")
+    INPUTS.setdefault(path.text, digest_input(path.text))  # first, so that a change in between counts as one
     try:
         return read_text(path.text)
     except (OSError, Undecodable) as wrong:

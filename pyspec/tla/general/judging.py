@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from operator import itemgetter
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
+from pyspec.tla.general.draws import begin_draws
 from pyspec.tla.general.formulas import Compiled
-from pyspec.tla.general.levels import ACTION, FIRST_VARIABLE, IMPURE
-from pyspec.tla.general.model import Claim, Model, State, omit
+from pyspec.tla.general.levels import ACTION, EFFECT, FIRST_VARIABLE, IMPURE
+from pyspec.tla.general.model import DEADLOCK, Claim, Model, State, omit
 from pyspec.tla.general.operations import Partial
 from pyspec.tla.general.program import FAILURES
-from pyspec.tla.general.values import MOST_REMEMBERED, RANKS, REGISTERS, Beyond, Memo, Undefined, Value
+from pyspec.tla.general.values import MOST_REMEMBERED, PRINTED, RANKS, REGISTERS, Beyond, Memo, Undefined, Value
 from pyspec.tla.translate.result import Omission
 
 
@@ -45,6 +47,7 @@ class Findings:
     omitted: dict[Claim, Omission] = field(default_factory=dict)
     error: Diagnostic | None = None
     error_run: Run | None = None
+    failed_claim: Claim | None = None  # the one that has the error
     distinct: int = 0
     generated: int = 0
     depth: int = 0
@@ -52,12 +55,42 @@ class Findings:
     limited: bool = False
     complete: bool = False
     stopped_by: str | None = None
+    engine: Literal["native", "python"] = "python"
     notes: list[str] = field(default_factory=list)
     reached: set[str] = field(default_factory=set)  # of the goals after _POSSIBLE
 
 
 class Finished(Exception):
     """Ends a search: there is an error or a violation, or a budget is spent."""
+
+
+def save_effects() -> Callable[[], None]:
+    """Returns a function that takes back what evaluations print and set from now on."""
+    registers = dict(REGISTERS)
+    count = len(PRINTED)
+
+    def undo() -> None:
+        REGISTERS.clear()
+        REGISTERS.update(registers)
+        del PRINTED[count:]
+
+    return undo
+
+
+@contextmanager
+def without_effects() -> Iterator[None]:
+    """For evaluating something a second time."""
+    undo = save_effects()
+    try:
+        yield
+    finally:
+        undo()
+
+
+def begin_steps(level: int) -> None:
+    """Prepares for the steps from a state of some level, or with 0 for the initial states."""
+    REGISTERS["level"] = level
+    begin_draws(level)
 
 
 def _keep_valid(value: Value) -> Value:
@@ -92,7 +125,7 @@ class Judge:
     def _remembering(self, predicate: Compiled) -> Callable[[State, State | None], object]:
         """A predicate that is evaluated once for each combination of the values that it reads."""
         slots = [slot for slot in range(self._count) if predicate.level >> FIRST_VARIABLE + slot & 1]
-        if predicate.level & IMPURE or len(slots) in (0, self._count):
+        if predicate.level & (IMPURE | EFFECT) or len(slots) in (0, self._count):
             return predicate.evaluate
         select, evaluate = itemgetter(*slots), predicate.evaluate
         passed: set[object] = set()
@@ -158,6 +191,29 @@ class Judge:
             if name.text not in self.found.reached and states[0] is not None and goal.evaluate(*states):
                 self.found.reached.add(name.text)
 
+    def report_deadlock(self, moves: Callable[[], list[Move]]) -> None:
+        """Records that the last state of a run has no step, if that is asked for. Raises Finished."""
+        for claim in self.open:
+            if claim.kind == DEADLOCK:
+                self.found.violations[claim] = Run(moves())
+                self.close(claim)
+                if not self.keep_going:
+                    raise Finished
+
+    def find_move(self, before: State | None, state: State, level: int) -> Move:
+        """The first step that leads from a state of some level to another. Storing it instead would cost memory."""
+        if before is None:
+            return Move(None, (), state)
+        wanted = dict(enumerate(state))
+        # With registers or draws, a step may not be possible a second time. And C can recurse more deeply.
+        with without_effects(), suppress(*FAILURES):
+            begin_steps(level)
+            for action, arguments, known in self.model.successors(before):
+                if known == wanted:
+                    return Move(action, arguments, state)
+            assert self.model.is_impure, "the engines disagree about a step"
+        return Move(0, (), state)
+
     def close(self, claim: Claim) -> None:
         """Stops evaluating a claim."""
         self.open.remove(claim)
@@ -166,14 +222,17 @@ class Judge:
     def fail_in(self, claim: Claim, problem: BaseException, span: Span, moves: Callable[[], list[Move]]) -> None:
         """Like `fail`, but a limit of ours only leaves the claim unchecked."""
         try:
-            self.fail(problem, span, moves)
+            self.fail(problem, span, moves, claim)
         except SpecError as limit:
             self.found.omitted[claim] = omit(claim.name, limit, of_property=True)
             self.close(claim)
 
-    def fail(self, problem: BaseException, span: Span, moves: Callable[[], list[Move]]) -> None:
+    def fail(
+        self, problem: BaseException, span: Span, moves: Callable[[], list[Move]], claim: Claim | None = None
+    ) -> None:
         """Records an evaluation error and raises Finished. Raises SpecError for a limit of ours."""
         self.found.error = self.model.program.diagnose(problem, span)
+        self.found.failed_claim = claim
         self.found.error_run = Run(run) if (run := moves()) else None
         raise Finished
 
@@ -189,7 +248,7 @@ class Judge:
 
     def list_initial(self) -> Iterator[State]:
         """The initial states. Raises Finished."""
-        REGISTERS["level"] = 0
+        begin_steps(0)
         try:
             for known in self.model.initial():
                 yield self.store(self.complete(known, None), None)

@@ -25,13 +25,15 @@ STATE = 2
 ACTION = 4
 TEMPORAL = 8
 IMPURE = 16  # TLC's registers
-FIRST_VARIABLE = 5
+EFFECT = 32  # printing or drawing, which is repeated at each use, except in a constant definition
+FIRST_VARIABLE = 6
 
 _OF_NAME = {
     **dict.fromkeys(("\\prime", "\\unchanged", "\\cdot"), STATE | ACTION),
     **dict.fromkeys(("\\always", "\\eventually", "\\leads_to", "\\plus_arrow", "\\WF", "\\SF"), STATE | TEMPORAL),
     **dict.fromkeys(("TLCGet", "TLCSet"), STATE | IMPURE),
     "\\enabled": STATE,
+    **dict.fromkeys(("Defined_", "RandomElement", "RandomSubset", "RandomSetOfSubsets"), EFFECT),
 }
 #: A name or an `I!Op`, and whether it stands under ENABLED, which makes a state predicate of an action.
 Use = tuple[str | Node, bool]
@@ -96,7 +98,7 @@ class Levels:
     def _parts(self, meaning: Meaning) -> Iterable[tuple[Meaning | int, bool]]:
         match meaning:
             case Held():
-                return [(meaning.level, False)]
+                return [(meaning.level | BOUND if meaning.level & EFFECT else meaning.level, False)]
             case Variable():
                 return [(STATE | 1 << FIRST_VARIABLE + self.scopes.variables.index(meaning), False)]
             case Argument():

@@ -6,12 +6,13 @@ which steps the graph has. So a lasso among the expanded states is a counterexam
 
 from __future__ import annotations
 
-import itertools
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from functools import cache, partial
+from typing import Protocol
 
 from pyspec.check.temporal import ltl_formulas as ltl
-from pyspec.check.temporal.cut_runs import Obligation, within_limit
+from pyspec.check.temporal.cut_runs import Obligation, Runs, within_limit
 from pyspec.check.temporal.liveness import UNFAIR, Graph, Lasso
 from pyspec.check.temporal.ltl_formulas import Formula, TooLarge
 from pyspec.check.temporal.ltl_product import Products
@@ -23,11 +24,50 @@ from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.values import REGISTERS
 
 
-class Explored:
+class LassoSearches(Runs, Protocol):
+    """The searches in the products of one graph. Each may raise TooLarge or UndefinedAtom."""
+
+    def lasso(self, case: ltl.Case) -> Lasso | None:
+        """A fair run that satisfies the case, or None."""
+
+
+class StoredStates(ABC):
     """The states by their numbers, how each was first reached, and for liveness the steps between them."""
 
     def __init__(self, judge: Judge) -> None:
         self.judge = judge
+
+    @abstractmethod
+    def get_entry(self, number: int) -> tuple[State, int | None, int]:
+        """A state, the number of the one from which it was first reached, and its level."""
+
+    @abstractmethod
+    def has_cut_steps(self) -> bool:
+        """Whether a step leads beyond the limits."""
+
+    @abstractmethod
+    def build_products(self) -> LassoSearches:
+        """The searches among the states that are expanded now."""
+
+    def list_moves(self, number: int | None) -> list[Move]:
+        """A shortest run to a state."""
+        path = []
+        while number is not None:
+            path.append(number)
+            _, number, _ = self.get_entry(number)
+        return self.replay(path[::-1])
+
+    def replay(self, path: Sequence[int]) -> list[Move]:
+        """The run through these states."""
+        states = [self.get_entry(number)[0] for number in path]
+        return list(map(self.judge.find_move, [None, *states], states, range(len(states))))
+
+
+class Explored(StoredStates):
+    """The graph of a search in Python."""
+
+    def __init__(self, judge: Judge) -> None:
+        super().__init__(judge)
         self.states: list[State] = []
         self.levels: list[int] = []
         self.initial: set[int] = set()
@@ -51,28 +91,17 @@ class Explored:
         if None in targets:
             self.at_limit.add(source)
 
-    def list_moves(self, number: int | None) -> list[Move]:
-        """A shortest run to a state."""
-        path = []
-        while number is not None:
-            path.append(number)
-            number = self._sources[number]
-        return self.replay(path[::-1])
+    def get_entry(self, number: int) -> tuple[State, int | None, int]:
+        return self.states[number], self._sources[number], self.levels[number]
 
-    def replay(self, path: Sequence[int]) -> list[Move]:
-        """The run through these states. Its actions are found again, since storing them would cost memory."""
-        moves = [Move(None, (), self.states[number]) for number in path[:1]]
-        for source, target in itertools.pairwise(path):
-            REGISTERS["level"] = self.levels[source]
-            wanted = dict(enumerate(self.states[target]))
-            steps = self.judge.model.successors(self.states[source])
-            # With TLC's registers, a step may not be possible a second time.
-            action, arguments, _ = next((step for step in steps if step[2] == wanted), (0, (), None))
-            moves.append(Move(action, arguments, self.states[target]))
-        return moves
+    def has_cut_steps(self) -> bool:
+        return bool(self.at_limit)
+
+    def build_products(self) -> Products:
+        return _build_products(self)
 
 
-class _Undefined(Exception):
+class UndefinedAtom(Exception):
     """A predicate of a formula fails in a state."""
 
     def __init__(self, problem: BaseException, atom: int, state: int) -> None:
@@ -81,16 +110,16 @@ class _Undefined(Exception):
         self.state = state
 
 
-def decide_liveness(explored: Explored, is_whole: bool) -> None:
+def decide_liveness(explored: StoredStates, is_whole: bool) -> None:
     """Records the violations of the open temporal claims, and in a whole graph what is undecided. Raises Finished."""
     judge = explored.judge
-    products = _build_products(explored)
+    products = explored.build_products()
     for claim in [claim for claim in judge.open if claim.kind == "temporal"]:
         try:
             _decide(explored, claim, products, is_whole)
         except TooLarge as large:
             judge.found.undecided[claim] = f"liveness: {large}"
-        except _Undefined as failure:
+        except UndefinedAtom as failure:
             span = judge.model.formulas.atoms[failure.atom].span
             judge.fail_in(claim, failure.problem, span, partial(explored.list_moves, failure.state))
     if judge.found.violations and not judge.keep_going:
@@ -127,7 +156,7 @@ def _build_products(explored: Explored) -> Products:
                 else:
                     rows.append(_repeat(test(state, None), len(ends)))
             except FAILURES as problem:
-                raise _Undefined(problem, number, source) from None
+                raise UndefinedAtom(problem, number, source) from None
             finally:
                 REGISTERS.pop("queue", None)
         return rows
@@ -140,7 +169,7 @@ def _repeat(truth: bool, times: int) -> bytes:
     return bytes([truth]) * times
 
 
-def _decide(explored: Explored, claim: Claim, products: Products, is_whole: bool) -> None:
+def _decide(explored: StoredStates, claim: Claim, products: LassoSearches, is_whole: bool) -> None:
     judge = explored.judge
     assumed = ltl.joined("and", (formula for formula, _, _ in judge.model.assumed))
 
@@ -156,11 +185,11 @@ def _decide(explored: Explored, claim: Claim, products: Products, is_whole: bool
     if not is_whole:
         return
     # Fairness of the steps of the specification leaves some behaviour, but that of other actions may leave none.
-    if not explored.at_limit and assumed != ltl.TRUE and find(ltl.TRUE) is None:
+    if not explored.has_cut_steps() and assumed != ltl.TRUE and find(ltl.TRUE) is None:
         judge.found.undecided[claim] = (
             "no behaviour satisfies the fairness and the other conjuncts of the specification"
         )
-    elif explored.at_limit:
+    elif explored.has_cut_steps():
         holds = PropertyResult(claim.name, claim.kind, "holds", "")
         result = within_limit(holds, [Obligation(assumed, formula) for formula in claim.formulas], products)
         judge.found.stranded[claim] = result.stranded

@@ -13,10 +13,11 @@ from pyspec.check.temporal.ltl_formulas import Formula
 from pyspec.tla.config import Config, Name
 from pyspec.tla.general import expressions, operators, steps
 from pyspec.tla.general.compiler import Compiler, Place
+from pyspec.tla.general.draws import SEED, WALK
 from pyspec.tla.general.formulas import Compiled, Formulas, allows_every_prefix
-from pyspec.tla.general.levels import ACTION, STATE, TEMPORAL
+from pyspec.tla.general.levels import ACTION, EFFECT, IMPURE, STATE, TEMPORAL
 from pyspec.tla.general.operations import Partial
-from pyspec.tla.general.values import REGISTERS, STRINGS, WORDS, Value, make_function
+from pyspec.tla.general.values import PRINTED, REGISTERS, STRINGS, WORDS, Value, make_function
 from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.syntax.tree import Assumption, Node
 from pyspec.tla.translate.replacements import ConfiguredLines
@@ -60,8 +61,12 @@ class Model:
 
     initial: Callable[[], Iterator[Partial]]
     successors: Callable[[State], Iterator[Step]]
+    fingerprint = ""  # of the files and constants, if a search is to be saved
 
-    def __init__(self, path: Path, config: Config, libraries: Sequence[Path], mode: str = "bfs") -> None:
+    def __init__(
+        self, path: Path, config: Config, libraries: Sequence[Path], mode: str = "bfs", seed: int | None = None
+    ) -> None:
+        """With a `seed`, random operators draw their values."""
         self.config = config
         self.modules = Modules(path, libraries)
         self.slips = require_unambiguous(self.modules)
@@ -72,6 +77,8 @@ class Model:
         REGISTERS["-Dtlc2.tool.impl.Tool.cdot"] = STRINGS["true"]
         self.variables = [variable.declaration for variable in self.scopes.variables]
         self.compiler = Compiler(self.scopes, expressions.RULES, operators.emit_built_in, steps.emit_steps)
+        self.compiler.draws = seed is not None
+        REGISTERS[SEED] = REGISTERS[WALK] = seed or 0
         self.program = self.compiler.program
         self.formulas = Formulas(self.compiler)
         self.omissions: list[Omission] = []
@@ -173,6 +180,7 @@ class Model:
             message = "the configuration has no SPECIFICATION, and no INIT and NEXT"
             raise error("E0027", message, Span(config.file, 1, 1))
         self.start_span = self.formulas.unfold(starts[0]).node.span if starts else step.node.span
+        self.is_impure = bool(self.formulas.level(step) & (IMPURE | EFFECT))
         program = self.program
         with program.routine() as routine:
             place = Place(assigns=STATE).knowing(program.local())
@@ -306,5 +314,6 @@ class Model:
             self.unapplied.append(Omission("the random choices", "every value that they can have is searched", span))
         definitions = (operator.definition for operator in self.compiler.names.used)
         names = {definition.name for definition in definitions if definition.span.file == BUILT_IN_FILE}
-        for printer in sorted(names & {"Print", "PrintT"}):
-            self.unapplied.append(Omission(f"what {printer} prints", ONLY_FOR_ERRORS, self.start_span))
+        if not PRINTED.is_wanted:
+            for printer in sorted(names & {"Print", "PrintT"}):
+                self.unapplied.append(Omission(f"what {printer} prints", ONLY_FOR_ERRORS, self.start_span))

@@ -16,10 +16,10 @@ from pyspec.tla.general.lazy import (
     each,
     listed,
     member,
+    settle,
 )
 from pyspec.tla.general.values import (
     FALSE,
-    MOST_PRINTED,
     ORDERED,
     PRINTED,
     REGISTERS,
@@ -87,19 +87,17 @@ def fail_assertion(message: Value) -> NoReturn:
     raise Undefined(message.text if type(message) is String else describe(message), "E0611")
 
 
-def is_defined(evaluate: Callable[[], Value]) -> bool:
-    """True, unless an operand that is only printed has an error. A limit of ours is none."""
-    with suppress(Beyond):
-        evaluate()
-    return True
-
-
 # Numbers
 
 
 def overflow(number: int) -> NoReturn:
     """Raises Undefined for a number that TLC cannot hold."""
     raise Undefined(f"{number} is beyond the 32-bit integers, at which TLC stops too", "E0602")
+
+
+def check_range(number: int) -> int:
+    """The result of an arithmetic operation, if TLC can hold it."""
+    return number if LEAST_INT <= number <= MOST_INT else overflow(number)
 
 
 def divide(left: int, right: int) -> int:
@@ -243,6 +241,11 @@ def put(function: Value, key: Value, new: Value) -> Value:
     return function.domain[tuple(row)]
 
 
+def map_to(key: Value, value: Value) -> Function:
+    """`key :> value`."""
+    return make_function({key: value})
+
+
 def merge(first: Value, second: Value) -> Function:
     """`first @@ second`."""
     return make_function({**_function(second), **_function(first)})
@@ -306,6 +309,11 @@ def subsequence(sequence: Value, first: int, last: int) -> Value:
     return make_sequence(sequence.row[first - 1 : last])
 
 
+def select_items(sequence: Value, keep: Callable[[Value], bool]) -> Function:
+    """SelectSeq."""
+    return make_sequence(tuple(filter(keep, items_of(sequence))))
+
+
 def is_prefix(first: Value, second: Value) -> bool:
     """Whether a sequence begins another."""
     return length(first) <= length(second) and equal(first, subsequence(second, 1, length(first)))
@@ -316,13 +324,13 @@ def to_string(value: Value) -> Value:
     return STRINGS[text(to_printed(value))]
 
 
-def print_value(compute: Callable[[], Value]) -> None:
-    """Print and PrintT. The texts are kept for the report."""
-    value = compute()
-    if len(PRINTED) < MOST_PRINTED:
-        PRINTED.append(text(to_printed(value.settle() if isinstance(value, Lazy) else value)))
-    elif len(PRINTED) == MOST_PRINTED:
-        PRINTED.append("(further values are not printed)")
+def print_value(compute: Callable[[], Value]) -> bool:
+    """Print and PrintT: true, unless the operand has an error. A limit of ours is none."""
+    with suppress(Beyond):
+        value = settle(compute())
+        if PRINTED.is_wanted:
+            PRINTED.append(text(to_printed(value)))
+    return True
 
 
 def to_json(value: Value) -> Value:

@@ -12,14 +12,13 @@ from pyspec.tla.general.expressions import collect, row
 from pyspec.tla.general.lazy import Infinite
 from pyspec.tla.general.levels import Held
 from pyspec.tla.general.names import Use
-from pyspec.tla.general.values import FALSE, SEQUENCES, TRUE, ModelValue, String
+from pyspec.tla.general.values import FALSE, SEQUENCES, TRUE, ModelValue
 from pyspec.tla.syntax.tree import Node
 from pyspec.tla.translate.scopes import Argument, Scope
 from pyspec.tla.translate.terms import Symbol
 
-#: `t` is a temporary that nothing uses after a later operand is evaluated. Python refuses to compare anything but an
-#: integer with the bounds, and to subtract anything but integers and sets, so these check the kinds of the operands.
-_CHECKED = "t if -2147483648 <= (t := {}) <= 2147483647 else overflow(t)"
+#: Python refuses to compare anything but an integer with a number, and to subtract anything but integers and sets. So
+#: the texts for arithmetic and order check the kinds of their operands.
 _MODES: dict[str, Mode] = {"t": "test", "v": "value", "l": "lazy"}
 #: operator -> its text, the modes of its operands, and that of its result
 _TEMPLATES = {
@@ -34,10 +33,10 @@ _TEMPLATES = {
     "\\leq": ("{} - {} <= 0", "vv", "t"),
     "\\gt": ("{} - {} > 0", "vv", "t"),
     "\\geq": ("{} - {} >= 0", "vv", "t"),
-    "\\plus": (_CHECKED.format("{} + {}"), "vv", "v"),
-    "\\minus": (_CHECKED.format("{} - {}"), "vv", "v"),
-    "\\mul": (_CHECKED.format("{} * {}"), "vv", "v"),
-    "\\negative": (_CHECKED.format("-{}"), "v", "v"),
+    "\\plus": ("check_range({} + {})", "vv", "v"),
+    "\\minus": ("check_range({} - {})", "vv", "v"),
+    "\\mul": ("check_range({} * {})", "vv", "v"),
+    "\\negative": ("check_range(0 - {})", "v", "v"),
     "\\div": ("divide({}, {})", "vv", "v"),
     "\\mod": ("modulo({}, {})", "vv", "v"),
     "\\pow": ("power({}, {})", "vv", "v"),
@@ -48,7 +47,7 @@ _TEMPLATES = {
     "\\subseteq": ("is_subset({}, {})", "ll", "t"),
     "\\powerset": ("Subsets({})", "l", "l"),
     "\\domain": ("domain_of({})", "l", "l"),
-    "\\map_to": ("make_function({{{}: {}}})", "vv", "v"),
+    "\\map_to": ("map_to({}, {})", "vv", "v"),
     "\\compose": ("merge({}, {})", "vv", "v"),
     "\\circ": ("concatenate({}, {})", "vv", "v"),
     "Cardinality": ("cardinality({})", "l", "v"),
@@ -71,14 +70,21 @@ _TEMPLATES = {
     "Max_": ("extreme(max, {})", "v", "v"),
     "Min_": ("extreme(min, {})", "v", "v"),
 }
+_WITH_DRAWS = {
+    **_TEMPLATES,
+    "RandomElement": ("draw_element({})", "l", "v"),
+    "RandomSubset": ("draw_subset({}, {})", "vl", "v"),
+    "RandomSetOfSubsets": ("draw_subsets({}, {}, {})", "vvl", "v"),
+}
 _SYMBOLS = {"\\slash": "/", "\\plus_arrow": "-+->", "\\always": "[]", "\\eventually": "<>", "\\leads_to": "~>"}
 
 
 def emit_built_in(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     """The code for an operator that has no definition."""
     name, arguments = use.name, use.arguments
-    if name in _TEMPLATES and len(_TEMPLATES[name][1]) == len(arguments):
-        template, modes, result = _TEMPLATES[name]
+    templates = _WITH_DRAWS if c.draws else _TEMPLATES
+    if name in templates and len(templates[name][1]) == len(arguments):
+        template, modes, result = templates[name]
         operands = [
             _emit(c, argument, place, _MODES[letter]) for argument, letter in zip(arguments, modes, strict=True)
         ]
@@ -92,6 +98,9 @@ def emit_built_in(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -
         return Code(c.program.constant(Infinite(name)), "value")
     if name in ("BOOLEAN", "TRUE", "FALSE"):  # a configuration can replace a definition by the last two
         return Code(c.program.constant({"TRUE": TRUE, "FALSE": FALSE}.get(name, frozenset([FALSE, TRUE]))), "value")
+    if name in _WITH_DRAWS.keys() - templates.keys():
+        reason = f"outside a simulation, `{name}` can only give a variable or `\\E` its value"
+        return c.refuse(reason, span, place, mode)
     return c.refuse(f"the operator `{_SYMBOLS.get(name, name)}` is unknown or has no translation", span, place, mode)
 
 
@@ -101,15 +110,8 @@ def _emit(c: Compiler, argument: Argument, place: Place, mode: Mode) -> str:
 
 def _equality(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     left, right = (_emit(c, argument, place, "value") for argument in use.arguments)
-    kind = type(c.program.space.get(right))
-    text = f"equal({left}, {right})"
-    # The commonest guards need no call.
-    if kind is ModelValue:
-        text = f"{left} is {right}"
-    elif kind is String:
-        text = f"(t := {left}) is {right} or type(t) is not String and equal(t, {right})"
-    elif right.isdigit():
-        text = f"t == {right} if type(t := {left}) is int else equal(t, {right})"
+    is_unique = type(c.program.space.get(right)) is ModelValue
+    text = f"{left} is {right}" if is_unique else f"equal({left}, {right})"
     return Code(c.marked(text if use.name == "\\eq" else f"not ({text})", span, place), "test")
 
 
@@ -117,7 +119,7 @@ def _flatten(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Cod
     """UNION. Sets that are written in its operand stay lazy."""
     node, scope = use.arguments[0].node, use.arguments[0].scope
     if node.kind == "image":
-        sets = collect(c, node, scope, place, "lazy")
+        sets = f"tuple({collect(c, node, scope, place, 'lazy')})"
     elif node.kind == "set":
         sets = row([c.emit(arg, scope, place, "lazy") for arg in node.args])
     else:
@@ -159,14 +161,14 @@ def _select(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code
     keep, sequence = use.arguments
     with c.program.routine() as routine:
         routine.lines = [f"return {_applied(c, keep, [c.program.parameter()], span, place, 'test')}"]
-    items = f"items_of({_emit(c, sequence, place, 'value')})"
-    return Code(c.marked(f"make_sequence(tuple(filter({routine.closure()}, {items})))", span, place), "value")
+    items = _emit(c, sequence, place, "value")
+    return Code(c.marked(f"select_items({items}, {routine.closure()})", span, place), "value")
 
 
 def _is_defined(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:
     with c.program.routine() as routine:
         routine.lines = [f"return {_emit(c, use.arguments[0], place.inside(), 'lazy')}"]
-    return Code(f"is_defined(partial(print_value, {routine.closure()}))", "test")
+    return Code(f"print_value({routine.closure()})", "test")
 
 
 def _prime(c: Compiler, use: Use, span: Span, place: Place, mode: Mode) -> Code:

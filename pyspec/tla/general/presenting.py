@@ -27,7 +27,7 @@ from pyspec.tla.general.judging import Findings, Run
 from pyspec.tla.general.levels import FIRST_VARIABLE
 from pyspec.tla.general.model import Claim, Model, describe_place
 from pyspec.tla.general.program import FAILURES
-from pyspec.tla.general.values import PRINTED, REGISTERS, Function, String, Value, to_printed
+from pyspec.tla.general.values import INPUTS, PRINTED, REGISTERS, Function, String, Value, to_printed
 from pyspec.tla.notation import Notation
 from pyspec.tla.translate.result import Origin, Translation
 
@@ -44,6 +44,8 @@ class Outline(Notation):
         super().__init__(translation, files, notes)
         self.shown: dict[object, printed.TlaValue] = {}
         self.printed = list(PRINTED)
+        self.inputs = dict(INPUTS)
+        self.has_error_in_step = False
         self.reasons: dict[str, list[str]] = {}
         self.aliases: dict[tuple[Step, ...], list[dict[str, printed.TlaValue]]] = {}
 
@@ -92,6 +94,7 @@ class Presenter:
         )
         self.origin = Outline(translation, files, (*notes, *found.notes))
         self.origin.variables = tuple(unit.name for unit in model.variables)
+        self.origin.has_error_in_step = found.error is not None and found.failed_claim is None
         self.actions = dict(model.actions)
         true = core.Lit(BOOL, True)
         properties = tuple(
@@ -190,7 +193,7 @@ class Presenter:
         result = CheckResult(
             protocol=self.instance.spec.name,
             model="ci",
-            engine="python",
+            engine=found.engine,
             verdict=overall([one.verdict for one in properties], error is not None, found.stopped_by is not None),
             distinct=found.distinct,
             generated=found.generated,

@@ -19,7 +19,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import NOWHERE, Span
-from pyspec.tla.general import inputs, lazy, operations, values
+from pyspec.tla.general import draws, inputs, lazy, operations, values
 from pyspec.tla.general.values import Beyond, Undefined, describe
 
 #: What generated code raises. Python's own errors stand for the checks that it leaves to Python.
@@ -67,7 +67,7 @@ class Program:
     """The functions and constants of one model."""
 
     def __init__(self) -> None:
-        self.space: dict[str, Any] = {**vars(values), **vars(lazy), **vars(inputs), **vars(operations)}
+        self.space: dict[str, Any] = {**vars(values), **vars(lazy), **vars(inputs), **vars(draws), **vars(operations)}
         self.space |= {"partial": functools.partial, "NO_STATE": {}}
         self.definitions: dict[str, tuple[str, Span]] = {}  # the operator that a function stands for
         self._numbers = itertools.count()
@@ -159,15 +159,32 @@ class Program:
         captures = self._captures(routine.name)
         head = "cell" if routine.packed else captures + ", ".join(routine.parameters)
         lines = [f"_, _, _, {captures}= cell", *routine.lines] if routine.packed and captures else routine.lines
+        return self._write_function(routine.name, head, lines)
+
+    def _write_function(self, name: str, head: str, lines: list[str]) -> str:
         body = "\n ".join(lines or ["give_up('a definition that calls itself has a prime on a parameter')"])
-        return f"def {routine.name}({head}):\n " + _CAPTURES.sub(lambda found: self._captures(found[1]), body)
+        return f"def {name}({head}):\n " + _CAPTURES.sub(lambda found: self._captures(found[1]), body)
+
+    def is_routine(self, name: str) -> bool:
+        """Whether a name is that of a generated function."""
+        return name in self._routines
+
+    def read_function(self, name: str) -> tuple[list[str], str]:
+        """What a loaded function captures and takes, and its text without these."""
+        routine = self._routines[name]
+        return [*sorted(routine.captured), *routine.parameters], self._write_function(name, "", routine.lines)
+
+    def find_mark_above(self, source: list[str], line: int) -> Mark | None:
+        """The mark of the expression that begins a line of generated text. Lines count from 1."""
+        found = _MARK.search(source[line - 2])
+        return self._marks[int(found[1])] if found else None
 
     def find_mark(self, problem: BaseException) -> Mark | None:
         """The innermost operation that was running when generated code failed."""
         for frame, line in reversed(list(traceback.walk_tb(problem.__traceback__))):
             source = self._sources.get(frame.f_code.co_filename)
-            if source and (found := _MARK.search(source[line - 2])):
-                return self._marks[int(found[1])]
+            if source and (mark := self.find_mark_above(source, line)):
+                return mark
         return None
 
     def diagnose(self, problem: BaseException, otherwise: Span = NOWHERE) -> Diagnostic:

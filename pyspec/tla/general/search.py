@@ -7,6 +7,7 @@ counterexample to safety is a shortest one, and the states before `expanded` hav
 from __future__ import annotations
 
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -14,9 +15,9 @@ from functools import partial
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import SearchOptions
-from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
-from pyspec.tla.general.liveness import Explored, decide_liveness
-from pyspec.tla.general.model import DEADLOCK, Claim, Model
+from pyspec.tla.general.judging import Findings, Finished, Judge, Move
+from pyspec.tla.general.liveness import Explored, StoredStates, decide_liveness
+from pyspec.tla.general.model import Claim, Model
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.symmetry import Keys, Permutation
 from pyspec.tla.general.values import REGISTERS, forget_orders
@@ -28,8 +29,8 @@ LIVELY_SHARE = 0.7  # of a time budget; the rest is for the search for a fair cy
 MEMORY_SHARE = 0.5  # of the machine, if no budget is given
 
 
-class Search:
-    """One search. Permutations or a view make its verdicts on liveness unsound."""
+class BudgetedSearch(ABC):
+    """What the searches in Python and in C share. Permutations or a view make its verdicts on liveness unsound."""
 
     def __init__(
         self, model: Model, claims: Sequence[Claim], options: SearchOptions, group: list[Permutation], viewed: bool
@@ -39,14 +40,12 @@ class Search:
         self.judge = Judge(model, claims, options.keep_going)
         self.found = self.judge.found
         self.lively = any(claim.kind == "temporal" for claim in claims)
-        self.graph = Explored(self.judge)
-        self._key = Keys(group, model.view if viewed else None).choose()
-        self._numbers: dict[Hashable, int] = {}
-        self._is_limited = bool(model.limits or model.step_limits)
+        self.group = group
+        self.view = model.view if viewed else None
+        self._key = Keys(group, self.view).choose()
         seconds = options.max_seconds and options.max_seconds * (LIVELY_SHARE if self.lively else 1)
         self._ends = None if seconds is None else time.monotonic() + seconds
         self._memory = options.memory or MEMORY_SHARE * min(machine_memory(), memory_limit() or machine_memory())
-        self._next_look = LOOK_EVERY
 
     def run(self) -> Findings:
         """Searches until all states are expanded, or something ends it. Raises SpecError at a limit of ours."""
@@ -59,16 +58,56 @@ class Search:
             found.complete = False
         return found
 
-    def _search_and_decide(self) -> None:
+    @abstractmethod
+    def _search_and_decide(self) -> None: ...
+
+    def _conclude(self, graph: StoredStates) -> None:
         found = self.found
+        if self.lively and (found.complete or found.stopped_by in ("states", "time")):
+            with suppress(Finished):
+                decide_liveness(graph, is_whole=found.complete)
+            found.complete = found.complete and found.error is None
+
+    def _end_if_decided(self) -> None:
+        if self.options.only is not None and not self.options.whole and not self.judge.open:
+            raise Finished
+
+    def _test_states(self) -> None:
+        if self.options.max_states is not None and self.found.distinct >= self.options.max_states:
+            self._stop("states")
+
+    def _test_budgets(self, expanded: int) -> None:
+        """Tests the time and the memory, and reports progress."""
+        found = self.found
+        if self._ends is not None and time.monotonic() > self._ends:
+            self._stop("time")
+        forget_orders()
+        if self._is_out_of_memory():
+            self._stop("memory")
+        if self.options.progress:
+            self.options.progress(found.distinct, found.generated, found.depth, found.distinct - expanded)
+
+    def _is_out_of_memory(self) -> bool:
+        return resident_memory() > self._memory
+
+    def _stop(self, budget: str) -> None:
+        self.found.stopped_by = budget
+        raise Finished
+
+
+class Search(BudgetedSearch):
+    """One search in Python."""
+
+    def _search_and_decide(self) -> None:
+        self.graph = Explored(self.judge)
+        self._numbers: dict[Hashable, int] = {}
+        self._is_limited = bool(self.model.limits or self.model.step_limits)
+        self._next_look = LOOK_EVERY
         with suppress(Finished):
             self._start()
             self._expand_all()
-            found.complete = True
-        if self.lively and (found.complete or found.stopped_by in ("states", "time")):
-            with suppress(Finished):
-                decide_liveness(self.graph, is_whole=found.complete)
-            found.complete = found.complete and found.error is None
+            self.found.complete = True
+        self._conclude(self.graph)
 
     def _start(self) -> None:
         for state in self.judge.list_initial():
@@ -101,17 +140,14 @@ class Search:
         REGISTERS["level"] = level
         self.judge.check("invariant", state, None, lambda: [*graph.list_moves(source), move])
         REGISTERS["level"] = level - 1
-        if self.options.max_states is not None and self.found.distinct >= self.options.max_states:
-            self._stop("states")
+        self._test_states()
         return number
 
     def _expand_all(self) -> None:
-        graph, judge = self.graph, self.judge
+        graph = self.graph
         pause = FIRST_PAUSE
-        ends_early = self.options.only is not None and not self.options.whole
         while graph.expanded < len(graph.states):
-            if ends_early and not judge.open:
-                raise Finished
+            self._end_if_decided()
             self._expand(graph.expanded)
             graph.expanded += 1
             if self.lively and graph.expanded == pause:
@@ -145,33 +181,12 @@ class Search:
         if self.lively:
             graph.record_steps(source, targets)
         if not targets:
-            self._report_deadlock(source)
+            judge.report_deadlock(partial(graph.list_moves, source))
 
     def _after(self, source: int, move: Move) -> list[Move]:
         return [*self.graph.list_moves(source), move]
 
-    def _report_deadlock(self, source: int) -> None:
-        for claim in self.judge.open:
-            if claim.kind == DEADLOCK:
-                self.found.violations[claim] = Run(self.graph.list_moves(source))
-                self.judge.close(claim)
-                if not self.options.keep_going:
-                    raise Finished
-
     def _look(self) -> None:
-        """Tests the budgets, and reports progress."""
-        found = self.found
-        if found.generated < self._next_look:
-            return
-        if self._ends is not None and time.monotonic() > self._ends:
-            self._stop("time")
-        self._next_look = found.generated + LOOK_EVERY
-        forget_orders()
-        if resident_memory() > self._memory:
-            self._stop("memory")
-        if self.options.progress:
-            self.options.progress(found.distinct, found.generated, found.depth, found.distinct - self.graph.expanded)
-
-    def _stop(self, budget: str) -> None:
-        self.found.stopped_by = budget
-        raise Finished
+        if self.found.generated >= self._next_look:
+            self._next_look = self.found.generated + LOOK_EVERY
+            self._test_budgets(self.graph.expanded)

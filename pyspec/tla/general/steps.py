@@ -22,6 +22,8 @@ from pyspec.tla.translate.scopes import Argument, Operator, Scope, Setting, Vari
 
 MOST_BLOCKS = 10  # around a conjunct; Python allows 20 loops, and one quantifier may add several
 MOST_ACTIONS = 2000  # that the next-state relation is split into
+#: The random operators with their numbers of arguments, and how a variable takes a value from each.
+_RANDOM = {("RandomElement", 1): "\\eq", ("RandomSubset", 2): "\\in", ("RandomSetOfSubsets", 3): "\\in"}
 #: The lines that follow when all conjuncts hold, for the place after them.
 End = Callable[[Place], list[str]]
 
@@ -117,7 +119,7 @@ def _straight_use(
         return _keep(c, use.arguments[0], span, tests, place)
     if meaning is None and use.name in ("\\eq", "\\in", "\\subseteq"):
         slot = _find_target(c, use.arguments[0], place, primed=place.assigns == STATE)
-        if slot is not None and (use.name != "\\eq" or _find_choices(c, use.arguments[1], "RandomElement")):
+        if slot is not None and (use.name != "\\eq" or _find_choices(c, use.arguments[1], use.name)):
             return None
         if slot is not None:
             value = c.emit(use.arguments[1].node, use.arguments[1].scope, place, "value")
@@ -149,8 +151,7 @@ def _branching(c: Compiler, first: Argument, rest: list[Argument], place: Place,
         return _for_each(c, _compose(c, use, place), rest, place, blocks, end)
     if use and use.name != "\\implies":
         slot = _find_target(c, use.arguments[0], place, primed=place.assigns == STATE)
-        random = {"\\eq": "RandomElement", "\\in": "RandomSubset"}.get(use.name, "")
-        choices = _find_choices(c, use.arguments[1], random) or use.arguments[1]
+        choices = _find_choices(c, use.arguments[1], use.name) or use.arguments[1]
         over = c.emit(choices.node, choices.scope, place, "lazy")
         over = f"Subsets({over})" if use.name == "\\subseteq" else over
         text = f"assign_each({place.next}, {slot}, {over})"
@@ -196,17 +197,24 @@ def _compose(c: Compiler, use: Use, place: Place) -> str:
 # Random choices. Only where more choices give more steps are all taken, which covers every run of TLC.
 
 
-def _find_choices(c: Compiler, term: Argument, operator: str) -> Argument | None:
-    """The set that an expression chooses from, if it is a use of this random operator."""
+def _find_choices(c: Compiler, term: Argument, relation: str) -> Argument | None:
+    """All values that `x = term` or `x \\in term` can give to `x`, if the term is a use of a random operator."""
     use = c.names.resolve(term.node, term.scope)
-    if not use or use.meaning is not None or use.name != operator or not use.arguments:
+    if c.draws or not use or use.meaning is not None or _RANDOM.get((use.name, len(use.arguments))) != relation:
         return None
-    c.random_choices.append(term.node.span)
-    return use.arguments[-1]
+    span = term.node.span
+    c.random_choices.append(span)
+    if use.name == "RandomElement":
+        return use.arguments[0]
+    whole = use.arguments[-1].node
+    if use.name == "RandomSetOfSubsets":
+        whole = Node("call", span, (whole,), "\\powerset")
+    takes_any = Node("call", span, (use.arguments[0].node, Node("literal", span, value=0)), "\\gt")
+    return Argument(Node("if", span, (takes_any, whole, Node("set", span))), term.scope)
 
 
 def _without_sampling(c: Compiler, bounds: Sequence[Bound], scope: Scope) -> list[Bound]:
-    choices = [_find_choices(c, Argument(bound.over, scope), "RandomSubset") for bound in bounds]
+    choices = [_find_choices(c, Argument(bound.over, scope), "\\in") for bound in bounds]
     return [replace(bound, over=whole.node) if whole else bound for bound, whole in zip(bounds, choices, strict=True)]
 
 
@@ -279,7 +287,8 @@ def test_enabled(c: Compiler, action: Argument, span: Span, place: Place) -> str
     inner = replace(place.inside(), assigns=ACTION, enabled=True, primed=False, own=tuple(action.scope.replaced))
     with c.program.routine() as routine:
         routine.lines = emit_steps(c, action.node, action.scope, inner.knowing(c.program.parameter()))
-    return c.marked(f"{c.program.constant(partial(_is_enabled, c))}({routine.closure()}, {place.now})", span, place)
+    c.program.space["is_enabled"] = partial(_is_enabled, c)
+    return c.marked(f"is_enabled({routine.closure()}, {place.now})", span, place)
 
 
 def _is_enabled(c: Compiler, steps: Callable[[Partial], Iterator[Partial]], now: Value) -> bool:

@@ -130,6 +130,12 @@ class Lazy:
         raise Undefined("a function is used as a set")
 
 
+class PrintedTexts(list[str]):
+    """The texts that Print and PrintT were given. They are kept only if they are wanted."""
+
+    is_wanted = False
+
+
 def _rank(value: Value) -> tuple[int, object]:
     """A key that sorts as TLC does. Each kind has its own Python type, so that Python refuses what TLC refuses."""
     if type(value) is int:
@@ -165,24 +171,25 @@ RANKS: Memo[Value, Any] = Memo(_rank)
 ORDERED: Memo[Value, tuple[Value, ...]] = Memo(_order)
 #: What TLCGet reads: numbered registers, and facts about the search by name.
 REGISTERS: dict[object, Value] = {}
-#: The texts that Print and PrintT were given.
-PRINTED: list[str] = []
-MOST_PRINTED = 100_000
+PRINTED = PrintedTexts()
+#: A digest of each file that was read, by its path, and of the environment.
+INPUTS: dict[str, str] = {}
 _ONE_AT_A_TIME = threading.RLock()
 
 
 @contextmanager
-def session() -> Iterator[None]:
+def session(prints: bool = False) -> Iterator[None]:
     """The life of the values of one model. None of them may be used after it."""
     with _ONE_AT_A_TIME:
         frames = sys.getrecursionlimit()
+        PRINTED.is_wanted = prints
         collecting = gc.isenabled()
         sys.setrecursionlimit(MOST_FRAMES)  # also if the caller allows more: an endless recursion must not crash
         gc.disable()  # a search keeps nearly all that it makes, so collections would find nothing
         try:
             yield
         finally:
-            for table in (WORDS, STRINGS, MODEL_VALUES, DOMAINS, SEQUENCES, RANKS, ORDERED, REGISTERS, PRINTED):
+            for table in (WORDS, STRINGS, MODEL_VALUES, DOMAINS, SEQUENCES, RANKS, ORDERED, REGISTERS, PRINTED, INPUTS):
                 table.clear()
             sys.setrecursionlimit(frames)
             if collecting:

@@ -6,38 +6,42 @@ import random
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 
-from pyspec.tla.general.judging import Findings, Finished, Judge, Move, Run
+from pyspec.tla.general.judging import Findings, Finished, Judge, Move
 from pyspec.tla.general.liveness import Explored, decide_liveness
-from pyspec.tla.general.model import DEADLOCK, Claim, Model, State
+from pyspec.tla.general.model import Claim, Model, State
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.values import REGISTERS, forget_orders
 
 
-def take_walks(
-    model: Model,
-    claims: Sequence[Claim],
-    runs: int,
-    steps: int,
-    seed: int,
-    max_seconds: float | None,
-    with_liveness: bool = False,
-) -> Findings:
-    """Takes `runs` walks of at most so many `steps`. Raises SpecError at a limit of ours."""
+@dataclass(frozen=True)
+class WalkPlan:
+    """So many `runs` of at most so many `steps`."""
+
+    runs: int
+    steps: int
+    seed: int
+    max_seconds: float | None = None
+    with_liveness: bool = False  # look for a fair cycle in each
+
+
+def take_walks(model: Model, claims: Sequence[Claim], plan: WalkPlan) -> Findings:
+    """Takes the walks of a plan. Raises SpecError at a limit of ours."""
     judge = Judge(model, claims, keep_going=False)
-    chance = random.Random(seed)
+    chance = random.Random(plan.seed)
     began = time.monotonic()
     seen: set[State] = set()
     try:
         with suppress(Finished):
             initial = list(judge.list_initial())
-            for _ in range(runs if initial else 0):
-                if max_seconds is not None and time.monotonic() - began > max_seconds:
+            for _ in range(plan.runs if initial else 0):
+                if plan.max_seconds is not None and time.monotonic() - began > plan.max_seconds:
                     judge.found.stopped_by = "time"
                     break
                 moves = [Move(None, (), chance.choice(initial))]
-                _walk(judge, moves, steps, chance, seen)
-                if with_liveness:
+                _walk(judge, moves, plan.steps, chance, seen)
+                if plan.with_liveness:
                     _seek_fair_cycle(judge, [move.state for move in moves])
                 forget_orders()
     except KeyboardInterrupt:
@@ -96,7 +100,4 @@ def _walk(judge: Judge, moves: list[Move], steps: int, chance: random.Random, se
         except FAILURES as problem:
             judge.fail(problem, judge.place(action), moves.copy)
         before = state
-    for claim in judge.open:
-        if claim.kind == DEADLOCK:
-            found.violations[claim] = Run(moves)
-            raise Finished
+    judge.report_deadlock(moves.copy)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import pyspec
 from pyspec.check.options import SearchOptions
 from pyspec.model.traces.result import CheckResult
+from pyspec.native.search import build
 from pyspec.tla.config import parse_config
 from pyspec.tla.general import checking
+from pyspec.tla.general.native.library import load_library
 from pyspec.tla.model import TlaModel
 from pyspec.tla.translate.result import Bounds, Translation
 from pyspec.tla.translate.translator import Translator
@@ -41,9 +44,26 @@ def check(translation: Translation) -> CheckResult:
 
 
 def check_without_types(path: Path) -> CheckResult:
-    """Searches all states of a module in the general representation."""
+    """Searches all states of a module in the general representation. C, if it is there, must agree with Python."""
     files = TlaModel(path)
-    return checking.check(files, files.read_config(), SearchOptions(keep_going=True), ())[1]
+    search = partial(checking.check, files, files.read_config(), SearchOptions(keep_going=True), ())
+    result = search(engine="python")[1]
+    if build.available():
+        load_library()  # else Python would search a small model
+        assert summarize(search()[1]) == summarize(result)
+    return result
+
+
+def summarize(result: CheckResult) -> list[object]:
+    """What the engines must agree on. They may find different lassos."""
+    runs = [prop.trace for prop in result.properties if prop.kind != "temporal"]
+    steps = [
+        run and [(step.action, step.state and step.state.values()) for step in run.steps]
+        for run in (*runs, result.error_trace)
+    ]
+    verdicts = [(prop.name, prop.verdict, prop.evidence, prop.stranded) for prop in result.properties]
+    counts = [result.distinct, result.generated, result.depth, [action.fired for action in result.actions]]
+    return [result.error, result.warnings, verdicts, counts, steps]
 
 
 def violated(result: CheckResult) -> list[str]:

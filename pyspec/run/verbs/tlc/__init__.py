@@ -6,6 +6,7 @@ import random
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 import pyspec
 from pyspec.base.diagnostics import SpecError, error
@@ -107,7 +108,7 @@ def _tell_output_and_notes(printer: TlcPrinter, report: Report) -> None:
         printer.say(TlcMessage.GENERAL, line)
     for note in report.get("notes", ()):
         differing = ". So the counts differ from TLC's" if "by symmetry" in note else ""
-        printer.say(TlcMessage.GENERAL, f"Note: {note}{differing}.")
+        printer.say(TlcMessage.GENERAL, f"Note: {note.replace('--resume', '-recover')}{differing}.")
 
 
 def _has_stopped_as_asked(options: TlcOptions, report: Report) -> bool:
@@ -135,7 +136,10 @@ def _list_checks(options: TlcOptions, report: Report) -> list[Outcome]:
 def _check(printer: TlcPrinter, options: TlcOptions, path: str, progress: _Progress) -> Report:
     printer.say(TlcMessage.MODE_SEARCH, f"Running breadth-first search Model-Checking with {_count_workers(options)}.")
     printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
-    return searches.search_states(options, path, progress)
+    folder = searches.choose_checkpoint_folder(options)
+    if folder:
+        printer.say(TlcMessage.GENERAL, f"Checkpoints are in {folder}, for -recover.")
+    return searches.search_states(options, path, progress, folder)
 
 
 def _simulate(printer: TlcPrinter, options: TlcOptions, path: str) -> Report:
@@ -144,7 +148,7 @@ def _simulate(printer: TlcPrinter, options: TlcOptions, path: str) -> Report:
         TlcMessage.MODE_SIMULATION, f"Running Random Simulation with seed {seed} with {_count_workers(options)}."
     )
     printer.say(TlcMessage.STARTING, f"Starting... ({read_clock()})")
-    return searches.simulate_behaviours(options, path, seed)
+    return searches.simulate_behaviours(options, path, seed, partial(printer.say, TlcMessage.GENERAL))
 
 
 def _count_workers(options: TlcOptions) -> str:

@@ -20,7 +20,7 @@ SWITCHES = {
 }
 #: The options that cannot change a verdict of pyspec, with their numbers of operands.
 IGNORED = {
-    **dict.fromkeys(("-metadir", "-fp", "-fpmem", "-fpbits", "-checkpoint", "-maxSetSize", "-lncheck"), 1),
+    **dict.fromkeys(("-fp", "-fpmem", "-fpbits", "-maxSetSize", "-lncheck"), 1),
     **dict.fromkeys(("-cleanup", "-gzip", "-terse"), 0),
 }
 #: The options that ask for what pyspec does anyway. TLC reads most of them in any case of letters.
@@ -61,6 +61,9 @@ class TlcOptions:
     dot: tuple[str, ...] | None = None  # the options of `-dump dot`
     trace_files: list[tuple[str, str]] = field(default_factory=list)  # format and path
     ignored: list[str] = field(default_factory=list)
+    metadir: str | None = None
+    checkpoint_minutes: int = 0  # 0: the search is not saved
+    recover: str | None = None
     stop_after: int | None = None  # seconds
 
 
@@ -80,6 +83,10 @@ def parse_arguments(arguments: Sequence[str]) -> TlcOptions:
         raise UsageError("no TLA+ module was given")
     if options.simulates and (options.dump or options.keep_going):
         raise UsageError(f"{'-dump' if options.dump else '-continue'} is not supported with -simulate")
+    if options.simulates and options.recover:
+        raise UsageError("-recover is not supported with -simulate")
+    if options.metadir and options.checkpoint_minutes:
+        options.ignored.remove(f"-metadir {options.metadir}")
     return options
 
 
@@ -94,6 +101,13 @@ def _read_option(name: str, rest: deque[str], options: TlcOptions) -> None:
         options.stop_after = max(_read_number(_STOP_AFTER, name.removeprefix(_STOP_AFTER), least=-1), 0) or None
     elif name == "-config":
         options.config = _take(name, rest)
+    elif name == "-metadir":
+        options.metadir = _take(name, rest)
+        options.ignored.append(f"{name} {options.metadir}")  # unless the search is saved
+    elif name == "-checkpoint":
+        options.checkpoint_minutes = _read_number(name, _take(name, rest), least=0)
+    elif name == "-recover":
+        options.recover = _take(name, rest)
     elif name == "-workers":
         text = _take(name, rest)
         options.workers = processors() if text.strip().lower() == "auto" else _read_number(name, text, least=1)

@@ -129,7 +129,7 @@ class TlcFindings:
         is_after_a_step = trace is not None and trace["length"] > 0 and trace["steps"][-1]["state"] is not None
         if error["code"] == ASSERTION:
             number, code = TlcMessage.ASSERTION_FAILED, TlcExit.ASSERTION
-        elif is_after_a_step:
+        elif is_after_a_step and not self.report.get("error_in_step"):
             number, code = TlcMessage.INVARIANT_EVALUATION_FAILED, TlcExit.INVARIANT_EVALUATION
         else:
             number, code = TlcMessage.GENERAL, TlcExit.EVALUATION

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import itertools
 import time
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import replace
+from datetime import datetime
+from functools import cache, partial
+from pathlib import Path
 
-from pyspec.base.deadline import refusing_after
-from pyspec.base.diagnostics import SpecError
+from pyspec.base.deadline import refusing_after, seconds_left
+from pyspec.base.diagnostics import error
 from pyspec.run.reports.outcomes import RunResult, of_simulation
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import Report
 from pyspec.run.search import runner, tla
-from pyspec.run.search.tla_general import report_search, report_walks
+from pyspec.run.search.tla_general import TlcRequest, report_walks, try_without_types
+from pyspec.run.search.tla_handover import has_time_to_translate, is_translation_enough
 from pyspec.run.verbs.simulate import walk_model
 from pyspec.run.verbs.tlc.arguments import TlcOptions
 
@@ -21,54 +25,77 @@ DEADLOCK = "deadlock_free"
 FIRST_ROUND = 100  # the runs in the first round of a simulation without `num=`
 LARGEST_ROUND = 1_000_000
 SEEDS = 1 << 63
-#: Native code prints nothing, so Python visits up to so many states again. That takes seconds at most.
-PRINTING_STATES = 5_000
+#: Walks of so many steps in all end before a translation would be compiled.
+FEW_STEPS = 300_000
+USUAL_CHECKPOINT_MINUTES = 30  # as in TLC
 
 
-def _make_request(options: TlcOptions, path: str) -> runner.Request:
+def _make_request(options: TlcOptions, path: str) -> TlcRequest:
     without = (DEADLOCK,) if options.allows_deadlock else ()
-    return runner.Request(
+    return TlcRequest(
         path, without=without, threads=options.workers, keep_going=options.keep_going, max_seconds=options.stop_after
     )
 
 
-def search_states(options: TlcOptions, path: str, progress: ProgressLine) -> Report:
-    """The report of a breadth-first search. Raises SpecError."""
-    from pyspec.tla.translate.result import PRINTING
+def choose_checkpoint_folder(options: TlcOptions) -> str | None:
+    """Where the search is saved, if it is. As in TLC, a new one gets a folder that is named by the time."""
+    from pyspec.tla.files import UNTYPED_CHECKPOINT
 
-    request = _make_request(options, tla.fitted(path, "tight"))
+    saved = options.recover
+    if saved is not None and not any(Path(saved, name).is_file() for name in ("checkpoint", UNTYPED_CHECKPOINT)):
+        hint = "name the folder that `pyspec tlc -checkpoint MINUTES` printed; TLC's own checkpoints cannot be read"
+        raise error("E0908", f"nothing to resume in {saved}", hint=hint)
+    if options.recover or not options.checkpoint_minutes:
+        return options.recover
+    parent = options.metadir or Path(options.module).with_name("states")
+    return str(Path(parent, datetime.now().strftime("%y-%m-%d-%H-%M-%S.%f")))
+
+
+def search_states(options: TlcOptions, path: str, progress: ProgressLine, folder: str | None) -> Report:
+    """The report of a breadth-first search, which is saved in a folder if there is one. Raises SpecError."""
+    request = replace(
+        _make_request(options, tla.fitted(path, "tight")),
+        checkpoint=folder,
+        resume=options.recover is not None,
+        checkpoint_seconds=60 * (options.checkpoint_minutes or USUAL_CHECKPOINT_MINUTES),
+    )
     report = runner.run(request, progress)
     for omission in report["skipped"]:
         if omission["claim"] in request.without:
             omission["reason"] = "-deadlock"
-    unprinted = [omission for omission in report["skipped"] if omission["claim"] in PRINTING]
-    if unprinted and "printed" not in report and not report["stopped_by"]:
-        with suppress(SpecError):
-            again = report_search(replace(request, max_states=PRINTING_STATES), "")
-            report["printed"] = again["printed"]
-            if again["stopped_by"]:
-                for omission in unprinted:
-                    omission["reason"] = f"beyond the first {again['distinct']:,} states"
-                return report
-    if "printed" in report:
-        report["skipped"] = [omission for omission in report["skipped"] if omission not in unprinted]
     return report
 
 
-def simulate_behaviours(options: TlcOptions, path: str, seed: int) -> Report:
-    """The report of random behaviours. Raises SpecError."""
+def simulate_behaviours(options: TlcOptions, path: str, seed: int, show: Callable[[str], None]) -> Report:
+    """The report of random behaviours. `show` gets what the model prints. Raises SpecError."""
     from pyspec.tla.general.checking import has_liveness
 
     request = _make_request(options, path)
-    is_lively = has_liveness(tla.model(path))
+    # The walks of a translation do not check liveness.
+    is_lively = cache(lambda: has_liveness(tla.model(path)))
+
+    def walk_without_types(runs: int, seed: int) -> Report | None:
+        take_walks = partial(report_walks, runs, options.depth, replace(request, seed=seed), "", with_liveness=True)
+        if is_lively():
+            return take_walks()
+        if (
+            runs * options.depth > FEW_STEPS
+            and has_time_to_translate(seconds_left(None))
+            and is_translation_enough(path)
+        ):
+            return None
+        return try_without_types(path, take_walks)
 
     def walk(runs: int, seed: int, seconds: float | None) -> Report:
-        if not is_lively:
-            limits = {"runs": runs, "steps": options.depth, "seed": seed, "threads": options.workers}
-            return walk_model(path, None, (), (), without=request.without, engine="auto", max_seconds=seconds, **limits)
-        note = "simulated in Python, which is slower, to check liveness on each behaviour"
+        limits = {"runs": runs, "steps": options.depth, "seed": seed, "threads": options.workers}
         with refusing_after(seconds):
-            return report_walks(runs, options.depth, replace(request, seed=seed), note, with_liveness=True)
+            report = walk_without_types(runs, seed)
+            left = seconds_left(None)
+        if report is None:
+            return walk_model(path, None, (), (), without=request.without, engine="auto", max_seconds=left, **limits)
+        for line in report.pop("printed"):
+            show(line)
+        return report
 
     if options.runs is not None:
         return walk(options.runs * options.workers, seed % SEEDS, options.stop_after)

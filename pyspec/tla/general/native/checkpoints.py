@@ -1,0 +1,146 @@
+"""Saves a search in C between two states, and restores it.
+
+The file has a line of JSON, then the listed values and the arrays as they are in memory, and last a SHA-256 of all
+that. It is replaced by a rename, so a killed search leaves the previous one.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import hashlib
+import json
+import os
+import platform
+import time
+from pathlib import Path
+from typing import Any
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.program import identity
+from pyspec.tla.files import UNTYPED_CHECKPOINT, are_inputs_unchanged
+from pyspec.tla.general.native.library import COUNTERS, LISTED_OFFSET
+from pyspec.tla.general.native.machine import Machine
+from pyspec.tla.general.search import BudgetedSearch
+from pyspec.tla.general.values import INPUTS, WORDS
+
+VERSION = 1
+_ARRAYS = ("states", "expansions", "targets", "fired")
+_DIGEST_BYTES = 32
+_BLOCK = 1 << 20
+
+
+def _view(address: int, size: int) -> memoryview:
+    return memoryview((ctypes.c_char * size).from_address(address) if size else bytearray())
+
+
+class UntypedCheckpoint:
+    """The file of one search. Raises SpecError if that would be overwritten, or cannot be resumed."""
+
+    def __init__(self, machine: Machine, search: BudgetedSearch) -> None:
+        options = search.options
+        self._machine = machine
+        self._search = search
+        self._file = Path(str(options.folder), UNTYPED_CHECKPOINT)
+        self._saved_at = time.monotonic()
+        self._claims = len(search.judge.open)
+        self._header: dict[str, Any] = {}
+        self._arrays_start = 0
+        # The saved states were checked only for these claims, and are not checked again.
+        claims = [[claim.name, claim.kind] for claim in search.judge.open]
+        reductions = [len(search.group), search.view is not None]
+        self._question = [identity(), platform.machine(), search.model.fingerprint, claims, reductions]
+        if not options.resume and self._file.exists():
+            raise error("E0909", f"a search is already saved in {options.folder}", hint="resume it, or remove it")
+
+    def save(self, at_once: bool) -> None:
+        """Saves the search if it is time to. After a finding it does not, so that a resumed search makes that again."""
+        search = self._search
+        is_due = at_once or time.monotonic() - self._saved_at >= search.options.checkpoint_seconds
+        if not is_due or len(search.judge.open) < self._claims:
+            return
+        machine = self._machine
+        parts = [_view(machine.heap + LISTED_OFFSET, machine.run("measure_values"))]
+        for array in map(machine.get_array, _ARRAYS):
+            parts.append(_view(ctypes.cast(array.words, ctypes.c_void_p).value or 0, 4 * array.count))
+        header = {
+            "version": VERSION,
+            "question": self._question,
+            "inputs": INPUTS,
+            "words": list(WORDS),
+            "reached": sorted(search.found.reached),
+            "fields": {name: getattr(machine.shared, name) for name in (*COUNTERS, "registers")},
+            "sizes": [part.nbytes for part in parts],
+        }
+        try:
+            self._write([memoryview(json.dumps(header).encode() + b"\n"), *parts])
+        except OSError as problem:
+            note = f"the search could not be saved in {self._file.parent}: {problem.strerror}"
+            search.found.notes = list(dict.fromkeys([*search.found.notes, note]))
+        self._saved_at = time.monotonic()
+
+    def _write(self, parts: list[memoryview]) -> None:
+        self._file.parent.mkdir(parents=True, exist_ok=True)
+        temporary = self._file.with_suffix(".part")
+        digest = hashlib.sha256()
+        # Only for its owner: the strings of a model that reads IOEnv include the environment.
+        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as stream:
+            for part in parts:
+                stream.write(part)
+                digest.update(part)
+            stream.write(digest.digest())
+            stream.flush()
+            os.fsync(stream.fileno())
+        temporary.replace(self._file)
+
+    def finish(self) -> None:
+        """Removes the file of a search that has ended, or else says how to go on."""
+        if not os.path.isfile(self._file):
+            return
+        if self._search.found.stopped_by:
+            self._search.found.notes.append(f"the search is saved: continue with --resume {self._file.parent}")
+        else:
+            self._file.unlink()
+
+    def restore_values(self) -> None:
+        """Fills the heap of a new machine."""
+        self._require_intact()
+        with self._file.open("rb") as stream:
+            header = self._header = json.loads(stream.readline())
+            if header["version"] != VERSION or header["question"] != self._question:
+                raise self._refuse("it is of another model, other properties or another version of pyspec")
+            has_same_words = all(WORDS[word] == number for number, word in enumerate(header["words"]))
+            if not has_same_words or not are_inputs_unchanged(header["inputs"]):
+                raise self._refuse("the files or the environment that the model reads have changed")
+            stream.readinto(_view(self._machine.heap + LISTED_OFFSET, header["sizes"][0]))
+            self._arrays_start = stream.tell()
+        self._machine.run("index_values", header["sizes"][0])
+        self._search.found.reached.update(header["reached"])
+        INPUTS.update(header["inputs"])
+
+    def restore_states(self) -> None:
+        """Fills the arrays, once the model is loaded."""
+        machine = self._machine
+        with self._file.open("rb") as stream:
+            stream.seek(self._arrays_start)
+            for name, size in zip(_ARRAYS, self._header["sizes"][1:], strict=True):
+                address = machine.run("resize_array", ctypes.addressof(machine.get_array(name)), size // 4)
+                stream.readinto(_view(address, size))
+        for name, value in self._header["fields"].items():
+            setattr(machine.shared, name, value)
+        machine.run("index_states")
+        self._search.found.notes.append(f"resumed with {machine.shared.distinct:,} states")
+
+    def _require_intact(self) -> None:
+        digest = hashlib.sha256()
+        try:
+            size = self._file.stat().st_size - _DIGEST_BYTES
+            with self._file.open("rb") as stream:
+                for start in range(0, size, _BLOCK):
+                    digest.update(stream.read(min(_BLOCK, size - start)))
+                if stream.read() != digest.digest():
+                    raise self._refuse("its file is damaged")
+        except OSError as problem:
+            raise self._refuse(f"{UNTYPED_CHECKPOINT}: {problem.strerror}") from None
+
+    def _refuse(self, reason: str) -> SpecError:
+        return error("E0908", f"the search saved in {self._file.parent} cannot be resumed: {reason}")
