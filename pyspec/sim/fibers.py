@@ -99,6 +99,7 @@ class Threads:
         self.current: Fiber | None = None
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
+        self.has_only_monitors = False  #: all threads so far are those with which pymongo watches its servers
         self.may_stall = True
         self.overdue_step = -1  #: the last step in which a thread went on after a stall, or after its timeout
         self.met_break: tuple[str, str] | None = None  #: the peer and the event, if a thread has read of a break late
@@ -475,6 +476,7 @@ class Threads:
             fiber.is_done = True
             fiber.locals.clear()
             fiber.thread = fiber.awaited = None
+            fiber.greenlet = greenlet()  # the dead one keeps its last exception, and with it the objects of the program
         self.current = None
         _set_running_loop(self._loop)
         for table in (self.fibers, self.held, self.handed_over, self.watchers, self.pools, self._queues):

@@ -82,6 +82,8 @@ def _start(threads: Threads, thread: Any) -> None:
     if "_context" in _ATTRIBUTES and thread._context is None and getattr(sys.flags, "thread_inherit_context", False):
         thread._context = contextvars.copy_context()
     mark_started(threads, thread)
+    is_monitor = getattr(getattr(thread, "_target", None), "__module__", None) == "pymongo.periodic_executor"
+    threads.has_only_monitors = is_monitor and (threads.has_only_monitors or not threads.is_used)
     threads.begin_use()
     thread._sim_threads = threads
     thread._sim_fiber = threads.spawn(partial(_run, threads, thread), thread)
