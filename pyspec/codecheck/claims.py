@@ -137,10 +137,12 @@ def _judge_work(totals: Totals, is_replay: bool) -> Iterator[Claim]:
 
 def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:
     for name in adapter.services:
-        if commands := totals.reach.commands[name]:
-            yield CheckedClaim(f"the use of {name}", "sampled", plural(commands, "command"))
+        commands = plural(totals.reach.commands[name], "command")
+        # A service begins empty, so without a write the program has only failed, or polled for nothing.
+        if writes := totals.reach.writes[name]:
+            yield CheckedClaim(f"the use of {name}", "sampled", f"{commands}, {plural(writes, 'write')}")
         else:
-            yield SkippedClaim(f"the use of {name}", "no node ever read or wrote its data", is_replay)
+            yield SkippedClaim(f"the use of {name}", f"nothing was ever written to it, in {commands}", is_replay)
 
 
 def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:

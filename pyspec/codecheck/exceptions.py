@@ -22,6 +22,10 @@ CLIENT_ERRORS = frozenset(
         *("aiohttp.ClientConnectionError", "aiohttp.ClientPayloadError", "http.IncompleteRead"),
         *("urllib3.TimeoutError", "urllib3.ProtocolError", "urllib3.MaxRetryError"),
         *("trio.BrokenResourceError", "trio.TooSlowError"),
+    }
+)
+SERVICE_ERRORS = frozenset(
+    {
         *("redis.ConnectionError", "redis.TimeoutError", "pymongo.ConnectionFailure"),
         *("kazoo.ConnectionLoss", "kazoo.ConnectionDropped", "kazoo.SessionExpiredError", "kazoo.KazooTimeoutError"),
     }
@@ -48,9 +52,17 @@ def is_expected(problem: BaseException, ignore: tuple[type[BaseException], ...])
 
 def _is_network_error_of_client(problem: BaseException) -> bool:
     """The clients of HTTP and of services have classes of their own for connection errors and timeouts."""
-    names = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(problem).__mro__}
+    names = _name_classes(problem)
+    # The libraries above the client of a service raise their own class from its error.
+    is_wrapped = not is_standard(problem) and not is_bug(problem) and SERVICE_ERRORS & _name_classes(problem.__cause__)
+    if names & SERVICE_ERRORS or is_wrapped:
+        return True
     reason = getattr(problem, "reason", None) if "urllib.URLError" in names else None
     return bool(names & CLIENT_ERRORS) or (isinstance(reason, OSError) and is_expected(reason, ()))
+
+
+def _name_classes(problem: BaseException | None) -> set[str]:
+    return {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(problem).__mro__}
 
 
 def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ()) -> bool:

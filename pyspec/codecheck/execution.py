@@ -546,6 +546,7 @@ class Run:
         if is_expected(problem, self.adapter.ignore):
             if raised.in_start:
                 self._tolerate("a node did not start: it raised", problem, raised.traceback)
+                self._start_again(raised.node)
             elif raised.ends_lasting_thread and not isinstance(problem, self.adapter.ignore):
                 self._tolerate("a thread that `start` began has ended: it raised", problem, raised.traceback)
             return False
@@ -564,6 +565,13 @@ class Run:
             self._tolerate(f"{what} raised", problem, raised.traceback)
             return False
         return True
+
+    def _start_again(self, node: str) -> None:
+        """Restarts a node that could not reach its service, as a supervisor would. `finish` may need its work."""
+        checker = self.adapter.checker
+        if self.adapter.services and (checker is None or checker.crashes):
+            self.sim.kill(node)
+            self.sim.at(self.sim.now + self.schedule.timescale, partial(self.sim.restart, node))
 
     def _may_be_read_later(self, raised: ProgramError) -> bool:
         """Returns whether only a crash or the end of the run may have kept the program from handling an exception."""

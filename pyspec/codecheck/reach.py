@@ -33,6 +33,7 @@ class Reach:
     streams: Counter[tuple[str, str]] = field(default_factory=Counter)  # see `MessageReader.count_streams`
     work: WorkDone = field(default_factory=WorkDone)
     commands: Counter[str] = field(default_factory=Counter)  # how many each service has answered
+    writes: Counter[str] = field(default_factory=Counter)  # those of them that changed its data
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -47,7 +48,8 @@ class Reach:
             longest_pause=run.fault_lengths.get("pause", 0.0),
             uninterleaved=set(map(os.path.basename, sim.uninterleaved)),
             effects=sim.effects + run.services.effects,
-            commands=Counter(run.services.count_commands()),
+            commands=run.services.commands,
+            writes=run.services.writes,
             judged=run.judged,
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
@@ -78,6 +80,7 @@ class Reach:
         self.shown |= other.shown
         self.streams += other.streams
         self.commands += other.commands
+        self.writes += other.writes
         self.work.add(other.work)
 
 

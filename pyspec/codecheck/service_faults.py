@@ -20,11 +20,16 @@ LEASE_FAULTS = ("expiry_in_pause", "session_expiry")
 LONGEST_LEASE = 3600.0  # in seconds
 #: In time scales. All nodes sleep through most of a longer lease, since polling for it would use up the run's steps.
 LONGEST_POLLED = 12
+MOST_REQUESTS = 30  # one can take dozens of commands, and few bugs need many
 TOGETHER = 0.4  # of the client calls come with one at another node
 
 
 class ServiceNemesis(Nemesis):
     """Adds the faults of services to the mix, and makes client calls that race."""
+
+    def attach(self) -> None:
+        self.requests_left = min(self.requests_left, MOST_REQUESTS)
+        super().attach()
 
     def _draw_mix(self) -> list[Injector]:
         own = self._list_service_faults()
@@ -70,6 +75,8 @@ class ServiceNemesis(Nemesis):
 
     def _on_step(self, step: Step, signature: Signature | None) -> None:
         super()._on_step(step, signature)
+        if step.kind == "client" and signature is None and step.index in self.run.sim.dialed:
+            self.requests_left -= step.time >= self.start  # it has sent nothing only because it must connect first
         for remark in self.run.services.remarks.get(step.index, ()):
             if remark.client is not None and remark.command is not None and step.time >= self.start:
                 self._on_command(
@@ -86,11 +93,13 @@ class LeaseExpiry(ServiceNemesis, LongFault):
     def __init__(self, run: Run, seed: int, turn: int) -> None:
         super().__init__(run, seed, turn)
         self.has_struck = False
-        self.requests_left = 100
-        self.earliest = self.scale * self.random.choice((0, self.random.uniform(0, PRELUDE)))
+        self.requests_left = MOST_REQUESTS
+        self.earliest = self.scale * max(0, self.random.uniform(-1, PRELUDE))
         run.schedule = replace(run.schedule, until=LONGEST_LEASE + (PRELUDE + 4 * AFTERMATH) * self.scale)
 
     def _draw_conditions(self) -> None:
+        # A leader may send no command for as long as it leads.
+        self.run.sim.at((PRELUDE + 2) * self.scale, partial(self._choose_lease, self.nodes))
         self.run.sim.at((PRELUDE + AFTERMATH) * self.scale, self._give_up)
 
     def _give_up(self) -> None:
@@ -99,22 +108,30 @@ class LeaseExpiry(ServiceNemesis, LongFault):
             self._stop()
 
     def _on_command(self, step: Step, client: str, signature: Signature) -> None:
-        if self.has_struck or step.time < self.earliest or self.random.random() < 0.6:
-            return
-        faults = self.faults.intersection(LEASE_FAULTS, self.run.adapter.services[step.node].faults)
-        leases = [lease for lease in self.run.services.by_name[step.node].list_leases(client) if lease <= LONGEST_LEASE]
-        if faults and leases:
-            self.has_struck = True
-            may_pause = "expiry_in_pause" in faults or "pause" in self.faults
-            pauses = "expiry_in_pause" in faults or (may_pause and self.random.random() < 0.5)
+        if step.time >= self.earliest and self.random.random() < 0.4:
             # Before the reply arrives, just after that, or in the work that follows.
             delay = self.random.choice((0, self.run.schedule.latency, self.scale * self._between(0.02, 1)))
-            silence = partial(self._silence, client, step.node, self.random.choice(leases), pauses)
-            self.run.sim.at(step.time + delay, silence)
+            self.run.sim.at(step.time + delay, partial(self._choose_lease, [client]))
 
-    def _silence(self, client: str, service: str, lease: float, pauses: bool) -> None:
+    def _choose_lease(self, clients: Sequence[str]) -> None:
+        if self.has_struck or self.run.on_step is None:
+            return
+        leases = [
+            (fault, client, name, seconds)
+            for name, service in self.run.services.by_name.items()
+            for fault in self.faults.intersection(LEASE_FAULTS, self.run.adapter.services[name].faults)
+            for client in clients
+            for seconds in service.list_leases(client)
+            if seconds <= LONGEST_LEASE
+        ]
+        if leases:
+            self._silence(*self.random.choice(leases))
+
+    def _silence(self, fault: str, client: str, service: str, lease: float) -> None:
         sim = self.run.sim
+        self.has_struck = True
         self.is_lasting = True
+        pauses = fault == "expiry_in_pause" or ("pause" in self.faults and self.random.random() < 0.5)
         if pauses:
             self._begin("pause", client)
         else:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
 from operator import methodcaller
 
 from pyspec.base.diagnostics import error
@@ -36,6 +35,8 @@ class RunningServices:
         for name, deployment in adapter.services.items():
             self.by_name[name] = load_service(deployment)(name, deployment, sim)
         self.remarks: dict[int, list[Remark]] = {}  # for each step of a service
+        self.commands: Counter[str] = Counter()  # how many each service has answered
+        self.writes: Counter[str] = Counter()
         self._heard: dict[str, dict[str, int]] = defaultdict(dict)  # each service's latest step of each client
         self._relayed: dict[int, tuple[int, ...]] = {}  # those steps, as they were at each step of a service
 
@@ -80,6 +81,9 @@ class RunningServices:
             message = f"{step.sender or 'a client'} uses {service.lacking}, which the simulated {system} lacks"
             raise error("E0876", message, self._adapter.place, "docs/services.md lists what each service has")
         self.remarks[step.index] = service.remarks
+        for remark in service.remarks:
+            self.commands[step.node] += remark.command is not None
+            self.writes[step.node] += remark.is_write
         service.remarks = []
         heard = self._heard[step.node]
         if step.sender is not None and step.causes:
@@ -98,7 +102,3 @@ class RunningServices:
         """Returns what the latest faults up to a step have done."""
         remarks = (remark for index in self.remarks if index <= last for remark in self.remarks[index])
         return list(dict.fromkeys(remark.text for remark in remarks if remark.fault))[-MOST_FAULTS:]
-
-    def count_commands(self) -> Mapping[str, int]:
-        """Returns how many commands on its data each service has answered."""
-        return {name: service.commands for name, service in self.by_name.items()}

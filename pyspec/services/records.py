@@ -15,7 +15,7 @@ class Remark(NamedTuple):
     text: str
     client: str | None = None
     command: str | None = None  #: its name
-    is_write: bool = False  #: the command changed the data
+    is_write: bool = False  #: the command changed the data, or published a message
     fault: str | None = None
 
 

@@ -29,7 +29,6 @@ class SimulatedService(ABC):
         self.links: list[ClientLink] = []
         self.remarks: list[Remark] = []
         self.effects: Counter[str] = Counter()  #: how often each fault took effect
-        self.commands = 0  #: those that read or wrote data
         self.lacking: str | None = None  #: the first thing that a client asked for, and that is not simulated
         self.is_down = False
         self._listeners: list[socket.socket] = []
@@ -73,7 +72,6 @@ class SimulatedService(ABC):
 
     def note_command(self, link: ClientLink, name: str, text: str, reply: str, *, is_write: bool) -> None:
         """Records a command on the data. Call it before the reply is written, which may then be lost."""
-        self.commands += 1
         self.remarks.append(Remark(f"{shorten(text)} -> {shorten(reply)}", link.client, name, is_write))
         if is_write and link.client in self._replies_before_loss and not link.is_closing():
             self._replies_before_loss[link.client] -= 1

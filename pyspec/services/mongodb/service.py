@@ -23,7 +23,7 @@ from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
 from pyspec.services.deployments import MongoDB
 from pyspec.services.history import LONGEST_LAG, Revision, WriteHistory
-from pyspec.services.mongodb.dates import TTL_PERIOD, TtlIndex, fill_in_dates, take_ttl_indexes
+from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, take_ttl_indexes, widen_indexes
 from pyspec.services.mongodb.texts import Document, format_command, format_reply, list_errors
 from pyspec.services.records import Remark, describe_loss, shorten
 from pyspec.services.service import ClientLink, SimulatedService
@@ -224,6 +224,7 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
         REQUEST.set(request)
         name = next(iter(command))
         fill_in_dates(command)
+        widen_indexes(command)
         ttl_indexes = take_ttl_indexes(command)
         reply: Document = await super().answer(command, login)
         if reply["ok"]:

@@ -213,7 +213,8 @@ class RedisHandler(asyncio.Protocol):
         if command[0] not in ROUTINE and not self._runner.is_queueing:
             name = format_bytes(command[0])
             text = format_command(command, writes)
-            self._service.note_command(self._link, name, text, format_reply(reply), is_write=bool(writes))
+            is_write = bool(writes) or command[0] in (b"PUBLISH", b"SPUBLISH")
+            self._service.note_command(self._link, name, text, format_reply(reply), is_write=is_write)
 
     def _push(self, message: list[Any]) -> None:
         self._send(encode_push(message, self._runner.resp_version))

@@ -2,7 +2,9 @@
 
 import socket
 import sys
+import threading
 import time
+import weakref
 from contextlib import suppress
 
 import pymongo
@@ -14,7 +16,8 @@ from kazoo.client import KazooClient
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
-from pyspec.codecheck.schedule import read_schedule
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from tests.codecheck.conftest import checked, error_of, plain
@@ -100,6 +103,7 @@ def test_a_missing_extra(package, monkeypatch):
         ("mongodb", lambda shop: shop.command("dbStats"), "dbStats"),
         ("mongodb", lambda shop: shop.items.update_one({}, {"$bit": {"n": {"or": 1}}}), "$bit"),
         ("mongodb", lambda shop: shop.items.watch(), "$changeStream"),
+        ("mongodb", lambda shop: shop.items.create_index("n", unique=True, sparse=True), "sparse"),
     ],
 )
 def test_what_a_service_lacks_is_an_error_even_if_swallowed(kind, call, name):
@@ -114,16 +118,23 @@ def test_what_a_service_lacks_is_an_error_even_if_swallowed(kind, call, name):
 
 @pytest.mark.parametrize(
     ("kind", "call"),
-    [("redis", redis.Redis.ping), ("zookeeper", bool), ("mongodb", lambda shop: shop.command("ping"))],
+    [
+        ("redis", redis.Redis.ping),
+        ("redis", lambda cache: cache.lpop("jobs")),
+        ("zookeeper", bool),
+        ("mongodb", lambda shop: shop.command("ping")),
+    ],
 )
-def test_a_service_that_is_only_greeted_is_no_pass(kind, call):
+def test_a_service_that_is_never_written_to_is_no_pass(kind, call):
     result = checked(using(kind, call), runs=2)
     assert result.verdict == "unknown"
     assert [claim.claim for claim in result.scope.skipped] == ["the use of cache"]
 
 
 def test_a_named_fault_without_effect_is_no_pass():
-    assert checked(using("redis", lambda cache: cache.get("k"), faults=["failover"]), runs=3).verdict == "unknown"
+    assert (
+        checked(using("redis", lambda cache: cache.incr("k"), faults=["expiry_in_pause"]), runs=3).verdict == "unknown"
+    )
 
 
 def test_only_the_first_of_a_kind_is_on_localhost():
@@ -160,8 +171,11 @@ def test_a_redis_client_of_a_module_has_connections_for_each_node(module, pool):
 @pytest.mark.parametrize(
     ("kind", "source"),
     [
-        ("zookeeper", "from kazoo.client import *\nzk = KazooClient('cache')\ndef use(): zk.start(); zk.exists('/')"),
-        ("mongodb", "from pymongo import *\ndb = MongoClient('cache', connect=False).a\ndef use(): db.b.find_one()"),
+        ("zookeeper", "from kazoo.client import *\nzk = KazooClient('cache')\ndef use(): zk.start(); zk.set('/', b'')"),
+        (
+            "mongodb",
+            "from pymongo import *\ndb = MongoClient('cache', connect=False).a\ndef use(): db.b.insert_one({})",
+        ),
     ],
 )
 def test_other_clients_of_a_module_need_a_private_copy(kind, source, tmp_path, monkeypatch):
@@ -192,6 +206,64 @@ def test_a_set_of_clients_has_the_same_order_in_every_run():
         return [cache.incr("n") for cache in {redis.Redis(name) for name in me.services}]
 
     assert checked(plain({"start": start}, services=dict.fromkeys("abcde", "redis")), runs=2).verdict == "passed"
+
+
+def test_no_client_outlives_its_run():
+    """Its finalizer would run outside the simulator."""
+    clients = []
+
+    def start(self, me):
+        client = start_kazoo()
+        clients.append(weakref.ref(client))
+        return client
+
+    run = Run(prepared(plain({"start": start}, services={"zk": "zookeeper"})), Schedule(0, 1, 2)).execute()
+    assert run.failure is None
+    assert [client() for client in clients] == [None]
+
+
+@pytest.mark.parametrize(("cause", "verdict"), [(redis.ConnectionError, "passed"), (redis.DataError, "failed")])
+def test_a_library_may_wrap_a_connection_error(cause, verdict):
+    class LibraryError(Exception):
+        pass
+
+    def work():
+        redis.Redis().incr("n")
+        raise LibraryError from cause()
+
+    members = {"start": lambda self, me: [threading.Thread(target=work).start()]}
+    assert checked(plain(members, services=CACHE), runs=1).verdict == verdict
+
+
+def test_threads_of_the_program_are_preempted_beside_those_of_pymongo():
+    def work(shop):
+        shop.items.find_one()
+        shop.items.find_one()
+
+    cls = using("mongodb", lambda shop: threading.Thread(target=work, args=[shop]).start(), faults=["preemption"])
+    assert checked(cls, runs=8).fault_counts["preemption"] > 4
+
+
+def test_a_node_that_starts_during_an_outage_is_started_again():
+    def finish(self, nodes):
+        assert nodes == {"n1": 1}
+
+    cls = plain({"start": lambda self, me: redis.Redis(retry=None).incr("n"), "finish": finish}, services=CACHE)
+    assert Run(prepared(cls), Schedule(0, 1, 2, (Event(0.001, "shut_down", ("cache", 3)),))).execute().failure is None
+
+
+def test_the_session_of_a_silent_leader_expires():
+    def start(self, me):
+        lock = start_kazoo().Lock("/leader")
+        me.leads = False
+        threading.Thread(target=lambda: setattr(me, "leads", lock.acquire())).start()
+        return me
+
+    def check(self, nodes):
+        assert sum(node.leads for node in nodes.values()) < 2
+
+    cls = plain({"start": start, "check": check}, nodes=2, services={"zk": "zookeeper"}, faults=["session_expiry"])
+    assert checked(cls, runs=80).verdict == "failed"
 
 
 def claim_once(self, me, random):

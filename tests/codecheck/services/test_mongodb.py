@@ -19,7 +19,7 @@ def test_unique_and_ttl_indexes(members):
     def use(service):
         locks = connect()
         locks.create_index("name", unique=True)
-        locks.create_index("taken", expireAfterSeconds=70)
+        locks.create_index("taken", expireAfterSeconds=70, sparse=True)
         locks.update_one({"name": "a"}, {"$currentDate": {"taken": True}}, upsert=True)
         time.sleep(69)
         with pytest.raises(DuplicateKeyError):

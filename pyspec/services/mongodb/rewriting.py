@@ -1,7 +1,7 @@
-"""The features that read the server's clock: `$currentDate` and TTL indexes.
+"""Rewrites commands with features that the store lacks: `$currentDate`, and TTL, sparse and partial indexes.
 
-The store has no clock, since all replicas must compute the same. So, like MongoDB's primary, the service turns them
-into plain writes.
+The store has no clock, since all replicas must compute the same. So, like MongoDB's primary, the service turns
+what depends on the time into plain writes.
 """
 
 from __future__ import annotations
@@ -35,6 +35,15 @@ def fill_in_dates(command: Document) -> None:
         fields = update.get("$currentDate") if isinstance(update, dict) else None
         if isinstance(fields, dict) and all(kind in (True, {"$type": "date"}) for kind in fields.values()):
             update["$set"] = update.get("$set", {}) | dict.fromkeys(update.pop("$currentDate"), datetime.now(UTC))
+
+
+def widen_indexes(command: Document) -> None:
+    """Lets a sparse or partial index cover all documents, unless it decides what is unique or what expires."""
+    for index in command.get("indexes", ()):
+        if not index.get("unique") or not index.get("sparse"):
+            index.pop("sparse", None)
+        if not index.get("unique") and "expireAfterSeconds" not in index:
+            index.pop("partialFilterExpression", None)
 
 
 def take_ttl_indexes(command: Document) -> list[TtlIndex]:
