@@ -1,0 +1,1 @@
+"""Published libraries on the simulated services, and bugs that they have fixed."""
