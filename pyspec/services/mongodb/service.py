@@ -61,7 +61,7 @@ class MongoService(SimulatedService):
     def __init__(self, name: str, deployment: MongoDB, sim: Simulation) -> None:
         super().__init__(name, deployment, sim)
         self.ports = [self.port, self.port + 1][: deployment.members]
-        # A client monitors each address with two threads, so all secondaries share one.
+        # A client monitors each address with threads, so all secondaries share one.
         self.addresses = {str(number): f"{name}:{self.ports[number > 0]}" for number in range(deployment.members)}
         self._history: WriteHistory[Any] = WriteHistory(store.Store(), LONGEST_LAG)
         self._lagging_at: Revision[Any] | None = None
@@ -230,6 +230,8 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
         if reply["ok"]:
             for index in ttl_indexes:
                 self._service.add_ttl_index(index)
+        if self._member == SECONDARY:
+            reply.pop("topologyVersion", None)  # its role never changes; without this, a driver saves a thread
         self._note_lacks(name, reply)
         if name in ON_DATA:
             text = format_command(command)

@@ -7,6 +7,7 @@ import time
 from contextlib import suppress
 from functools import partial
 
+import pymongo
 import pytest
 import redis
 
@@ -32,6 +33,25 @@ class LockingWorkers:
                 time.sleep(0.5)
 
 
+@pyspec.implements(nodes=2, services={"db": "mongodb"})
+class MongoWorkers:
+    def start(self, me):
+        threading.Thread(target=self.work, args=[pymongo.MongoClient("db").app.locks]).start()
+        return me
+
+    def work(self, locks):
+        while True:
+            time.sleep(random.uniform(0.2, 1))
+            now = time.time()
+            with suppress(pymongo.errors.PyMongoError):
+                locks.update_one({"_id": "job", "end": {"$lt": now}}, {"$set": {"end": now + 2}}, upsert=True)
+                time.sleep(0.5)
+                locks.delete_one({"_id": "job", "end": now + 2})
+
+
+LockingWorkers.__test__ = MongoWorkers.__test__ = False
+
+
 def measure_rate(cls: type) -> float:
     adapter = prepared(cls)
     timescales = campaign.timescales_of(adapter)
@@ -51,6 +71,7 @@ def test_runs_per_second(publish, monkeypatch) -> None:
         ("Redis: two workers with redis-py's lock", LockingWorkers),
         ("Redis: the fenced lock", Reference("test_lock", "TestFencedLock").load()),
         ("ZooKeeper: the fenced leader", Reference("test_leader", "TestFencedLeader").load()),
+        ("MongoDB: two workers with a lock", MongoWorkers),
         ("MongoDB: the repaired increment", Reference("test_increment", "TestIncrementOnce").load()),
     ):
         rate = measure_rate(cls)
