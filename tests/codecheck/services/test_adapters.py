@@ -318,3 +318,9 @@ def test_the_examples_fail_and_their_repairs_pass(module, wrong, repaired, runs,
     monkeypatch.setattr(campaign, "shrink", lambda *arguments: [])
     assert checked(Reference(module, wrong).load(), runs=200).counterexample.kind == "assertion"
     assert checked(Reference(module, repaired).load(), runs=runs).verdict == "passed"
+
+
+def test_the_manual_shows_the_examples_as_they_are():
+    page = (EXAMPLE.parents[1] / "services.md").read_text()
+    for module, _, _ in EXAMPLES:
+        assert all(part in page for part in (EXAMPLE.parent / f"services/{module}.py").read_text().split("\n\n\n"))
