@@ -167,7 +167,8 @@ def cached_or_search(
         return {**stored, "cached": True}
     with refusing_after(request.max_seconds):
         if isinstance(request.path, ForeignPath):
-            report = search_either_way(request, partial(search_and_report, request, spec, progress, together), progress)
+            typed = partial(search_and_report, request, spec, progress=progress, together=together)
+            report = search_either_way(request, typed, progress)
         else:
             spec = spec or load(request.path)
             report = search_and_report(request, spec, progress, together)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, Protocol, TypeVar, cast
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
@@ -43,6 +43,12 @@ WITHOUT_TYPES = "checked without types"
 #: A step: the number of its source (None before an initial state), its label, the number of its target, and with the
 #: first step to a target the text of its variables.
 Edge = tuple[int | None, str, int, dict[str, str] | None]
+
+
+class TypedSearch(Protocol):
+    """Searches the translation of a model."""
+
+    def __call__(self, *, progress: Progress = ...) -> Report: ...
 
 
 @dataclass(frozen=True)
@@ -203,16 +209,22 @@ def _checks_more(request: Request, omitted: int) -> bool:
     return len(_list_warnings(trial, NOT_TRANSLATED)) < omitted
 
 
-def search_either_way(request: Request, typed: Callable[[], Report], progress: Progress | None) -> Report:
+def search_either_way(request: Request, typed: TypedSearch, progress: Progress | None) -> Report:
     """The report of `typed`, which searches the translation, or else that of a search without types."""
     if not isinstance(request.path, ForeignPath):
         return typed()
     request = replace(request, progress=progress)
-    if isinstance(request, TlcRequest) and (untyped := _begin_without_types(request)):
-        return untyped
+    if not isinstance(request, TlcRequest):
+        return _begin_with_types(request, typed)
+    try:
+        return _begin_without_types(request) or _add_printed(request, _begin_with_types(request, typed))
+    except HandOver as handover:
+        report = handover.try_translation(lambda watch: typed(progress=watch), progress)
+    return report_search(request, "") if report is None else _begin_with_types(request, lambda: report)
+
+
+def _begin_with_types(request: Request, typed: Callable[[], Report]) -> Report:
     report, note = choose_representation(request, typed, report_search, lambda same: same)
-    if isinstance(request, TlcRequest):
-        report = _add_printed(request, report)
     if note is None:
         return report
     warnings = [warning for warning in report["warnings"] if warning["code"] != MISMATCH]
@@ -220,7 +232,7 @@ def search_either_way(request: Request, typed: Callable[[], Report], progress: P
 
 
 def _begin_without_types(request: Request) -> Report | None:
-    """The report without types; None if the translation is to be searched, which alone tests a SYMMETRY."""
+    """The report without types; None if the translation is needed, which alone tests a SYMMETRY. Raises HandOver."""
     if request.resume:
         return None
     if not has_time_to_translate(request.max_seconds):
@@ -229,10 +241,7 @@ def _begin_without_types(request: Request) -> Report | None:
     if tla.model(request.path).read_config().symmetry:
         return None
     watched = replace(request, progress=HandoverWatch(request.path, request.progress))
-    try:
-        return try_without_types(request.path, partial(report_search, watched, ""))
-    except HandOver:
-        return None
+    return try_without_types(request.path, partial(report_search, watched, ""))
 
 
 def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:

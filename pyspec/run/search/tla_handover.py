@@ -6,8 +6,10 @@ faster, and uses all threads. Both have the same verdicts and the same distinct 
 
 from __future__ import annotations
 
+import math
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.run.search import tla
@@ -15,17 +17,55 @@ from pyspec.run.search import tla
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
 
-#: CPU seconds after which a search counts as long: if it is still widening, and in any case.
+T = TypeVar("T")
+#: CPU seconds after which a search counts as long: if it is widening, if it is at its widest, and in any case.
 WIDENING_SECONDS = 0.4
-LONG_SECONDS = 2.5
-#: A search with this share of its states on the queue is usually in its first quarter.
-WIDENING_SHARE = 0.2
+WIDEST_SECONDS = 1.5
+LONG_SECONDS = 10
+#: A search is widening if it has this share of its states on the queue, and that has grown by this factor in the second
+#: half of its time. It is then usually in its first quarter.
+WIDENING_SHARE = 0.3
+WIDENING_GROWTH = 1.3
+#: The translation is given up if it needs so many times as long for the states that the other search had generated.
+PATIENCE = 3
 #: A shorter time limit might run out while a large module is translated, and nothing would be checked.
 LEAST_SECONDS = 30
 
 
 class HandOver(Exception):
     """Ends a search without types, which the translation is to make instead."""
+
+    def __init__(self, generated: int, seconds: float) -> None:
+        self.generated = generated
+        self.seconds = seconds
+
+    def try_translation(self, search: Callable[[Progress], T], progress: Progress | None) -> T | None:
+        """The result of the other search; None if that meets a limit of its own, or turns out to be slower."""
+        from pyspec.tla.loading import is_limit
+
+        began: float | None = None
+        interrupts = 0
+
+        def watch(distinct: int, generated: int, depth: int, queue: int) -> None:
+            nonlocal began, interrupts
+            if progress:
+                progress(distinct, generated, depth, queue)
+            if generated > self.generated:
+                began = math.inf
+            elif began is None:
+                began = time.process_time()
+            # Ctrl-C is how the engine can be stopped safely from here. The second one makes it stop at once.
+            if time.process_time() - began >= PATIENCE * self.seconds and interrupts < 2:
+                interrupts += 1
+                raise KeyboardInterrupt
+
+        try:
+            result = search(watch)
+        except SpecError as refusal:
+            if not is_limit(refusal.diagnostics[0]):
+                raise
+            return None
+        return None if interrupts else result
 
 
 def has_time_to_translate(max_seconds: float | None) -> bool:
@@ -64,6 +104,7 @@ class HandoverWatch:
         self._path = path
         self._progress = progress
         self._began: float | None = None
+        self._queues: list[int] = []
         self._is_decided = False
 
     def __call__(self, distinct: int, generated: int, depth: int, queue: int) -> None:
@@ -71,9 +112,19 @@ class HandoverWatch:
             self._progress(distinct, generated, depth, queue)
         if self._began is None:
             self._began = time.process_time()
-        is_widening = depth > 0 and queue > WIDENING_SHARE * distinct
-        is_long = time.process_time() - self._began >= (WIDENING_SECONDS if is_widening else LONG_SECONDS)
-        if is_long and not self._is_decided:
+        if self._is_decided:
+            return
+        self._queues.append(queue)
+        seconds = time.process_time() - self._began
+        if seconds >= self._choose_wait(distinct, depth):
             self._is_decided = True
             if is_translation_enough(self._path):
-                raise HandOver
+                tla.imported(self._path).looks_large = True  # so that no draft is compiled first
+                raise HandOver(generated, seconds)
+
+    def _choose_wait(self, distinct: int, depth: int) -> float:
+        queue = self._queues[-1]
+        halfway = self._queues[len(self._queues) // 2]
+        if depth > 0 and queue > max(WIDENING_SHARE * distinct, WIDENING_GROWTH * halfway):
+            return WIDENING_SECONDS
+        return WIDEST_SECONDS if queue >= halfway else LONG_SECONDS

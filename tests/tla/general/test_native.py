@@ -12,7 +12,7 @@ import pytest
 
 from pyspec import run
 from pyspec.check.options import SearchOptions
-from pyspec.run.search import tla_handover
+from pyspec.run.search import runner, tla_handover
 from pyspec.tla.files import UNTYPED_CHECKPOINT
 from pyspec.tla.general import checking, liveness
 from pyspec.tla.general.native import library, walks
@@ -21,6 +21,7 @@ from pyspec.tla.model import TlaModel
 from tests import sweeps
 from tests.tla.general.cases import CASES, COUNT, PLAIN, TREE
 from tests.tla.general.random_modules import EXTENDS, ModuleWriter
+from tests.tla.tlc import needs_tlc, run_tlc
 from tests.tla.translate.helpers import STANDARD, summarize, write
 
 pytestmark = pytest.mark.compiler
@@ -86,6 +87,20 @@ def test_random_modules(tmp_path: Path, seed: int) -> None:
     assert result.error == expected.error
     assert summary == expected_summary
     assert result.engine == "native" or writer.slip_rate
+
+
+@needs_tlc
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(30))
+def test_random_modules_with_tlc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
+    monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Dtlc2.tool.impl.Tool.cdot=true")
+    body, _ = ModuleWriter(seed).write()
+    config = "INIT Init NEXT Next CONSTANTS Node = {n1, n2} n1 = n1 n2 = n2 INVARIANT Defined"
+    path = write(tmp_path, body + "\nDefined == Inv \\/ x >= 0", config, EXTENDS)
+    expected = run_tlc(path)
+    result, _ = search(path, "auto")
+    assert expected.verdict == ("error" if result.error else "holds"), expected.output
+    assert result.error or result.distinct == expected.distinct
 
 
 def test_more_variables_than_the_memo_has_bits(tmp_path: Path) -> None:
@@ -156,7 +171,8 @@ def test_every_random_set_of_subsets_is_searched(tmp_path: Path, count: int, sta
 def test_a_long_search_is_translated_if_that_is_enough(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, formula: str, is_typed: bool
 ) -> None:
-    monkeypatch.setattr(tla_handover, "LONG_SECONDS", 0)
+    monkeypatch.setattr(tla_handover, "WIDEST_SECONDS", 0)
+    monkeypatch.setattr(tla_handover, "PATIENCE", 1e12)
     body = GRID.replace("99", "399").replace("ToString({x})", "name") + f"Inv == {formula}"
     report = run.tlc([str(write(tmp_path, body, PLAIN))]).to_json()
     assert (report["exit_code"], report["distinct"], "inputs" not in report) == (0, 160_000, is_typed)
@@ -192,6 +208,13 @@ Inv == Cardinality(x) < 4"""
         ["-simulate", "num=1", "-seed", "7", str(write(tmp_path, body, PLAIN, STANDARD + ", Randomization"))]
     )
     assert (done.exit_code, done.to_json()["engine"], done.text.count("<Draw ")) == (12, "native", 4), done.text
+
+
+def test_a_translation_that_is_slower_is_given_up(tmp_path: Path) -> None:
+    body = "VARIABLES x, y\nInit == x \\in 0..9999 /\\ y = 0\nNext == y < 9999 /\\ y' = y + 1 /\\ x' = x\nInv == TRUE"
+    request = runner.Request(TlaModel(write(tmp_path, body, PLAIN)).fitted("tight"), threads=1)
+    unbeatable = tla_handover.HandOver(generated=10**12, seconds=0)
+    assert unbeatable.try_translation(functools.partial(runner.search_and_report, request, None), None) is None
 
 
 def test_ctrl_c_ends_one_long_evaluation(tmp_path: Path) -> None:

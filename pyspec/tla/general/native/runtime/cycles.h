@@ -3,7 +3,7 @@
 enum { CONTINUES = 1, LEAVES = 2, INITIAL = 4, STRANDS = 8 }; /* as in cut_runs.py */
 
 static Array undecided; /* components: the vertices of each, and then their number */
-static Array members, unfinished, descent;
+static Array members, inner_edges, unfinished, descent;
 static u32 part_count;
 
 INLINE bool is_inner(Edge *edge, u32 part) { return !edge->is_cut && vertex(edge->target)->part == part; }
@@ -52,15 +52,24 @@ static void split_part(u32 part) {
     }
 }
 
-/* Whether a formula is true on an edge among the `members`. With `cuts`, all such edges are removed. */
-static bool find_edges(u32 part, Bits formula, bool cuts) {
-    bool is_found = false;
-    EACH(at, members.count) EACH_EDGE(edge, members.words[at]) {
-        if (!has_bit(formula, edge->position) || !is_inner(edge, part)) continue;
-        if (!cuts) return true;
-        is_found = edge->is_cut = true;
+/* Cuts the edges among the `members` with a request to which none of them responds. Returns whether there were any. */
+static bool cut_starved(u32 part) {
+    bool has_cut = false;
+    inner_edges.count = 0;
+    EACH(at, members.count) EACH_EDGE(edge, members.words[at])
+        if (is_inner(edge, part)) push(&inner_edges, edge - edge_at(0));
+    EACH(pair, acceptance.pair_count) {
+        u32 *inner = inner_edges.words, *end = inner + inner_edges.count;
+        while (inner < end && !has_bit(acceptance.responses[pair], edge_at(*inner)->position)) inner++;
+        if (inner < end) continue;
+        inner_edges.count = 0;
+        for (inner = inner_edges.words; inner < end; inner++) {
+            Edge *edge = edge_at(*inner);
+            if (has_bit(acceptance.requests[pair], edge->position)) has_cut = edge->is_cut = true;
+            else push(&inner_edges, *inner);
+        }
     }
-    return is_found;
+    return has_cut;
 }
 
 /* Leaves a `part` only to the vertices of accepting components. */
@@ -79,11 +88,7 @@ static void keep_accepting(void) {
             EACH(at, members.count) vertex(members.words[at])->part = ABSENT;
             continue;
         }
-        bool is_cut = false;
-        EACH(pair, acceptance.pair_count)
-            if (!find_edges(part, acceptance.responses[pair], false))
-                is_cut |= find_edges(part, acceptance.requests[pair], true);
-        if (is_cut) split_part(part);
+        if (cut_starved(part)) split_part(part);
     }
 }
 
