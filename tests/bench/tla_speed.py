@@ -22,8 +22,11 @@ from typing import Any
 from tests.bench.tla_examples import Model, models
 from tests.tla.tlc import run_tlc
 
-#: Models on which TLC takes more than 30 CPU seconds, and ends within a few minutes.
-USUAL = "/(Huang|MultiPaxos_MC_small|btree|TLCSailfish1|LSpec-model/MC|MCEWD687a|EWD998PCal|FastPaxos)$"
+#: Models on which TLC takes 30 to 60 CPU seconds.
+USUAL = (
+    "/(Huang|MultiPaxos_MC_small|btree|TLCSailfish1|LSpec-model/MC|MCEWD687a|EWD998PCal|FastPaxos"
+    "|CoffeeCan1000Beans|MCNanoMedium|MCLamportMutex)$"
+)
 BUILD_RUNTIMES = """from pyspec.native.search.build import prepare
 from pyspec.tla.general.native.library import load_library
 prepare(), load_library()"""

@@ -25,6 +25,7 @@ from pyspec.run.reports import snapshot
 from pyspec.run.search import capacities
 from pyspec.run.verbs.prove import exporting
 from pyspec.run.verbs.site import folder as site_folder
+from pyspec.tla.general.native import checkpoints
 from refinement.harness import saving
 from refinement.raft import MAPPING
 from tests.impl.mutants.raft import MUTANTS
@@ -37,6 +38,7 @@ VERSIONS = {
     **{name: protocol.find(name).codec.version for name in protocol.names()},
     "`check --checkpoint`": searches.FORM,
     "`check --mpi --checkpoint`": levels.FORM,
+    "`untyped-checkpoint`": checkpoints.VERSION,
     "`capacities.json`": capacities.FORM,
     "`check --json`": traces.FORM,
     "`check --snapshot`": snapshot.FORM,

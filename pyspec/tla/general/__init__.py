@@ -1,7 +1,7 @@
 """Checks a TLA+ model without types: the way out when the typed translation cannot express or hold it.
 
 Each definition becomes a Python function on general values, and each action a generator of its steps. A breadth-first
-search in Python runs them. That is slower than the native engine, but needs no ranges or capacities.
+search runs them, in Python or in C (`native/`). It needs no ranges or capacities.
 
 The invariant: an expression is evaluated when TLC would evaluate it, with TLC's order and equality of values. So the
 search has TLC's counts and errors, and can settle the doubts of a translation (`translate/doubts.py`).
@@ -9,9 +9,10 @@ search has TLC's counts and errors, and can settle the doubts of a translation (
 Read in this order:
 
 1. `checking.py`: the entry points.
-2. `values.py`, `lazy.py`, `operations.py`: the values, and what generated code calls.
+2. `values.py`, `lazy.py`, `operations.py`, `inputs.py`, `draws.py`: the values, and what generated code calls.
 3. `names.py`, `compiler.py`, `expressions.py`, `operators.py`, `program.py`: from expressions to Python.
 4. `steps.py`, `formulas.py`, `model.py`: actions, temporal formulas, and the whole model.
-5. `judging.py`, `search.py`, `symmetry.py`, `liveness.py`, `walks.py`: searches and walks.
-6. `presenting.py`, `system.py`: results and traces for the commands, and generated tests.
+5. `judging.py`, `search.py`, `symmetry.py`, `liveness.py`, `walks.py`: searches and walks in Python.
+6. `engines.py`, `native/`: the same in C.
+7. `presenting.py`, `system.py`: results and traces for the commands, and generated tests.
 """

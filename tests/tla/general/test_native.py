@@ -120,6 +120,15 @@ def test_python_is_the_last_resort_and_the_note_names_the_line(tmp_path: Path) -
     assert [line for line in done.text.splitlines() if line.isdigit()] == ["0", "1", "2"]
 
 
+def test_texts_are_written_and_ordered_alike(tmp_path: Path) -> None:
+    body = r"""Odd == <<-2147483647, f @@ ("1" :> TRUE), "a b" :> {}, [a_1 |-> <<>>], "q\"\n", Nat>>
+Made == {ToString(Odd[k]) \o Tail(ToString(x + 10)) \o ToString(x) : k \in DOMAIN Odd}
+Inv == PrintT(Made) /\ \A text \in Made : PrintT(<<text, Len(text)>>)"""
+    path = write(tmp_path, f"{COUNT}CONSTANT m\nf == m :> 0\n{body}", PLAIN + "CONSTANT m = m")
+    result, summary = search(path, "native")
+    assert (result.verdict, summary) == ("holds", search(path, "python")[1])
+
+
 def test_registers_count_each_evaluation(tmp_path: Path) -> None:
     body = GRID + "ASSUME TLCSet(1, 0)\nInv == TLCSet(1, TLCGet(1) + 1)\nPost == TLCGet(1) = 10000"
     result, _ = search(write(tmp_path, body, PLAIN + "POSTCONDITION Post"), "native")

@@ -14,7 +14,7 @@ from pyspec.native.search import build
 
 #: Each may use those before it.
 FILES = (
-    *("base", "values", "calls", "sets", "lazy", "operations", "nodes", "draws", "steps", "memo"),
+    *("base", "values", "calls", "sets", "lazy", "strings", "operations", "nodes", "draws", "steps", "memo"),
     *("symmetry", "judging", "search", "walks", "product", "cycles", "tasks"),
 )
 ABSENT = 2**32 - 1

@@ -23,9 +23,9 @@ Gives = Literal["value", "items", "steps"]
 
 _ARITHMETIC: dict[type, str] = {ast.Add: "plus", ast.Sub: "minus", ast.Mult: "times"}
 _ORDER: dict[type, str] = {ast.Lt: "less", ast.LtE: "at_most", ast.Gt: "greater", ast.GtE: "at_least"}
-#: The functions that C leaves to Python: always, or if they are applied to a string.
-_IN_PYTHON = ("to_string", "to_json", "read_json", "read_json_lines", "read_environment", "parse_integer")
-_ON_STRINGS = ("length", "tail", "concatenate", "subsequence", "is_prefix")
+#: The functions that C leaves to Python: always, or for some strings.
+_IN_PYTHON = ("to_json", "read_json", "read_json_lines", "read_environment", "parse_integer")
+_ON_STRINGS = ("to_string", "tail", "subsequence", "is_prefix")
 _FOR_HOST = (*_IN_PYTHON, *_ON_STRINGS)
 #: The functions that run routines many times.
 _LOOPING = ("settle", "select", "select_items", "flatten")

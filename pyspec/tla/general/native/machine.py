@@ -7,11 +7,13 @@ import threading
 from array import array
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from itertools import islice, pairwise
 
 from pyspec.base.deadline import POLL, OutOfTime
 from pyspec.base.resources import machine_memory
 from pyspec.base.source import NOWHERE, Span
 from pyspec.check.options import NativeUnavailable
+from pyspec.tla import values as printed
 from pyspec.tla.general import values
 from pyspec.tla.general.lazy import Infinite
 from pyspec.tla.general.native import library
@@ -61,7 +63,9 @@ class Machine:
         self._is_interrupted = False
         self._encoded: Memo[Value, int] = Memo(self._encode)
         self._decoded: Memo[int, Value] = Memo(self._decode)
-        self._texts: list[str] = []
+        self._texts: list[str] = []  # the WORDS that both sides have
+        self._characters = self.get_array("characters")
+        self._text_ends = self.get_array("text_ends")
 
     def operate(self, work: Callable[[], None]) -> None:
         """Opens the machine, does some work with it, and closes it.
@@ -109,14 +113,19 @@ class Machine:
     def _open(self) -> None:
         host = ctypes.cast(self._host, ctypes.c_void_p).value or 0
         try:
-            self.heap = self.run("open", host, machine_memory(), STACK_BYTES // 2, *self._sizes)
+            self.heap = self._run_task("open", host, machine_memory(), STACK_BYTES // 2, *self._sizes)
         except MemoryError:
             raise NeedsPython("C cannot reserve its address space") from None
 
     def run(self, task: str, *arguments: int) -> int:
         """The result of a task of tasks.h. Raises TaskFailed, MemoryError, or what a handler has raised."""
-        if self._is_interrupted:
-            raise KeyboardInterrupt
+        self._send_texts()
+        try:
+            return self._run_task(task, *arguments)
+        finally:
+            self._receive_texts()
+
+    def _run_task(self, task: str, *arguments: int) -> int:
         words = array("Q", arguments or (0,))
         end = self.library.run_task(getattr(self.library, f"task_{task}"), ctypes.c_void_p(words.buffer_info()[0]))
         if end == TaskEnd.SUCCEEDED:
@@ -131,7 +140,12 @@ class Machine:
 
     def _answer(self, request: int, first: int, second: int) -> int:
         try:
-            return 0 if self._is_interrupted else self.handlers[request](first, second)
+            if self._is_interrupted:
+                return 0
+            self._receive_texts()
+            answer = self.handlers[request](first, second)
+            self._send_texts()
+            return answer
         except BaseException as problem:  # noqa: BLE001 - `run` raises it, once C has returned
             self._raised = problem
             return 0
@@ -144,6 +158,33 @@ class Machine:
             return self.encode(result)
         except FAILURES:
             return make_word(ValueKind.MARKER, 0)
+
+    # Texts. Either side may make strings, so the new ones are passed on whenever the other takes over.
+
+    def _send_texts(self) -> None:
+        if count := len(WORDS) - len(self._texts):
+            newest = list(islice(reversed(WORDS), count))[::-1]
+            self._texts += newest
+            self._run_task("add_texts", count, *(code for text in newest for code in (len(text), *map(ord, text))))
+
+    def _receive_texts(self) -> None:
+        known = len(self._texts)  # never 0: the registers have names
+        if self._text_ends.count > known:
+            ends = self._text_ends.words[known - 1 : self._text_ends.count]
+            joined = self._read_characters(ends[0], ends[-1])
+            self._texts += (joined[start - ends[0] : end - ends[0]] for start, end in pairwise(ends))
+            WORDS.update(zip(self._texts[known:], range(known, len(self._texts)), strict=True))
+
+    def _read_characters(self, start: int, end: int) -> str:
+        address = ctypes.addressof(self._characters.words.contents)
+        return ctypes.wstring_at(address + 4 * start, end - start)
+
+    def write(self, word: int) -> str:
+        """A value as TLA+ text."""
+        start = self.run("write_value", word)
+        if start == library.ABSENT:
+            return printed.text(values.to_printed(self.decode(word)))
+        return self._read_characters(start, self._characters.count)
 
     # Values
 
@@ -206,7 +247,5 @@ class Machine:
     def _decode_atom(self, kind: int, number: int) -> Value:
         if kind == ValueKind.BOOLEAN:
             return values.TRUE if number else values.FALSE
-        if number >= len(self._texts):
-            newest = [text for _, text in zip(range(len(WORDS) - len(self._texts)), reversed(WORDS))]
-            self._texts += reversed(newest)
+        self._send_texts()
         return (values.STRINGS if kind == ValueKind.STRING else values.MODEL_VALUES)[self._texts[number]]

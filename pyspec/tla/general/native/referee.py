@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterable, Sequence
+from functools import cache
 from typing import NoReturn
 
 from pyspec.base.source import Span
@@ -16,8 +17,7 @@ from pyspec.tla.general.native.lowering import Lowering
 from pyspec.tla.general.native.machine import Machine, NeedsPython
 from pyspec.tla.general.program import FAILURES
 from pyspec.tla.general.symmetry import Permutation
-from pyspec.tla.general.values import PRINTED, REGISTERS, STRINGS, Memo, make_function, to_printed
-from pyspec.tla.values import text
+from pyspec.tla.general.values import PRINTED, REGISTERS, STRINGS, make_function
 
 _KINDS = {PredicateRole.INVARIANT: "invariant", PredicateRole.INITIALLY: "initially", PredicateRole.STEP: "step"}
 #: The registers that C keeps up to date itself.
@@ -33,7 +33,6 @@ class Referee:
         self.model = judge.model
         self._list_moves = list_moves
         self._lowering = Lowering(self.model.program, machine)
-        self._texts: Memo[int, str] = Memo(lambda word: text(to_printed(machine.decode(word))))
         machine.handlers[HostRequest.JUDGE] = self._judge_state
 
     def load(self, group: Sequence[Permutation], view: Compiled | None, records_steps: bool) -> None:
@@ -88,7 +87,7 @@ class Referee:
         REGISTERS.update(self.machine.decode(shared.registers))
         printed = self.machine.get_array("printed")
         if PRINTED.is_wanted:
-            PRINTED.extend(map(self._texts.__getitem__, printed.read()))
+            PRINTED.extend(map(cache(self.machine.write), printed.read()))
         printed.count = 0
 
     def _judge_state(self, role: int, encoded: int) -> int:

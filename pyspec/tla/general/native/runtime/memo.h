@@ -74,7 +74,7 @@ static bool add_local(Key *key, Value value) {
             result = object(result)->result;
         return add_local(key, result);
     }
-    if (!add_word(key, local->routine << 4 | MARKER << 2 | 2)) return false;
+    if (!add_word(key, make_word(MARKER, local->routine))) return false;
     EACH(at, local->size) if (!add_local(key, local->items[at])) return false;
     return true;
 }

@@ -111,7 +111,7 @@ static Value is_prefix(Value first, Object *second) {
     return boolean(size <= second->size && equal(first, make_sequence(second->items, size)));
 }
 
-/* Only Python knows the characters of strings, files and the environment. It is asked once for each question. */
+/* Python does JSON, input, and the rare operations on strings. It is asked once for each question. */
 
 static Map answers;
 

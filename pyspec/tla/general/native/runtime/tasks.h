@@ -43,11 +43,13 @@ TASK(open) { /* the host, the most bytes of an array and of the C stack, `variab
     memset(recent, 0, sizeof recent);
     clear_index(&listed_values);
     clear_index(&described_sets);
+    clear_index(&texts);
     clear_index(&numbers);
     clear_map(&answers);
     clear_map(&seen);
     clear_map(&transitions);
     extend(&stack, 0);
+    extend(&characters, 0);
     extend(&pending, 0);
     empty_set = intern(SET, 0, 0, 0);
     no_state = make_empty_state(); /* memo.h relies on this and `current` being the first objects */
@@ -58,7 +60,8 @@ TASK(open) { /* the host, the most bytes of an array and of the C stack, `variab
 }
 
 TASK(close) {
-    Index *indexes[] = {&listed_values, &described_sets, &numbers, &answers.index, &seen.index, &transitions.index};
+    Index *indexes[] = {&listed_values, &described_sets, &texts, &numbers,
+                        &answers.index, &seen.index, &transitions.index};
     EACH(at, sizeof indexes / sizeof *indexes) close_index(indexes[at]);
     close_arrays();
     if (heap) munmap(heap, HEAP_BYTES);
@@ -75,6 +78,21 @@ TASK(make_listed) { /* the kind, the domain, the number of items, and the items 
     u64 start = stack.count;
     EACH(at, given[2]) push(&stack, given[3 + at]);
     return pop_listed(given[0], given[1], start);
+}
+
+TASK(add_texts) { /* their number, and for each its length and its characters */
+    const u64 *next = given + 1;
+    EACH(text, given[0]) {
+        begin_text();
+        EACH(at, *next++) push(&characters, *next++);
+        end_text();
+    }
+    return 0;
+}
+
+TASK(write_value) { /* returns where its text starts in `characters`, or ABSENT */
+    begin_text();
+    return write_value(given[0]) ? text_start(text_ends.count) : ABSENT;
 }
 
 TASK(make_cell) { /* a routine that captures nothing, and its result or 0 */

@@ -66,6 +66,7 @@ INLINE Kind kind_of(Value value) { return value & 1 ? INTEGER : value & 2 ? valu
 INLINE bool is_model_value(Value value) { return (value & 15) == (MODEL_VALUE << 2 | 2); }
 INLINE bool has_flag(Value value, int flag) { return is_object(value) && object(value)->flags & flag; }
 INLINE bool is_temporary(Value value) { return is_scratch(value) && !(object(value)->flags & IS_PERMANENT); }
+INLINE Value make_word(Kind kind, u32 number) { return number << 4 | kind << 2 | 2; }
 INLINE Value boolean(bool truth) { return truth ? TRUE : FALSE; }
 
 /* Scratch. A loop releases what an iteration has made, unless an older object has come to refer to it. */
