@@ -17,6 +17,7 @@ from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault
 from pyspec.sim import Step
 
 LEASE_FAULTS = ("expiry_in_pause", "session_expiry")
+FORGETFUL_FAULTS = ("failover", "unsynced_restart", "rollback")
 LONGEST_LEASE = 3600.0  # in seconds
 #: In time scales. All nodes sleep through most of a longer lease, since polling for it would use up the run's steps.
 LONGEST_POLLED = 12
@@ -55,6 +56,15 @@ class ServiceNemesis(Nemesis):
         values = {"service": service, "node": node, "count": self.random.choice(counts), "positive": seconds}
         self._add(0, action, *(values[kind] for kind in SERVICE_ACTIONS[action].arguments))
         self.reserved = self.run.sim.now + seconds
+        if SERVICE_ACTIONS[action].fault in FORGETFUL_FAULTS:
+            self._exploit_loss(node, seconds)
+
+    def _exploit_loss(self, node: str, seconds: float) -> None:
+        """A lost write does harm if a rival comes when the service is back, while the writer still relies on it."""
+        self.run.sim.at(self.run.sim.now + seconds, partial(self._call_rival, node))
+        if "pause" in self.faults and self.random.random() < 0.5:
+            latency = self.run.schedule.latency  # its reply is on the way
+            self._end_after(seconds + self._duration(), self._begin("pause", node, delay=latency))
 
     def _delay_command(self, node: str, receivers: Sequence[str]) -> None:
         """Lets other clients get ahead of the node's next command."""

@@ -155,7 +155,7 @@ class MongoService(SimulatedService):
         text = shorten(format_command(request.command))
         before = self._history.latest.state
         after, result = self._execute(self._history.latest, command)
-        request.has_written = after.collections is not before.collections
+        request.has_written = after.collections != before.collections
         if _is_retry(before, request.command):
             self.note_fault("retried_write", f"`{text}` came again, and got its first reply")
         elif after is not before:

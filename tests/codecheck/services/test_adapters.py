@@ -13,6 +13,7 @@ import redis
 import redis.asyncio
 from kazoo.client import KazooClient
 
+import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
@@ -318,6 +319,15 @@ def test_the_examples_fail_and_their_repairs_pass(module, wrong, repaired, runs,
     monkeypatch.setattr(campaign, "shrink", lambda *arguments: [])
     assert checked(Reference(module, wrong).load(), runs=200).counterexample.kind == "assertion"
     assert checked(Reference(module, repaired).load(), runs=runs).verdict == "passed"
+
+
+@pytest.mark.slow
+def test_a_failover_breaks_the_fenced_lock(monkeypatch):
+    monkeypatch.syspath_prepend(EXAMPLE.parent / "services")
+    cls = pyspec.implements(nodes=2, services=CACHE)(
+        type("Lock", (Reference("test_lock", "TestFencedLock").load(),), {})
+    )
+    assert "forgotten" in str(checked(cls, runs=600).counterexample.reason)
 
 
 def test_the_manual_shows_the_examples_as_they_are():
