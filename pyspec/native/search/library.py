@@ -15,6 +15,7 @@ from pyspec.model.traces.sample import LEVELS
 from pyspec.native.codegen.model import Generated
 
 U64, I64, P = c.c_uint64, c.c_int64, c.c_void_p
+SECONDS_TO_END = 2.0
 NO_PARENT = (1 << 48) - 1
 STOPS = {2: "time", 3: "states", 4: "memory", 5: "interrupt"}
 S_TIME, S_STATES, S_MEMORY, S_INTERRUPT, S_FAULT, S_ROOM = range(2, 8)
@@ -98,7 +99,11 @@ class Search:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if not self.abandoned:
+        if self.abandoned:
+            return
+        # After an exception the threads may still run. If they do not end, their memory must stay.
+        self.stop(S_INTERRUPT, at_once=True)
+        if self.wait(SECONDS_TO_END):
             self.lib.search_free(self.handle)
 
     def start(self) -> None:
