@@ -139,6 +139,10 @@ def unwind(thread: greenlet) -> None:
             frame.f_trace = None
 
 
+#: Memory may grow by this factor between full collections. With Python's own 1.25, they took a tenth of a search.
+MOST_GROWTH = 1.75
+
+
 class Collector:
     """Takes over garbage collection, so that finalizers run at the same points in every run.
 
@@ -156,7 +160,7 @@ class Collector:
         if self._users > 1:
             return
         # Freezing resets Python's counters, so between many short simulations it would never start a full collection.
-        if self._blocks and sys.getallocatedblocks() > 1.25 * self._blocks:
+        if self._blocks and sys.getallocatedblocks() > MOST_GROWTH * self._blocks:
             gc.collect()
             self._blocks = 0
         self._blocks = self._blocks or sys.getallocatedblocks()
