@@ -50,14 +50,14 @@ def _validate_against_module(
     path: str, traces: list[ItfTrace], model: str | None, flaws: tuple[str, ...], most_states: int
 ) -> tuple[str, list[TraceResult]]:
     """The module is not translated, so that its values do not depend on inferred types."""
-    from pyspec.run.search.tla_general import _require_plain
-    from pyspec.tla.general.checking import _compiled
+    from pyspec.run.search.tla_general import require_plain
+    from pyspec.tla.general.checking import compile_model
     from pyspec.tla.general.system import ModuleSystem
     from pyspec.tla.loading import read_config
 
-    _require_plain(model, flaws, path)
+    require_plain(model, flaws, path)
     files = tla.model(path)
-    with _compiled(files, read_config(files)) as module:
+    with compile_model(files, read_config(files)) as module:
         system = ModuleSystem(module, ())
         try:
             results = [ItfFollower(trace, system, ItfValues(None)).validate(most_states) for trace in traces]

@@ -81,7 +81,8 @@ def _list_warnings(report: EngineReport, code: str) -> list[DiagnosticReport]:
     return [warning for warning in report["warnings"] if warning["code"] == code]
 
 
-def _require_plain(model: str | None, flaws: tuple[str, ...], path: str) -> None:
+def require_plain(model: str | None, flaws: tuple[str, ...], path: str) -> None:
+    """Raises SpecError if a model or a flaw is asked for that a TLA+ module cannot have."""
     if model not in (None, "ci"):
         raise error("E0709", f"{Path(path).stem} has no model {model}", hint="its only model is ci")
     if flaws:
@@ -105,7 +106,7 @@ def check_without_types(request: Request, note: str) -> Checked:
     from pyspec.tla.general.checking import check
     from pyspec.tla.loading import read_config
 
-    _require_plain(request.model, request.flaws, request.path)
+    require_plain(request.model, request.flaws, request.path)
     files = tla.model(tla.with_constants(request.path, request.consts))
     notes = [note] if note else []
     prints = isinstance(request, TlcRequest)
@@ -119,7 +120,7 @@ def walk_without_types(runs: int, steps: int, request: Request, note: str, with_
     from pyspec.tla.general.walks import WalkPlan
     from pyspec.tla.loading import read_config
 
-    _require_plain(request.model, request.flaws, request.path)
+    require_plain(request.model, request.flaws, request.path)
     files = tla.model(request.path)
     notes = [note] if note else []
     prints = isinstance(request, TlcRequest)
@@ -313,6 +314,6 @@ def generate_generally(
     from pyspec.tla.general.checking import generate
     from pyspec.tla.loading import read_config
 
-    _require_plain(model, flaws, path)
+    require_plain(model, flaws, path)
     files = tla.model(tla.with_constants(path, consts))
     return generate(files, read_config(files), options)

@@ -41,9 +41,10 @@ Checked = tuple[Instance, CheckResult, VerdictScope]
 
 
 @contextmanager
-def _compiled(
+def compile_model(
     files: ModelFiles, config: Config, mode: str = "bfs", prints: bool = False, seed: int | None = None
 ) -> Iterator[Model]:
+    """Opens a session, and gives the model that lives in it. Raises SpecError."""
     with session(prints):
         try:
             with phase("compiling the TLA+ module", Span(str(files))):
@@ -81,7 +82,7 @@ def check(
 ) -> Checked:
     """Searches all states. With `prints`, the outline gets what the model prints. Raises SpecError."""
     began = time.monotonic()
-    with _compiled(files, config, prints=prints) as model:
+    with compile_model(files, config, prints=prints) as model:
         model.fingerprint = repr([*map(digest, files.files()), files.constants]) if options.folder else ""
         search = UntypedEngine(model, engine).search
         claims = _select(model, options.only, without)
@@ -186,7 +187,7 @@ def has_liveness(files: ModelFiles) -> bool:
     config = files.read_config()
     if not config.properties:
         return False
-    with _compiled(files, config, "simulate", seed=0) as model:
+    with compile_model(files, config, "simulate", seed=0) as model:
         is_omitted = any(omission.of_property for omission in model.omissions)  # its kind is then unknown
         return is_omitted or any(claim.kind == "temporal" for claim in model.claims)
 
@@ -203,7 +204,7 @@ def simulate(
 ) -> Checked:
     """Takes random walks, until the current time limit. Raises SpecError."""
     began = time.monotonic()
-    with _compiled(files, config, "simulate", prints, plan.seed) as model:
+    with compile_model(files, config, "simulate", prints, plan.seed) as model:
         claims = _select(model, None, without)
         found = UntypedEngine(model, engine).walk(claims, replace(plan, max_seconds=seconds_left(plan.max_seconds)))
         too_large = [SkippedClaim(claim.name, reason) for claim, reason in found.undecided.items()]
@@ -228,7 +229,7 @@ def generate(
     from pyspec.tla.general.system import ModuleSystem
 
     began = time.monotonic()
-    with _compiled(files, config, "bfs" if options.cover else "simulate") as model:
+    with compile_model(files, config, "bfs" if options.cover else "simulate") as model:
         claims = _select(model, None, ())
         system = ModuleSystem(model, claims)
         tests = generate_tests(system, options)
@@ -259,7 +260,7 @@ def list_steps(
 
     States are numbered from 1, and merged as in a search. Raises SpecError.
     """
-    with _compiled(files, config) as model, suppress(Finished, *FAILURES):  # a search has reported the error
+    with compile_model(files, config) as model, suppress(Finished, *FAILURES):  # a search has reported the error
         judge = Judge(model, [], keep_going=True)
         group = generate_group(model.symmetry, config.symmetry.span) if config.symmetry and is_symmetric else []
         key = Keys(group, model.view).choose() or (lambda state: state)
@@ -295,7 +296,7 @@ def find_error(
     `run` has the last two of its `length` states. Returns None if there is no error in the last state, in the step to
     it or in the steps from it. Raises SpecError.
     """
-    with _compiled(files, config) as model:
+    with compile_model(files, config) as model:
         judge = Judge(model, model.claims, keep_going=True)
         states = [tuple(from_printed(state[unit.name]) for unit in model.variables) for state in run]
         with suppress(Finished):
