@@ -24,6 +24,7 @@ from pyspec.tla.general.values import (
     is_element,
 )
 
+VERY_MANY = 10**30  # stands for any larger finite size
 MOST_ELEMENTS = 1_000_000  # of a listed set, as in TLC
 
 
@@ -217,8 +218,10 @@ class Functions(LazySet):
 def _power(base: float, exponent: float) -> float:
     if exponent == 0 or base <= 1:
         return base if exponent else 1
-    # A set with a larger exponent cannot be enumerated in any case, and its size would take long to compute.
-    return math.inf if base == math.inf or exponent > 4096 else base**exponent
+    if math.inf in (base, exponent):
+        return math.inf
+    power: float = min(base, VERY_MANY) ** min(exponent, 100)  # even 2 ** 100 is beyond VERY_MANY
+    return min(power, VERY_MANY)
 
 
 class Union(LazySet):

@@ -29,7 +29,8 @@ static double count_product(double left, double right) { return left && right ? 
 static double count_power(double base, double exponent) {
     if (exponent == 0) return 1;
     if (base <= 1) return base;
-    if (exponent > 4096) return ENDLESS;
+    if (base == ENDLESS || exponent == ENDLESS) return ENDLESS;
+    if (exponent > 4096) return VERY_MANY;
     double result = 1;
     EACH(at, exponent) result = capped(result * base);
     return result;
