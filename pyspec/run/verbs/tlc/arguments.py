@@ -36,7 +36,16 @@ DOT_OPTIONS = ("actionlabels", "colorize")
 TRACE_FORMATS = ("json", "tla")
 _LIBRARY = "-DTLA-Library="
 _STOP_AFTER = "-Dtlc2.TLC.stopAfter="
-_TUNING_JAVA = ("-X", "-Dtlc2.tool.fp.", "-Dtlc2.tool.ModelChecker.BAQueue", "-Dtlc2.TLC.ide")
+_TUNING_JAVA = (
+    "-X",
+    "-Dtlc2.tool.fp.",
+    "-Dtlc2.tool.ModelChecker.BAQueue",
+    "-Dtlc2.TLC.ide",
+    "-Dtlc2.tool.Simulator.extendedStatistics",
+    "-Dutil.ExecutionStatisticsCollector.",
+)
+#: The properties that the TLA+ tools read are named after their packages. Java takes any other without a word.
+_OF_THE_TOOLS = ("-Dtlc2.", "-Dtla2", "-Dutil.", "-DTLA", "-Duser.dir")
 
 
 @dataclass
@@ -90,10 +99,14 @@ def parse_arguments(arguments: Sequence[str]) -> TlcOptions:
     return options
 
 
+def _is_for_java(name: str) -> bool:
+    return name.startswith(_TUNING_JAVA) or (name.startswith("-D") and not name.startswith(_OF_THE_TOOLS))
+
+
 def _read_option(name: str, rest: deque[str], options: TlcOptions) -> None:
     if name in SWITCHES:
         setattr(options, SWITCHES[name], True)
-    elif name in IGNORED or name.startswith(_TUNING_JAVA):
+    elif name in IGNORED or _is_for_java(name):
         options.ignored.append(" ".join([name, *(_take(name, rest) for _ in range(IGNORED.get(name, 0)))]))
     elif name.startswith(_LIBRARY):
         options.libraries += filter(os.path.isdir, name.removeprefix(_LIBRARY).split(os.pathsep))
