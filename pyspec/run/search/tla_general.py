@@ -109,9 +109,11 @@ def check_without_types(request: Request, note: str) -> Checked:
     require_plain(request.model, request.flaws, request.path)
     files = tla.model(tla.with_constants(request.path, request.consts))
     notes = [note] if note else []
-    prints = isinstance(request, TlcRequest)
+    is_tlc = isinstance(request, TlcRequest)
     engine = "python" if request.recheck else request.engine  # there is no audit of a sample without types
-    return check(files, read_config(files), request, notes, request.without, engine=engine, prints=prints)
+    return check(
+        files, read_config(files), request, notes, request.without, engine=engine, prints=is_tlc, trusts_view=is_tlc
+    )
 
 
 def walk_without_types(runs: int, steps: int, request: Request, note: str, with_liveness: bool = False) -> Checked:
@@ -234,12 +236,17 @@ def _begin_with_types(request: Request, typed: Callable[[], Report]) -> Report:
 
 def _begin_without_types(request: Request) -> Report | None:
     """The report without types; None if the translation is needed, which alone tests a SYMMETRY. Raises HandOver."""
+    from pyspec.tla.general.checking import has_liveness
+
     if request.resume:
         return None
+    files = tla.model(request.path)
+    if files.read_config().view and has_liveness(files):  # the translation would search without the view
+        return try_without_types(request.path, partial(report_search, request, ""))
     if not has_time_to_translate(request.max_seconds):
         report = try_without_types(request.path, partial(report_search, request, ""))
         return None if report and report["symmetry"] and report["verdict"] == "holds" else report
-    if tla.model(request.path).read_config().symmetry:
+    if files.read_config().symmetry:
         return None
     watched = replace(request, progress=HandoverWatch(request.path, request.progress))
     return try_without_types(request.path, partial(report_search, watched, ""))

@@ -22,7 +22,7 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, exh
 from pyspec.tla.config import Config
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.general.engines import UntypedEngine
-from pyspec.tla.general.judging import Findings, Finished, Judge
+from pyspec.tla.general.judging import Findings, Finished, Judge, without_effects
 from pyspec.tla.general.levels import IMPURE
 from pyspec.tla.general.model import Claim, Model, State, describe_place, omit
 from pyspec.tla.general.presenting import Presenter
@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 
 #: The outline of the model, the result, and what that checked, assumed and skipped.
 Checked = tuple[Instance, CheckResult, VerdictScope]
+#: So many states without the view take a moment, even if each is larger than the last.
+MOST_REAL_STATES = 10_000
 
 
 @contextmanager
@@ -79,12 +81,16 @@ def check(
     *,
     engine: str = "auto",
     prints: bool = False,
+    trusts_view: bool = False,
 ) -> Checked:
-    """Searches all states. With `prints`, the outline gets what the model prints. Raises SpecError."""
+    """Searches all states. Raises SpecError.
+
+    With `prints`, the outline gets what the model prints. With `trusts_view`, liveness uses the VIEW, as in TLC.
+    """
     began = time.monotonic()
     with compile_model(files, config, prints=prints) as model:
         model.fingerprint = repr([*map(digest, files.files()), files.constants]) if options.folder else ""
-        search = UntypedEngine(model, engine).search
+        searcher = UntypedEngine(model, engine)
         claims = _select(model, options.only, without)
         lively = [claim for claim in claims if claim.kind == "temporal"]
         # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
@@ -95,13 +101,14 @@ def check(
         viewed = model.view is not None
         # The length of the queue is a fact about the search with the view, so such a formula is decided there.
         reads_queue = "queue" in model.modules.words() and any(atom.level & IMPURE for atom in model.formulas.atoms)
-        first = [claim for claim in claims if reads_queue or not (viewed and claim in lively)]
-        found = search(first, replace(options, whole=options.whole or first != claims), group, viewed)
-        is_clean = found.complete and (options.keep_going or not found.violations)
-        if first != claims and is_clean:  # a view merges states that liveness must tell apart
-            _add_liveness(found, search(lively, replace(options, checkpoint=None, resume=None), [], viewed=False))
-        elif first != claims:
-            found.complete = False
+        found = None
+        rests_on_view = viewed and reads_queue
+        if reads_queue or not (viewed and lively):
+            found = searcher.search(claims, options, group, viewed)
+        elif trusts_view and (found := searcher.search_views(claims, options)):
+            rests_on_view = not _decide_without_view(searcher, lively, options, found)
+        if found is None:
+            found = _search_safety_then_liveness(searcher, claims, options)
         evidence = exhaustive(limited=found.limited, viewed=viewed)
         decided = (
             ()
@@ -125,7 +132,7 @@ def check(
         assumed = [
             f"the permutations in {name} map behaviours to behaviours, as TLC assumes" for name in result.symmetry
         ]
-        if viewed and reads_queue:
+        if rests_on_view:
             assumed.append("for liveness, states with the same view have the same behaviours, as TLC assumes")
         if lively and model.assumed:
             places = dict.fromkeys(describe_place(span) for _, span, _ in model.assumed)
@@ -137,6 +144,35 @@ def check(
         ]
         scope = replace(scope, assumed=(*scope.assumed, *assumed), skipped=(*scope.skipped, *unnamed))
         return presenter.instance, result, scope
+
+
+def _search_safety_then_liveness(searcher: UntypedEngine, claims: Sequence[Claim], options: SearchOptions) -> Findings:
+    """Only the first search has the view, which merges states that liveness must tell apart."""
+    lively = [claim for claim in claims if claim.kind == "temporal"]
+    others = [claim for claim in claims if claim not in lively]
+    found = searcher.search(others, replace(options, whole=True), [], viewed=True)
+    if found.complete and (options.keep_going or not found.violations):
+        _add_liveness(found, searcher.search(lively, replace(options, checkpoint=None, resume=None), [], viewed=False))
+    else:
+        found.complete = False
+    return found
+
+
+def _decide_without_view(
+    searcher: UntypedEngine, lively: Sequence[Claim], options: SearchOptions, found: Findings
+) -> bool:
+    """Repeats a pass on the real states, which may be infinitely many. Returns whether that decided liveness."""
+    if any(claim in found.violations for claim in lively):
+        found.notes.append("in a counterexample to liveness, each state stands for all that have its VIEW")
+    if found.violations or not found.complete:
+        return False
+    bounded = replace(options, checkpoint=None, resume=None, max_states=MOST_REAL_STATES)
+    with without_effects(), suppress(SpecError):  # what the view hides may grow beyond what can be held
+        second = searcher.search(lively, bounded, [], viewed=False)
+        if second.complete or second.violations:
+            _add_liveness(found, second)
+            return True
+    return False
 
 
 def _add_liveness(found: Findings, second: Findings) -> None:

@@ -340,7 +340,9 @@ class Compiler:
                 bindings.append(f"({held.symbol.name} := {text})")
         return bindings, Scope(operator.scope, names), replace(place, caller=_caller(operator, span, place))
 
-    def define(self, let: Node, scope: Scope, place: Place | None) -> tuple[list[str], Scope]:
+    def define(
+        self, let: Node, scope: Scope, place: Place | None, *, in_action: bool = False
+    ) -> tuple[list[str], Scope]:
         """The texts that make the cells of a LET, and the scope of its body. Without a place it gets no cells."""
         bindings = []
         # A definition between RECURSIVE F(_) and F may call F, which may use cells that do not exist yet.
@@ -358,6 +360,8 @@ class Compiler:
             if place is None or unit.parameters or waits or unit.name not in used:
                 continue
             level = self.levels.of_meaning(operator)
+            if in_action and level & IMPURE:  # there TLC reads a register again at each use
+                continue
             if level and not level & (ACTION | TEMPORAL):
                 with self.program.routine(packed=True) as routine:
                     routine.lines = [f"return {self._body(operator, inner, place.inside(), 'lazy')}"]

@@ -50,6 +50,16 @@ class UntypedEngine:
             undo()
         return self._choose(lambda: run(NativeSearch), lambda: run(Search))
 
+    def search_views(self, claims: Sequence[Claim], options: SearchOptions) -> Findings | None:
+        """A search that decides liveness on the graph of views. None if C cannot: only it keeps the real steps."""
+        undo = save_effects()
+        left = replace(options, max_seconds=seconds_left(options.max_seconds))
+        try:
+            return NativeSearch(self.model, claims, left, [], viewed=True).run()
+        except NeedsPython:
+            undo()
+            return None
+
     def walk(self, claims: Sequence[Claim], plan: WalkPlan) -> Findings:
         """Random walks. A seed gives other walks in each engine."""
         return self._choose(NativeWalks(self.model, claims, plan).run, lambda: take_walks(self.model, claims, plan))

@@ -211,6 +211,12 @@ class Judge:
             for action, arguments, known in self.model.successors(before):
                 if known == wanted:
                     return Move(action, arguments, state)
+            if view := self.model.view:  # a lasso may go on from another state with the same view
+                for action, arguments, known in self.model.successors(before):
+                    after = self.complete(known, action)
+                    if view.evaluate(after, None) == view.evaluate(state, None):
+                        return Move(action, arguments, state)
+                return Move(0, (), state)  # the view reads registers
             assert self.model.is_impure, "the engines disagree about a step"
         return Move(0, (), state)
 

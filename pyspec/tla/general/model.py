@@ -94,6 +94,8 @@ class Model:
         self._read_other_conjuncts(others)
         self.limits = [self._required("CONSTRAINT", name) for name in config.constraints]
         self.step_limits = [self._required("ACTION_CONSTRAINT", name) for name in config.action_constraints]
+        #: Whether the constraints must be evaluated for a known state too, as TLC always does.
+        self.repeats_limits = bool(self.step_limits) or any(limit.level & (IMPURE | EFFECT) for limit in self.limits)
         self.view = self._required("VIEW", config.view) if config.view else None
         self.alias = self.formulas.compile(self._named(config.alias), "value") if config.alias else None
         self.postconditions = [(name, self.formulas.compile(self._named(name))) for name in config.postconditions]

@@ -186,8 +186,9 @@ class Presenter:
         """The result, in which a claim without a violation has the verdict and the evidence `passing`."""
         found, model = self.found, self.model
         error = found.error
-        if not (found.generated or error or found.stopped_by):
-            error = Diagnostic("E0715", "there is no initial state", model.start_span)
+        if not (found.generated or error or found.stopped_by or found.violations):
+            where = " within the constraints" if found.limited else ""
+            error = Diagnostic("E0715", f"there is no initial state{where}", model.start_span)
         properties = tuple(self._verdict(claim, passing) for claim in claims if claim not in found.omitted)
         counts = zip(model.actions, found.fired, strict=True)
         result = CheckResult(

@@ -158,8 +158,8 @@ class Search(BudgetedSearch):
         graph, judge, found = self.graph, self.judge, self.found
         state, level = graph.states[source], graph.levels[source]
         REGISTERS["level"] = level
-        # A known state needs no visit, unless a constraint or a goal looks at the step, or its key must be computed.
-        known = {} if self._key or self.model.step_limits or self.model.goals else self._numbers
+        # A known state needs no visit, unless a constraint or a goal must see the step, or its key must be computed.
+        known = {} if self._key or self.model.repeats_limits or self.model.goals else self._numbers
         has_step_claims = judge.has_tests("step")
         targets: list[int | None] = []
         action = None

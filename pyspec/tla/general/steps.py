@@ -87,7 +87,7 @@ def _straight(c: Compiler, conjunct: Argument, todo: list[Argument], tests: list
     if node.kind in ("and", "label") or (node.kind == "or" and len(node.args) == 1):
         todo += (Argument(arg, scope) for arg in reversed(node.args))
     elif node.kind == "let":
-        bindings, inner = c.define(node, scope, place)
+        bindings, inner = c.define(node, scope, place, in_action=True)
         tests += bindings
         todo.append(Argument(node.args[0], inner))
     elif node.kind == "angle":
@@ -342,7 +342,7 @@ class Splitter:
                 )
                 return [*heads, *indent(body, len(elements))]
             if node.kind == "let":
-                bindings, inner = c.define(node, scope, place)
+                bindings, inner = c.define(node, scope, place, in_action=True)
                 return [*bindings, *self.split(Argument(node.args[0], inner), label, bound, place, signature)]
             if use and isinstance(use.meaning, Operator) and not use.meaning.recursive:
                 definition = use.meaning.definition

@@ -1,4 +1,8 @@
-"""Random walks of a compiled model. They can find violations, and prove nothing."""
+"""Random walks of a compiled model. They can find violations, and prove nothing.
+
+As in TLC, all initial states are checked, and all steps of each chosen action. A walk goes on with one of those that
+satisfy the constraints: if it ended at any other, a tight constraint would leave only very short walks.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +38,7 @@ def take_walks(model: Model, claims: Sequence[Claim], plan: WalkPlan) -> Finding
     seen: set[State] = set()
     try:
         with suppress(Finished):
-            initial = list(judge.list_initial())
+            initial = [state for state in judge.list_initial() if _admit(judge, [], Move(None, (), state))]
             for _ in range(plan.runs if initial else 0):
                 if plan.max_seconds is not None and time.monotonic() - began > plan.max_seconds:
                     judge.found.stopped_by = "time"
@@ -52,9 +56,6 @@ def take_walks(model: Model, claims: Sequence[Claim], plan: WalkPlan) -> Finding
 
 def _seek_fair_cycle(judge: Judge, states: Sequence[State]) -> None:
     """Looks for a violation of liveness in the graph of one walk, as TLC does. Raises Finished."""
-    with suppress(*FAILURES):  # the walk has not evaluated the constraints in its last state, and need not
-        before = states[-2] if len(states) > 1 else None
-        states = states if judge.is_within_limits(before, states[-1], len(states)) else states[:-1]
     graph = Explored(judge)
     numbers: dict[State, int] = {}
     source = None
@@ -67,37 +68,61 @@ def _seek_fair_cycle(judge: Judge, states: Sequence[State]) -> None:
         source = numbers[state]
     graph.initial.add(0)
     graph.expanded = len(numbers)
-    if numbers:
-        decide_liveness(graph, is_whole=False)
+    decide_liveness(graph, is_whole=False)
+
+
+def _admit(judge: Judge, moves: list[Move], move: Move) -> bool:
+    """Checks a move after a run. Returns whether a walk may make it. Raises Finished."""
+
+    def list_moves() -> list[Move]:
+        return [*moves, move]
+
+    before = moves[-1].state if moves else None
+    REGISTERS["level"] = len(moves) + 1
+    judge.check("invariant", move.state, None, list_moves)
+    REGISTERS["level"] = len(moves)
+    if before is None:
+        judge.check("initially", move.state, None, list_moves)
+    else:
+        judge.check("step", before, move.state, list_moves)
+    try:
+        return judge.is_within_limits(before, move.state, len(moves) + 1)
+    except FAILURES as problem:
+        judge.fail(problem, judge.place(move.action), list_moves)
+    return False
+
+
+def _choose_move(judge: Judge, moves: list[Move], chance: random.Random) -> Move | None:
+    """A random move within the limits, if there is one. Raises Finished."""
+    action = moves[-1].action
+    try:
+        REGISTERS["level"] = len(moves)
+        steps = list(judge.model.successors(moves[-1].state))
+        if not steps:
+            judge.report_deadlock(moves.copy)
+        # First an action, so that one with many arguments is not favoured.
+        actions = sorted({step[0] for step in steps})
+        chance.shuffle(actions)
+        for action in actions:
+            candidates = (
+                Move(action, arguments, judge.store(judge.complete(known, action), action))
+                for number, arguments, known in steps
+                if number == action
+            )
+            if admitted := [move for move in candidates if _admit(judge, moves, move)]:
+                judge.found.fired[action] += 1
+                return chance.choice(admitted)
+    except FAILURES as problem:
+        judge.fail(problem, judge.place(action), moves.copy)
+    return None
 
 
 def _walk(judge: Judge, moves: list[Move], steps: int, chance: random.Random, seen: set[State]) -> None:
     found = judge.found
-    before = None
     while True:
-        action, _, state = moves[-1]
-        seen.add(state)
+        seen.add(moves[-1].state)
         found.generated += 1
         found.depth = max(found.depth, len(moves) - 1)
-        if before is None:
-            judge.check("initially", state, None, moves.copy)
-        else:
-            judge.check("step", before, state, moves.copy)
-        REGISTERS["level"] = len(moves)
-        judge.check("invariant", state, None, moves.copy)
-        try:
-            if len(moves) > steps or not judge.is_within_limits(before, state, len(moves)):
-                return
-            REGISTERS["level"] = len(moves)
-            choices = list(judge.model.successors(state))
-            if not choices:
-                break
-            # First an action, so that one with many arguments is not favoured.
-            chosen = chance.choice(sorted({choice[0] for choice in choices}))
-            action, arguments, known = chance.choice([choice for choice in choices if choice[0] == chosen])
-            moves.append(Move(action, arguments, judge.store(judge.complete(known, action), action)))
-            found.fired[action] += 1
-        except FAILURES as problem:
-            judge.fail(problem, judge.place(action), moves.copy)
-        before = state
-    judge.report_deadlock(moves.copy)
+        if len(moves) > steps or not (move := _choose_move(judge, moves, chance)):
+            return
+        moves.append(move)

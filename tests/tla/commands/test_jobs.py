@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
+from pyspec.run.verbs.tlc import searches
 from tests.tla.tlc import needs_tlc
 
 LIFT = """---- MODULE Lift ----
@@ -60,6 +62,12 @@ INVALID = [
 ]
 SIMULATE = ["-simulate", "num=10", "-depth", "20", "-seed", "1"]
 LOG = 'Log == ndJsonDeserialize(IOEnv.LIFT_LOG)  P == floor <= Log[2].top[1] + atoi("0")'
+START = "CONSTANT Init <- Start "
+JUMP = "CONSTANT Next <- Jump "
+ENDLESS = "Jump == floor' = floor + 1  "
+VIEWED = JUMP + "VIEW V PROPERTY P"
+NARROW = "Jump == floor' \\in floor + 1..floor + 10  Tens == floor % 10 = 0  P == floor < 150"
+COUNTED = "ASSUME TLCSet(1, 0)  Count == TLCSet(1, TLCGet(1) + 1)  "
 #: Definitions, further modules, lines of the configuration, options, and the exit code.
 CASES = [
     *((text, "", "", [], 150) for text in (*AMBIGUOUS, *INVALID)),
@@ -72,6 +80,17 @@ CASES = [
     ("P == floor = 3", "", "_POSSIBLE P", [], 10),
     ("", "", "CONSTANT Removed = 3", ["-generate", "num=2"], 0),
     (LOG, ", Json, IOUtils", "INVARIANT P", [], 12),
+    ("Start == floor \\in 1..5000  P == floor # 5000", "", START + "INVARIANT P", SIMULATE, 12),
+    ("Jump == floor' \\in 1..5000  P == floor # 777", "", JUMP + "INVARIANT P", SIMULATE, 12),
+    (NARROW, "", JUMP + "CONSTRAINT Tens INVARIANT P", SIMULATE, 12),
+    (NARROW, "", JUMP + "CONSTRAINT Tens INVARIANT P", ["-simulate", "num=5000"], 12),
+    (ENDLESS + "V == floor < 0  P == <>(floor < 0)", "", VIEWED, [], 13),
+    (ENDLESS + "V == floor % 3  P == <>[](floor % 3 = 0)", "", VIEWED, [], 13),
+    (ENDLESS + "V == floor % 3  P == []<>(floor % 3 = 0)", "", VIEWED, [], 0),
+    (ENDLESS + "V == floor % 3  P == <>[][floor' > floor]_floor", "", VIEWED, [], 0),
+    (COUNTED + "P == TLCGet(1) # 5", "", "CONSTRAINT Count POSTCONDITION P", [], 10),
+    (COUNTED + "Jump == LET n == TLCGet(1) IN n = 0 /\\ Count /\\ Assert(n = 0, n) /\\ Up", "", JUMP, [], 14),
+    ("P == ~IsFiniteSet(SUBSET (floor..5000))", ", FiniteSets", "INVARIANT P", [], 12),
 ]
 
 
@@ -153,3 +172,31 @@ P == \\A c \\in Cars : up[c] < 2
 Perms == Permutations(Cars) ====""")
     Path("Cars.cfg").write_text("INIT Init NEXT Next INVARIANT P SYMMETRY Perms CONSTANT Cars = {a, b}")
     assert "`choose` at Cars.tla:2:" in run.tlc(["Cars"]).text
+
+
+@pytest.mark.compiler
+def test_a_violation_that_the_view_hides(write):
+    write("V == floor > 0  P == [](floor = 2 => [](floor = 2))", config="VIEW V PROPERTY P")
+    assert run.tlc(["Lift"]).exit_code == 13
+
+
+@pytest.mark.compiler
+def test_the_time_runs_out_between_two_rounds(write, monkeypatch):
+    take_walks = searches.report_walks
+
+    def take_first_round(runs, *arguments, **options):
+        if runs > searches.FIRST_ROUND:
+            raise OutOfTime
+        return take_walks(runs, *arguments, **options)
+
+    monkeypatch.setattr(searches, "report_walks", take_first_round)
+    write("P == floor < 3", config="INVARIANT P")
+    result = run.tlc(["-Dtlc2.TLC.stopAfter=600", "-simulate", "Lift"])
+    assert result.exit_code == 0 and "The search is incomplete" in result.text
+
+
+@pytest.mark.compiler
+def test_only_the_properties_of_tlc_are_refused(write):
+    write("")
+    assert run.tlc(["-Dfile.encoding=UTF-8", "Lift"]).exit_code == 0
+    assert run.tlc(["-Dtlc2.overrides.TLCOverrides=Mine", "Lift"]).exit_code == 1

@@ -17,6 +17,7 @@ from pyspec.tla.files import UNTYPED_CHECKPOINT
 from pyspec.tla.general import checking, liveness
 from pyspec.tla.general.native import library, walks
 from pyspec.tla.general.native.graph import NativeGraph
+from pyspec.tla.general.walks import WalkPlan
 from pyspec.tla.model import TlaModel
 from tests import sweeps
 from tests.tla.general.cases import CASES, COUNT, PLAIN, TREE
@@ -139,7 +140,7 @@ def test_everything_is_printed(tmp_path: Path) -> None:
     path = str(write(tmp_path, GRID + 'Inv == PrintT("seen") /\\ PrintT(x)', PLAIN))
     lines = Counter(run.tlc([path]).text.splitlines())
     assert (lines['"seen"'], lines["99"]) == (10_000, 100)
-    assert run.tlc(["-simulate", "num=3", "-depth", "4", path]).text.count('"seen"') == 15
+    assert run.tlc(["-simulate", "num=3", "-depth", "4", path]).text.count('"seen"') == 1 + 3 * 4
 
 
 def test_a_saved_search_goes_on_unless_it_is_damaged_or_of_another_model(tmp_path: Path) -> None:
@@ -233,3 +234,12 @@ def test_ctrl_c_ends_one_long_evaluation(tmp_path: Path) -> None:
     path = write(tmp_path, COUNT + "Inv == \\A a, b \\in 1..1000000 : a + b > x", PLAIN)
     once = functools.cache(interrupt)
     assert search(path, "native", progress=once)[0].stopped_by == "interrupt"
+
+
+@pytest.mark.parametrize("engine", ["native", "python"])
+@pytest.mark.parametrize("invariant", ["x < 9", "<<x, y>> # <<0, 77>>", "<<x, y>> # <<5, 77>>"])
+def test_a_walk_checks_all_candidates_and_stays_within_the_limit(tmp_path: Path, engine: str, invariant: str) -> None:
+    body = r"VARIABLES x, y  Init == x = 0 /\ y \in 0..99  Next == x' = x + 1 /\ y' \in 0..99  Limit == y = 0"
+    files = TlaModel(write(tmp_path, f"{body}\nInv == {invariant}", PLAIN + " CONSTRAINT Limit"))
+    _, result, _ = checking.simulate(files, files.read_config(), (), (), WalkPlan(1, 9, 0), engine=engine)
+    assert (result.verdict, result.engine, result.error) == ("violated", engine, None)

@@ -11,7 +11,7 @@ from functools import cache, partial
 from pathlib import Path
 
 from pyspec.base.deadline import refusing_after, seconds_left
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.run.reports.outcomes import RunResult, of_simulation
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import Report
@@ -22,6 +22,7 @@ from pyspec.run.verbs.simulate import walk_model
 from pyspec.run.verbs.tlc.arguments import TlcOptions
 
 DEADLOCK = "deadlock_free"
+OUT_OF_TIME = "E0912"
 FIRST_ROUND = 100  # the runs in the first round of a simulation without `num=`
 LARGEST_ROUND = 1_000_000
 SEEDS = 1 << 63
@@ -66,6 +67,18 @@ def search_states(options: TlcOptions, path: str, progress: ProgressLine, folder
     return report
 
 
+def _may_walk_translation(path: str) -> bool:
+    """Its walks end at a step beyond a constraint, where TLC's take another."""
+    config = tla.model(path).read_config()
+    if config.constraints or config.action_constraints:
+        return False
+    return has_time_to_translate(seconds_left(None)) and is_translation_enough(path)
+
+
+def _has_passed(report: Report) -> bool:
+    return RunResult(tuple(of_simulation(report))).ok
+
+
 def simulate_behaviours(options: TlcOptions, path: str, seed: int, show: Callable[[str], None]) -> Report:
     """The report of random behaviours. `show` gets what the model prints. Raises SpecError."""
     from pyspec.tla.general.checking import has_liveness
@@ -75,16 +88,16 @@ def simulate_behaviours(options: TlcOptions, path: str, seed: int, show: Callabl
     is_lively = cache(lambda: has_liveness(tla.model(path)))
 
     def walk_without_types(runs: int, seed: int) -> Report | None:
-        take_walks = partial(report_walks, runs, options.depth, replace(request, seed=seed), "", with_liveness=True)
+        def take_walks(count: int) -> Report:
+            return report_walks(count, options.depth, replace(request, seed=seed), "", with_liveness=True)
+
         if is_lively():
-            return take_walks()
-        if (
-            runs * options.depth > FEW_STEPS
-            and has_time_to_translate(seconds_left(None))
-            and is_translation_enough(path)
-        ):
-            return None
-        return try_without_types(path, take_walks)
+            return take_walks(runs)
+        if runs * options.depth <= FEW_STEPS or not _may_walk_translation(path):
+            return try_without_types(path, partial(take_walks, runs))
+        # Only these check all initial states, and the steps beside the one that is taken.
+        first = try_without_types(path, partial(take_walks, min(runs, FIRST_ROUND)))
+        return None if first is None or _has_passed(first) else first
 
     def walk(runs: int, seed: int, seconds: float | None) -> Report:
         limits = {"runs": runs, "steps": options.depth, "seed": seed, "threads": options.workers}
@@ -104,8 +117,13 @@ def simulate_behaviours(options: TlcOptions, path: str, seed: int, show: Callabl
     generated = 0
     for number in itertools.count():
         seconds = options.stop_after and max(options.stop_after - (time.monotonic() - began), 0.001)
-        report = walk(min(FIRST_ROUND << number, LARGEST_ROUND), (seed + number) % SEEDS, seconds)
+        try:
+            report = walk(min(FIRST_ROUND << number, LARGEST_ROUND), (seed + number) % SEEDS, seconds)
+        except SpecError as refusal:
+            if number == 0 or refusal.diagnostics[0].code != OUT_OF_TIME:
+                raise
+            return {**report, "generated": generated, "stopped_by": "time"}  # it ran out between two rounds
         generated += report["generated"]
-        if not RunResult(tuple(of_simulation(report))).ok:
+        if not _has_passed(report):
             break
     return {**report, "generated": generated}

@@ -23,8 +23,8 @@ from pyspec.tla.general.native.machine import Machine
 from pyspec.tla.general.search import BudgetedSearch
 from pyspec.tla.general.values import INPUTS, WORDS
 
-VERSION = 1
-_ARRAYS = ("states", "expansions", "targets", "fired")
+VERSION = 2
+_ARRAYS = ("states", "expansions", "targets", "arrivals", "fired")
 _DIGEST_BYTES = 32
 _BLOCK = 1 << 20
 

@@ -42,6 +42,7 @@ class Referee:
         shared.initial = self._lowering.define(self.model.initial.__name__, "items")
         shared.successors = self._lowering.define(self.model.successors.__name__, "steps")
         shared.view = self.define(view) if view else ABSENT
+        shared.repeats_limits = self.model.repeats_limits
         self._set_tests()
         numbered = {key: value for key, value in REGISTERS.items() if isinstance(key, int)}
         named = {STRINGS[key]: REGISTERS[key] for key in REGISTERS if isinstance(key, str) and key not in _CHANGING}

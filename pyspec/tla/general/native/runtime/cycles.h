@@ -15,9 +15,14 @@ static void descend(u32 number, u32 index) {
     push(&unfinished, number);
 }
 
-/* A single vertex has no cycle, since the product has no stuttering steps. */
+/* The product has no stuttering steps, so only a view gives a vertex an edge to itself. */
+static bool has_loop(u32 number) {
+    EACH_EDGE(edge, number) if (edge->target == number && !edge->is_cut) return true;
+    return false;
+}
+
 static void finish_component(u32 root) {
-    bool is_single = unfinished.words[unfinished.count - 1] == root;
+    bool is_single = unfinished.words[unfinished.count - 1] == root && !has_loop(root);
     u32 part = is_single ? ABSENT : ++part_count, size = 0, number;
     do {
         number = unfinished.words[--unfinished.count];
@@ -154,7 +159,7 @@ static u32 find_lasso(void) {
         EACH(pair, acceptance.pair_count) fulfil((Duty){.response = acceptance.responses[pair]}, loop);
         EACH(at, untils->size) fulfil((Duty){.until = untils->items[at]}, loop);
         if (path.count == loop + 1 || path.words[path.count - 1] != entry) extend_path((Duty){.target = entry});
-        path.count--;
+        if (path.count > loop + 2) path.count--; /* a loop of one state would stand for stuttering */
     }
     EACH(at, path.count) path.words[at] = vertex(path.words[at])->state;
     return loop;

@@ -51,7 +51,7 @@ static void evaluate_atom(u32 routine, bool is_step, Bits enabled, uint8_t *bits
     bool is_true = !is_step && evaluate_loaded(routine, false) == TRUE;
     for (u32 at = steps->first; at < steps->end; at++) {
         if (is_step) {
-            load(following, stored(targets.words[at])->items);
+            load(following, arrival_at(at) ? object(arrival_at(at))->items : stored(targets.words[at])->items);
             is_true = evaluate_loaded(routine, true) == TRUE;
         }
         bits[at / 8] |= is_true << at % 8;

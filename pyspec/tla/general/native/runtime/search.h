@@ -19,6 +19,7 @@ typedef struct {
 #define MOST_PENDING 64
 
 EXPORT Array states, expansions, targets;
+EXPORT Array arrivals; /* with a view, beside `targets`: the state that a step really reaches; 0 if it is the stored one */
 EXPORT Array fired; /* 64 bits for each action */
 EXPORT u32 stored_words;
 static Array pending;
@@ -62,7 +63,7 @@ static void compute_key(const Value *state, Value *key) {
 static u32 visit(const Value *before, const Value *state, u32 hash, u32 level) {
     Bucket *bucket = key_start ? 0 : find_state(state, hash);
     bool has_goals = has_tests(GOAL) || has_tests(STEP_GOAL);
-    if (before && bucket && bucket->entry && !has_tests(STEP_LIMIT) && !has_goals) return bucket->entry - 1;
+    if (before && bucket && bucket->entry && !shared.repeats_limits && !has_goals) return bucket->entry - 1;
     u32 number = ABSENT;
     if (is_within_limits(before, state, level)) {
         Value key[variables + 1];
@@ -88,16 +89,25 @@ static void begin_steps(u32 source) {
     if (targets.count > INT32_MAX) fail(EXHAUSTED);
     *(Expanded *)extend(&expansions, 4) = (Expanded){targets.count, targets.count + 1};
     push(&targets, source);
+    if (key_start) push(&arrivals, 0);
 }
 
-static void record_step(u32 source, u32 target) {
+INLINE Value arrival_at(u32 position) { return key_start ? arrivals.words[position] : 0; }
+
+/* `state` is needed only with a view. A step that changes nothing but what the view hides is not stuttering. */
+static void record_step(u32 source, u32 target, const Value *state) {
     Expanded *steps = expansion(source);
     if (target == ABSENT) steps->is_at_limit = true;
-    if (target == ABSENT || target == source) return;
+    if (target == ABSENT) return;
+    bool is_stored = !key_start || same_words(state, stored(target)->items, variables);
+    if (is_stored && target == source) return;
+    if (!is_stored) require_listed(state);
+    Value arrival = is_stored ? 0 : make_sequence(state, variables);
     /* A repeat does no harm, so a state with very many steps is not searched through. */
     for (u32 at = steps->end - 1; at > steps->first && steps->end - at < MOST_PENDING; at--)
-        if (targets.words[at] == target) return;
+        if (targets.words[at] == target && arrival_at(at) == arrival) return;
     push(&targets, target);
+    if (key_start) push(&arrivals, arrival);
     steps->end++;
 }
 
@@ -112,7 +122,7 @@ static void visit_pending(void) {
         shared.generated++;
         work += 8;
         u32 number = visit(before, step->items, step->hash, level);
-        if (before && records_steps) record_step(shared.source, number);
+        if (before && records_steps) record_step(shared.source, number, step->items);
         check(before ? STEP : INITIALLY, before, step->items);
     }
 }

@@ -155,6 +155,7 @@ TASK(list_starts) { /* the number of walks so far; returns whether there is an i
     shared.source = ABSENT;
     shared.level = integer(0);
     take_steps(0, take_start);
+    keep_admitted_starts();
     return starts.count > 0;
 }
 

@@ -14,25 +14,52 @@ static Value take_start(Consumer *self, Value known) {
     return 0;
 }
 
-/* Writes a random successor, if there is one. First an action is chosen, so that none is favoured by its arguments. */
-static bool choose_step(const Value *state, Value *after) {
-    u64 start = stack.count;
-    take_steps(state, take_step_onto_stack);
-    u32 count = (stack.count - start) / (width + 1), steps_of[fired.count / 2 + 1], actions = 0, chosen = 0;
-    Value *step = stack.words + start;
-    stack.count = start;
-    if (!count) return false;
+/* Checks a state of this level, and the step to it. Returns whether a walk may go there. */
+static bool admit(const Value *before, const Value *state, u32 level) {
+    shared.level = integer(level);
+    check(INVARIANT, 0, state);
+    shared.level = integer(level - 1);
+    check(before ? STEP : INITIALLY, before, state);
+    return is_within_limits(before, state, level);
+}
+
+static void keep_admitted_starts(void) {
+    u64 end = starts.count;
+    starts.count = 0;
+    for (Value *state = starts.words; state < starts.words + end; state += variables + 1)
+        if (admit(0, state, 1)) memmove(extend(&starts, variables + 1), state, 4 * variables);
+}
+
+/* The steps on the stack from `start` on. Each ends with its action, which is ABSENT once it has been tried. */
+#define EACH_STEP(step, start) \
+    for (Value *step = stack.words + (start); step < stack.words + stack.count; step += width + 1)
+
+/* One of the actions that have an untried step, so that none is favoured by its arguments; ABSENT if none has. */
+static u32 choose_action(u64 start) {
+    u32 steps_of[fired.count / 2 + 1], actions = 0, chosen = ABSENT;
     memset(steps_of, 0, sizeof steps_of);
-    EACH(at, count) {
-        u32 its_action = step[(u64)at * (width + 1) + width];
-        if (!steps_of[its_action]++ && !random_below(++actions)) chosen = its_action;
+    EACH_STEP(step, start)
+        if (step[width] != ABSENT && !steps_of[step[width]]++ && !random_below(++actions)) chosen = step[width];
+    return chosen;
+}
+
+/* Writes a random successor within the limits, if there is one. All steps of its action are checked. */
+static bool choose_step(const Value *state, Value *after, u32 level) {
+    u64 start = stack.count;
+    u32 admitted = 0, chosen;
+    take_steps(state, take_step_onto_stack);
+    if (stack.count == start && has_tests(DEADLOCK)) report(DEADLOCK, state);
+    while (!admitted && (chosen = choose_action(start)) != ABSENT) EACH_STEP(step, start) {
+        if (step[width] != chosen) continue;
+        step[width] = ABSENT;
+        load(current, state);
+        complete(step, step);
+        require_listed(step);
+        if (admit(state, step, level + 1) && !random_below(++admitted)) memcpy(after, step, 4 * variables);
     }
-    u32 skipped = random_below(steps_of[chosen]);
-    while (step[width] != chosen || skipped--) step += width + 1;
-    complete(step, after);
-    require_listed(after);
-    ((u64 *)fired.words)[chosen]++;
-    return true;
+    stack.count = start;
+    if (admitted) ((u64 *)fired.words)[chosen]++;
+    return admitted;
 }
 
 static void add_to_walk(const Value *state) {
@@ -50,23 +77,17 @@ static void walk(u64 most_steps) {
     states.count = path.count = 0;
     shared.source = ABSENT;
     for (u32 level = 1;; level++) {
-        const Value *before = source_state();
         u64 hash = hash_words(0, state, variables);
         map_entry(&seen, hash, hash >> 32);
         shared.distinct = seen.index.count;
         shared.generated++;
         if (level > shared.depth) shared.depth = level - 1;
-        check(before ? STEP : INITIALLY, before, state);
-        shared.level = integer(level);
-        check(INVARIANT, 0, state);
-        if ((level <= most_steps || records_steps) && !is_within_limits(before, state, level)) return;
         add_to_walk(state);
         if (level > most_steps) return;
         shared.level = integer(level);
         begin_draws(level);
-        if (!choose_step(source_state(), state)) break;
+        if (!choose_step(source_state(), state, level)) return;
     }
-    if (has_tests(DEADLOCK)) report(DEADLOCK, state);
 }
 
 /* Makes the graph of the last walk. */
@@ -82,6 +103,6 @@ static void record_walk(void) {
     EACH(source, numbers.count) {
         begin_steps(source);
         expansion(source)->waiting = ABSENT;
-        for (u32 at = last[source]; at != ABSENT; at = earlier[at]) record_step(source, path.words[at + 1]);
+        for (u32 at = last[source]; at != ABSENT; at = earlier[at]) record_step(source, path.words[at + 1], 0);
     }
 }
