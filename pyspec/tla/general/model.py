@@ -13,7 +13,7 @@ from pyspec.check.temporal.ltl_formulas import Formula
 from pyspec.tla.config import Config, Name
 from pyspec.tla.general import expressions, operators, steps
 from pyspec.tla.general.compiler import Compiler, Place
-from pyspec.tla.general.draws import SEED, WALK
+from pyspec.tla.general.draws import POSITION, SEED, WALK
 from pyspec.tla.general.formulas import Compiled, Formulas, allows_every_prefix
 from pyspec.tla.general.levels import ACTION, EFFECT, IMPURE, STATE, TEMPORAL
 from pyspec.tla.general.operations import Partial
@@ -60,7 +60,10 @@ class Model:
     """A module and its configuration, compiled. It lives in one `session`. Raises SpecError."""
 
     initial: Callable[[], Iterator[Partial]]
-    successors: Callable[[State], Iterator[Step]]
+    next_state: Callable[[State], Iterator[Step]]  # the generated function
+    successors: Callable[[State], Iterator[Step]]  # the same steps, with the draws that a walk makes
+    #: Those of one action. Steps that draw or print cannot be remembered, so a walk evaluates only the chosen ones.
+    steps_of: Callable[[State, int], Iterator[Step]] | None = None
     fingerprint = ""  # of the files and constants, if a search is to be saved
 
     def __init__(
@@ -188,16 +191,33 @@ class Model:
             place = Place(assigns=STATE).knowing(program.local())
             routine.lines = [f"{place.next} = {{}}", *steps.emit_conjunction(self.compiler, starts, place)]
         self.initial = program.load(routine)
-        splitter = steps.Splitter(self.compiler)
+        self.next_state = self._compile_steps(step, is_selective=False)
+        self.successors = self.next_state
+        self.compiler.successors = lambda state: (known for _, _, known in self.next_state(state))
+        if self.compiler.draws and self.is_impure:
+            self.steps_of = self._compile_steps(step, is_selective=True)
+            self.successors = self._draw_successors
+        return others
+
+    def _compile_steps(self, step: Argument, *, is_selective: bool) -> Callable[..., Iterator[Step]]:
+        program = self.program
         with program.routine() as routine:
             place = Place(program.parameter(), program.local())
+            splitter = steps.Splitter(self.compiler, program.parameter() if is_selective else None)
             lines = splitter.split(step, ("Next", step.node.span), [], place, steps.ActionSignature())
             routine.lines = [f"{place.next} = {{}}", *lines]
-        self.successors = program.load(routine)
-        self.compiler.successors = lambda state: (known for _, _, known in self.successors(state))
         self.actions = splitter.actions if self.variables else []
         self.signatures = splitter.signatures if self.variables else []
-        return others
+        function: Callable[..., Iterator[Step]] = program.load(routine)
+        return function
+
+    def _draw_successors(self, state: State) -> Iterator[Step]:
+        """Each action has its own range of draws, as in walks.h, so that the order of the actions does not matter."""
+        assert self.steps_of is not None
+        position = REGISTERS.get(POSITION, 0)
+        for action in range(len(self.actions)):
+            REGISTERS[POSITION] = position + (action << 32)
+            yield from self.steps_of(state, action)
 
     def _find_box(self, term: Argument) -> Argument | None:
         """The `[A]_v` of a formula `[][A]_v`."""

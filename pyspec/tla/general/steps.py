@@ -318,8 +318,10 @@ class ActionSignature(NamedTuple):
 class Splitter:
     """Compiles a next-state relation to a generator of the number of an action, its arguments, and its step."""
 
-    def __init__(self, compiler: Compiler) -> None:
+    def __init__(self, compiler: Compiler, wanted: str | None = None) -> None:
+        """`wanted` names a Python variable with the number of the only action to evaluate."""
         self.c = compiler
+        self._wanted = wanted
         self.actions: list[tuple[str, Span]] = []
         self.signatures: list[ActionSignature] = []
 
@@ -328,6 +330,7 @@ class Splitter:
     ) -> list[str]:
         """The lines for the disjuncts of an action. `place.depth` counts the blocks around them."""
         c, node, scope = self.c, action.node, action.scope
+        number = len(self.actions)
         if place.depth < MOST_BLOCKS and len(self.actions) < MOST_ACTIONS and c.levels.of(node, scope) & ACTION:
             use = c.names.resolve(node, scope)
             if node.kind == "or" or (node.kind in ("and", "label") and len(node.args) == 1):
@@ -340,7 +343,7 @@ class Splitter:
                 body = self.split(
                     Argument(node.args[0], inner), label, [*bound, *elements], deeper, signature._replace(bound=names)
                 )
-                return [*heads, *indent(body, len(elements))]
+                return self._guard(number, [*heads, *indent(body, len(elements))])
             if node.kind == "let":
                 bindings, inner = c.define(node, scope, place, in_action=True)
                 return [*bindings, *self.split(Argument(node.args[0], inner), label, bound, place, signature)]
@@ -352,10 +355,16 @@ class Splitter:
                 constants = dict(signature.constants) | {name: arg for name, arg in given if self._is_given(arg)}
                 signature = signature._replace(constants=tuple(constants.items()))
                 return [*bindings, *self.split(Argument(definition.body, inner), named, bound, place, signature)]
-        number = len(self.actions)
         self.actions.append(label)
         self.signatures.append(signature)
-        return _conjunction(c, [action], place, place.depth, lambda end: [f"yield {number}, {row(bound)}, {end.next}"])
+        body = _conjunction(c, [action], place, place.depth, lambda end: [f"yield {number}, {row(bound)}, {end.next}"])
+        return self._guard(number, body)
+
+    def _guard(self, first: int, lines: list[str]) -> list[str]:
+        """The lines of the actions from `first` on, which run only if one of these is wanted."""
+        if self._wanted is None:
+            return lines
+        return [f"if {self._wanted} - {first} >= 0 and {self._wanted} - {len(self.actions)} < 0:", *indent(lines)]
 
     def _is_given(self, argument: Argument) -> bool:
         """Whether an argument is a literal or a constant of the configuration, whose evaluation cannot fail."""

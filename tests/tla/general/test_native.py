@@ -243,3 +243,14 @@ def test_a_walk_checks_all_candidates_and_stays_within_the_limit(tmp_path: Path,
     files = TlaModel(write(tmp_path, f"{body}\nInv == {invariant}", PLAIN + " CONSTRAINT Limit"))
     _, result, _ = checking.simulate(files, files.read_config(), (), (), WalkPlan(1, 9, 0), engine=engine)
     assert (result.verdict, result.engine, result.error) == ("violated", engine, None)
+
+
+def test_a_walk_that_draws_evaluates_only_the_chosen_action(tmp_path: Path) -> None:
+    body = r"""VARIABLES x, y
+Init == x = 0 /\ y = 0
+Draw(sign) == PrintT("tried") /\ x' = x + 1 /\ y' = sign * RandomElement(1..1000)
+Next == Draw(1) \/ \E sign \in {-1} : Draw(sign)
+Inv == x < 20"""
+    text = run.tlc(["-simulate", "num=1", "-seed", "1", str(write(tmp_path, body, PLAIN))]).text
+    assert text.count('"tried"') == 20
+    assert 0 < text.count("y = -") == text.count("<Draw(-1)") < 20  # so Python has repeated the draws

@@ -52,7 +52,7 @@ class SharedFields(ctypes.Structure):
     _fields_ = (
         *((name, c_uint64) for name in (*COUNTERS, "most_states", "pause", "is_ordered", "seed", "walk")),
         *((name, c_uint32) for name in ("initial", "successors", "view", "source", "place")),
-        *((name, c_uint32) for name in ("registers", "level", "queue", "repeats_limits")),
+        *((name, c_uint32) for name in ("registers", "level", "queue", "repeats_limits", "steps_of")),
     )
 
 

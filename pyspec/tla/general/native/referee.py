@@ -40,7 +40,9 @@ class Referee:
         machine = self.machine
         shared = machine.shared
         shared.initial = self._lowering.define(self.model.initial.__name__, "items")
-        shared.successors = self._lowering.define(self.model.successors.__name__, "steps")
+        shared.successors = self._lowering.define(self.model.next_state.__name__, "steps")
+        steps_of = self.model.steps_of
+        shared.steps_of = self._lowering.define(steps_of.__name__, "steps") if steps_of else ABSENT
         shared.view = self.define(view) if view else ABSENT
         shared.repeats_limits = self.model.repeats_limits
         self._set_tests()

@@ -30,7 +30,7 @@ EXPORT struct {
     u32 source;                    /* the state that is being expanded */
     u32 place;                     /* the mark of the last operation that began */
     Value registers, level, queue;
-    u32 repeats_limits; /* as in ../../model.py */
+    u32 repeats_limits, steps_of; /* as in ../../model.py */
 } shared;
 
 /* Failures. They have no message: Python evaluates the same thing again, and reports its own error. */

@@ -73,12 +73,13 @@ INLINE void complete(const Value *step, Value *state) {
 
 static void require_listed(const Value *state) { EACH(at, variables) require(!has_flag(state[at], HAS_UNLISTED)); }
 
-/* Runs the next-state relation on a state, or without one the initial predicate. */
-static void take_steps(const Value *state, Value (*take)(Consumer *, Value)) {
+/* Runs the next-state relation on a state, or without one the initial predicate. `only` is an action, or ABSENT. */
+static void take_steps(const Value *state, u32 only, Value (*take)(Consumer *, Value)) {
     if (records_end > (FIRST_RECORD + FIRST_DESCRIBED) / 2) forget_results();
     if (state) load(current, state);
     wants_all_steps = state && !shared.is_ordered;
-    CONSUME(invoke(state ? shared.successors : shared.initial, 0, 0, current, 0), .take = take);
+    u32 routine = only != ABSENT ? shared.steps_of : state ? shared.successors : shared.initial;
+    CONSUME(invoke(routine, 0, 0, current, only == ABSENT ? 0 : integer(only)), .take = take);
     wants_all_steps = false;
     release(0);
 }

@@ -143,7 +143,7 @@ static Value take_successor(Consumer *self, Value known) {
     return 0;
 }
 
-static void take_successors(void *unused) { take_steps(source_state(), take_successor); }
+static void take_successors(void *unused) { take_steps(source_state(), ABSENT, take_successor); }
 
 static void visit_successors(u32 source) {
     Value registers = shared.registers;

@@ -154,7 +154,7 @@ TASK(list_starts) { /* the number of walks so far; returns whether there is an i
     begin_draws(0);
     shared.source = ABSENT;
     shared.level = integer(0);
-    take_steps(0, take_start);
+    take_steps(0, ABSENT, take_start);
     keep_admitted_starts();
     return starts.count > 0;
 }

@@ -43,12 +43,9 @@ static u32 choose_action(u64 start) {
     return chosen;
 }
 
-/* Writes a random successor within the limits, if there is one. All steps of its action are checked. */
-static bool choose_step(const Value *state, Value *after, u32 level) {
-    u64 start = stack.count;
+/* Pops the steps from `start` on, and writes a random one within the limits, if any. All of its action are checked. */
+static bool choose_among(u64 start, const Value *state, Value *after, u32 level) {
     u32 admitted = 0, chosen;
-    take_steps(state, take_step_onto_stack);
-    if (stack.count == start && has_tests(DEADLOCK)) report(DEADLOCK, state);
     while (!admitted && (chosen = choose_action(start)) != ABSENT) EACH_STEP(step, start) {
         if (step[width] != chosen) continue;
         step[width] = ABSENT;
@@ -60,6 +57,25 @@ static bool choose_step(const Value *state, Value *after, u32 level) {
     stack.count = start;
     if (admitted) ((u64 *)fired.words)[chosen]++;
     return admitted;
+}
+
+/* Writes a random successor, if there is one. The actions are evaluated together, or singly in a random order. */
+static bool choose_step(const Value *state, Value *after, u32 level) {
+    bool is_singly = shared.steps_of != ABSENT, has_step = false;
+    u32 count = is_singly ? fired.count / 2 : 1, untried[count + 1];
+    EACH(at, count) untried[at] = at;
+    while (count) {
+        u32 at = random_below(count), tried = untried[at];
+        u64 start = stack.count;
+        untried[at] = untried[--count];
+        begin_draws(level);
+        draw_position += (u64)tried << 32;
+        take_steps(state, is_singly ? tried : ABSENT, take_step_onto_stack);
+        has_step |= stack.count > start;
+        if (choose_among(start, state, after, level)) return true;
+    }
+    if (!has_step && has_tests(DEADLOCK)) report(DEADLOCK, state);
+    return false;
 }
 
 static void add_to_walk(const Value *state) {
@@ -85,7 +101,6 @@ static void walk(u64 most_steps) {
         add_to_walk(state);
         if (level > most_steps) return;
         shared.level = integer(level);
-        begin_draws(level);
         if (!choose_step(source_state(), state, level)) return;
     }
 }
