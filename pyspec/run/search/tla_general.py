@@ -236,20 +236,27 @@ def _begin_with_types(request: Request, typed: Callable[[], Report]) -> Report:
 
 def _begin_without_types(request: Request) -> Report | None:
     """The report without types; None if the translation is needed, which alone tests a SYMMETRY. Raises HandOver."""
-    from pyspec.tla.general.checking import has_liveness
-
     if request.resume:
         return None
-    files = tla.model(request.path)
-    if files.read_config().view and has_liveness(files):  # the translation would search without the view
+    if _has_view_and_liveness(request.path):  # the translation would search without the view
         return try_without_types(request.path, partial(report_search, request, ""))
     if not has_time_to_translate(request.max_seconds):
         report = try_without_types(request.path, partial(report_search, request, ""))
         return None if report and report["symmetry"] and report["verdict"] == "holds" else report
-    if files.read_config().symmetry:
+    if tla.model(request.path).read_config().symmetry:
         return None
     watched = replace(request, progress=HandoverWatch(request.path, request.progress))
     return try_without_types(request.path, partial(report_search, watched, ""))
+
+
+def _has_view_and_liveness(path: str) -> bool:
+    from pyspec.tla.general.checking import has_liveness
+
+    files = tla.model(path)
+    try:
+        return files.read_config().view is not None and has_liveness(files, "bfs")
+    except SpecError:  # the search reports it, unless the translation can do without
+        return False
 
 
 def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:

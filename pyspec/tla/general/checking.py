@@ -218,12 +218,12 @@ def _decide_goals(model: Model, found: Findings, evidence: str) -> Iterator[Prop
             yield PropertyResult(name.text, "reachable", "incomplete", "bounded", None, name.span)
 
 
-def has_liveness(files: ModelFiles) -> bool:
+def has_liveness(files: ModelFiles, mode: str = "simulate") -> bool:
     """Whether a property of the configuration is about infinite behaviours. Raises SpecError."""
     config = files.read_config()
     if not config.properties:
         return False
-    with compile_model(files, config, "simulate", seed=0) as model:
+    with compile_model(files, config, mode, seed=0) as model:
         is_omitted = any(omission.of_property for omission in model.omissions)  # its kind is then unknown
         return is_omitted or any(claim.kind == "temporal" for claim in model.claims)
 

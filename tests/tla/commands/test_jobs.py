@@ -90,6 +90,7 @@ CASES = [
     (ENDLESS + "V == floor % 3  P == <>[][floor' > floor]_floor", "", VIEWED, [], 0),
     (COUNTED + "P == TLCGet(1) # 5", "", "CONSTRAINT Count POSTCONDITION P", [], 10),
     (COUNTED + "Jump == LET n == TLCGet(1) IN n = 0 /\\ Count /\\ Assert(n = 0, n) /\\ Up", "", JUMP, [], 14),
+    (ENDLESS + 'ASSUME TLCGet("config").mode = "bfs"  V == floor % 3  P == []<>(V = 0)', "", VIEWED, [], 0),
     ("P == ~IsFiniteSet(SUBSET (floor..5000))", ", FiniteSets", "INVARIANT P", [], 12),
 ]
 
