@@ -41,7 +41,7 @@ model ci: Worker = 2
 def lowest(requirement: str) -> str:
     """`click==8.4` for `click>=8.4`."""
     parsed = Requirement(requirement)
-    (bound,) = (one.version for one in parsed.specifier if one.operator == ">=")
+    (bound,) = (one.version for one in parsed.specifier if one.operator in (">=", "=="))
     return f"{parsed.name}=={bound}"
 
 
