@@ -26,7 +26,7 @@ jobs:
         with: {python-version: "${{ matrix.python }}"}
       - run: sh .ci/installed --fresh python tests/installed/test_isolation.py tests/installed/test_main_commands.py
       - name: the extras need no compiler either
-        run: pip install --dry-run --only-binary=':all:' '.[compiler,cvc5,diagrams,docs,editor,mcp,mkdocs,mpi,pdf,services,sphinx,tla]'
+        run: pip install --dry-run --only-binary=':all:' '.[compiler,cvc5,diagrams,docs,editor,mcp,mkdocs,mpi,pdf,sphinx,tla]'
   docs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
