@@ -12,7 +12,8 @@ import functools
 import hashlib
 import os
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, MutableSet
 from contextlib import ExitStack, contextmanager
 from typing import Any
 from unittest.mock import patch
@@ -49,6 +50,8 @@ def separating_clients() -> Iterator[None]:
         for cls in _find_classes(_IN_SETS):
             constructor = owners.wrap_constructor(cls.__init__)
             patches.enter_context(patch.multiple(cls, __init__=constructor, __hash__=_hash_by_age))
+        for cls in _find_classes(["kazoo.client.KazooClient"]):
+            patches.enter_context(patch.object(cls, "__setattr__", _order_callbacks))
         for cls in _find_classes(["bson.ObjectId"]):
             # An ObjectId has a counter and five random bytes, both drawn once for each real process.
             patches.enter_context(patch.multiple(cls, _inc=0, _random=staticmethod(_hash_process)))
@@ -112,6 +115,37 @@ def _copy_pool(process: Process, pool: Any) -> Any:
 def _refuse_client(process: Process, client: Any) -> Any:
     advice = 'make it in `start`, or import its module only there, with me.load("module")'
     process.refuse(f"uses a {type(client).__name__} that all nodes share; {advice}")
+
+
+class _CallbackSet(MutableSet[object]):
+    """A set in the order of insertion."""
+
+    def __init__(self, callbacks: Iterable[object] = ()) -> None:
+        self._callbacks = dict.fromkeys(callbacks)
+
+    def __contains__(self, callback: object) -> bool:
+        return callback in self._callbacks
+
+    def __iter__(self) -> Iterator[object]:
+        return iter(self._callbacks)
+
+    def __len__(self) -> int:
+        return len(self._callbacks)
+
+    def add(self, callback: object) -> None:
+        self._callbacks[callback] = None
+
+    def discard(self, callback: object) -> None:
+        self._callbacks.pop(callback, None)
+
+
+def _order_callbacks(client: object, name: str, value: Any) -> None:
+    """Sets an attribute of kazoo's client. Its own sets would call functions in the order of their addresses."""
+    if name == "state_listeners":
+        value = _CallbackSet(value)
+    elif name in ("_data_watchers", "_child_watchers"):
+        value = defaultdict(_CallbackSet, value)
+    object.__setattr__(client, name, value)
 
 
 def _hash_by_age(client: object) -> int:

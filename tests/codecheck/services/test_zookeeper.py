@@ -95,3 +95,20 @@ def test_a_read_is_stale_until_a_sync_or_write(catch_up):
         assert service.effects == {"stale_read": 1}
 
     drive(ZooKeeper(servers=49), use)
+
+
+@driven(ZooKeeper())
+def test_watchers_and_listeners_are_called_in_the_same_order_in_every_run(service):
+    zk = KazooClient(service.url)
+    calls = []
+    callbacks = [lambda _, number=number: calls.append(number) for number in range(30)]
+    for callback in callbacks:
+        zk.add_listener(callback)
+    zk.start()
+    zk.create("/a")
+    for callback in callbacks:
+        zk.get("/a", watch=callback)
+        zk.get_children("/a", watch=callback)
+    zk.delete("/a")
+    time.sleep(1)
+    assert calls == 3 * list(range(30))
