@@ -29,14 +29,23 @@ PINNED = "2.42.0"
 if fakeredis.__version__ != PINNED:
     raise ImportError(f"fakeredis {fakeredis.__version__} is installed, and {PINNED} is needed")
 
-VERSION = (8, 0, 0)
+VERSION = (8, 8, 0)
 Key = tuple[int, bytes]  #: a database and a name
 #: fakeredis accepts these, but they would have no effect.
-_INERT = ("client pause", "client unblock", "client kill")
+_INERT = ("client pause", "client unblock", "client kill", "client reply", "config set", "acl setuser")
 #: These change a consumer group, which does not count as a change of its key.
 _OF_GROUPS = ("xreadgroup", "xack", "xclaim", "xautoclaim", "xgroup")
 _BLMOVE = Signature("blmove", "blmove", (bytes, bytes, bytes, bytes, Timeout))
 _LACKING_IN_LUA = re.compile(r"(?:global|field) '(cmsgpack|struct|bit|set_repl|acl_check_cmd|\w\wcode_\w+)' \(a nil")
+#: Reports each use of a missing name, which a script could otherwise test for, or hide with `pcall`.
+_WATCH_NAMES = """
+local note = ...
+local libraries = {cmsgpack = true, struct = true, bit = true}
+setmetatable(_G, {__index = function(_, name) if libraries[name] then note(name) end end})
+setmetatable(redis, {__index = function(_, name) note("redis." .. name) end})
+setmetatable(cjson, {__index = function(_, name) note("cjson." .. name) end})
+"""
+_STRING_OR_EMPTY_ARRAY = re.compile(rb'("(?:[^"\\]|\\.)*")|\[\]')
 
 
 class Blocked(NamedTuple):
@@ -140,7 +149,7 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
             self._push(response)
 
     def _name_to_func(self, name: str) -> Any:
-        if name in _INERT or name not in SUPPORTED_COMMANDS:
+        if name in _INERT or name not in SUPPORTED_COMMANDS or "redis" not in SUPPORTED_COMMANDS[name].server_types:
             self._note_lack(f"the command {name.upper()}")
         return (self.blmove, _BLMOVE) if name == "blmove" else super()._name_to_func(name)
 
@@ -149,6 +158,36 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
         lmove = self._name_to_func("lmove")
         run = super()._run_command
         return self._blocking(seconds, lambda _: run(*lmove, [source, target, source_end, target_end], False))
+
+    def copy(self, source: Any, target: Any, *options: bytes) -> Any:
+        """That of fakeredis leaves the source's wrapper in the database. The target is stored after the command."""
+        if copied := super().copy(source, target, *options):
+            del target.db[target.key]
+        return copied
+
+    def set_(self, key: Any, value: bytes, *options: bytes) -> Any:
+        for option in options:
+            if option.upper() in (b"IFEQ", b"IFNE", b"IFDEQ", b"IFDNE"):
+                self._note_lack(f"the option {option.upper().decode()} of SET")
+        return super().set_(key, value, *options)
+
+    def sadd(self, key: Any, *members: bytes) -> Any:
+        """Without a new member it is no write, and aborts no transaction."""
+        return 0 if all(member in key.value for member in members) else super().sadd(key, *members)
+
+    def eval(self, script: bytes, *arguments: Any) -> Any:
+        if script.startswith(b"#!"):
+            self._note_lack("a script that begins with `#!`")
+        return super().eval(script, *arguments)
+
+    def _convert_lua_result(self, result: Any, nested: bool = True) -> Any:
+        """Of several values that a script returns, Redis takes the first."""
+        return super()._convert_lua_result(result[0] if isinstance(result, tuple) else result, nested)
+
+    def _lua_redis_call(self, runtime: Any, names: Any, *command: Any) -> Any:
+        """Redis writes a fraction with as few digits as possible."""
+        words = [b"%r" % word if isinstance(word, float) and not word.is_integer() else word for word in command]
+        return super()._lua_redis_call(runtime, names, *words)
 
     def _run_command(self, function: Any, signature: Signature, arguments: list[bytes], from_script: bool) -> Any:
         database = self._db
@@ -175,6 +214,8 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
             self._writes.append(" ".join([signature.name.upper(), *map(format_bytes, arguments[:1])]))
         if isinstance(result, SimpleError) and (lacking := _LACKING_IN_LUA.search(result.value)):
             self._note_lack(f"`{lacking[1]}` in Lua")
+        if isinstance(result, SimpleError) and result.value.startswith("ERR unknown command"):  # of a later version
+            self._note_lack(f"the command {signature.name.upper()}")
         return _correct_stream_reply(signature.name, result)
 
     def _blocking(self, seconds: float | None, attempt: Callable[[bool], Any], shape: Any = None) -> Any:
@@ -228,7 +269,16 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
             names[b"math"][b"randomseed"](random.getrandbits(30))  # its generator is C's, which outlives a run
             names[b"redis"][b"sha1hex"] = lambda data: hashlib.sha1(data).hexdigest().encode()
             names[b"redis"][b"replicate_commands"] = lambda: True
+            encode = names[b"cjson"][b"encode"]
+            names[b"cjson"][b"encode"] = lambda value: _correct_empty_tables(encode(value))
+            note_lack = self._note_lack
+            runtime.execute(_WATCH_NAMES, lambda name: note_lack(f"`{format_bytes(name)}` in Lua"))
         return runtime
+
+
+def _correct_empty_tables(json: bytes) -> bytes:
+    """Redis encodes an empty table as an object, even one that was decoded from an array."""
+    return _STRING_OR_EMPTY_ARRAY.sub(lambda found: found[1] or b"{}", json)
 
 
 def _correct_stream_reply(command: str, result: Any) -> Any:

@@ -5,6 +5,7 @@ from random import Random
 
 import pymongo
 import pytest
+import redis
 
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from tests import sweeps
@@ -109,6 +110,7 @@ def test_the_recorded_replies_of_mongodb():
 @pytest.mark.slow
 def test_the_replies_of_redis(tmp_path):
     with real_servers.redis(tmp_path) as address:
+        check_redis_corners(address)
         for seed in sweeps.choose_seeds("services"):
             assert simulate_redis(seed) == list_redis_replies(address, seed), f"seed {seed}"
 
@@ -126,3 +128,33 @@ def test_the_replies_of_mongodb(tmp_path):
     with real_servers.mongodb(tmp_path) as address, pymongo.MongoClient(address) as client:
         real_replies = [mongodb_scripts.replies(client, seed) for seed in seeds]
     compare_mongodb(seeds, real_replies)
+
+
+#: Commands for which fakeredis differs, with the replies of Redis 8.8.0.
+REDIS_CORNERS = [
+    (("SET", "a", 1), b"OK"),
+    (("COPY", "a", "b"), 1),
+    (("SET", "b", 2), b"OK"),
+    (("DELEX", "b", "IFEQ", 2), 1),
+    (("MGET", "a", "b"), [b"1", None]),
+    (("EVAL", "redis.call('set', 'a', 0.1) return redis.call('get', 'a')", 0), b"0.1"),
+    (("EVAL", "return cjson.encode({{}, '[]'})", 0), b'[{},"[]"]'),
+    (("EVAL", "return 1, 2", 0), 1),
+    (("SADD", "s", 1), 1),
+    (("WATCH", "s"), b"OK"),
+    (("SADD", "s", 1), 0),
+    (("MULTI",), b"OK"),
+    (("EXEC",), []),
+]
+
+
+def check_redis_corners(address):
+    connection = redis.Connection(*address.split(":"))
+    for command, reply in REDIS_CORNERS:
+        connection.send_command(*command)
+        assert connection.read_response() == reply, command
+    connection.disconnect()
+
+
+def test_the_corners_of_redis():
+    drive(Redis(), lambda service: check_redis_corners("service:6379"))
