@@ -27,6 +27,7 @@ CLIENT_ERRORS = frozenset(
 SERVICE_ERRORS = frozenset(
     {
         *("redis.ConnectionError", "redis.TimeoutError", "pymongo.ConnectionFailure"),
+        *("pymongo.WTimeoutError", "pymongo.ExecutionTimeout"),
         *("kazoo.ConnectionLoss", "kazoo.ConnectionDropped", "kazoo.SessionExpiredError", "kazoo.KazooTimeoutError"),
     }
 )

@@ -486,7 +486,10 @@ class Run:
         programs = {node: program for node in self._views if (program := self.sim.program(node)) is not None}
         self.judged[name] += 1
         try:
-            result = method(programs)
+            if name == "finish" and not self.adapter.services:  # it may wait for real processes, by the real clock
+                result = method(programs)
+            else:
+                result = self.sim.call_with_clock(partial(method, programs))
         except BaseException as problem:
             # `pytest.fail` raises a BaseException called Failed.
             if isinstance(problem, AssertionError) or type(problem).__name__ == "Failed":

@@ -34,7 +34,7 @@ class Redis(Deployment):
     kind = "redis"
     port = 6379
     scheme = "redis://"
-    assumption = "one master at a time, and no eviction"
+    assumption = "one master at a time, no eviction, and replicas that answer WAIT"
 
     replicas: int = 1
     appendfsync: Literal["always", "everysec"] = "everysec"

@@ -19,6 +19,7 @@ from pyspec.base import implementations
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
+from pyspec.services.contents import ZooKeeperContents
 from pyspec.services.deployments import ZooKeeper
 from pyspec.services.history import LONGEST_LAG
 from pyspec.services.records import Remark, format_bytes, shorten
@@ -60,7 +61,9 @@ class ZooKeeperService(SimulatedService):
     def read(self) -> dict[str, Any]:
         """Returns the data of each znode by its path, without ZooKeeper's own."""
         nodes = self.tree.nodes
-        return {path: nodes[path].data for path in sorted(nodes) if path not in znodes.ZNODES.empty.nodes}
+        return ZooKeeperContents(
+            (path, nodes[path].data) for path in sorted(nodes) if path not in znodes.ZNODES.empty.nodes
+        )
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         return ZooKeeperHandler(self, random.choice(self._servers), link)

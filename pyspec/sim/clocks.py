@@ -47,7 +47,7 @@ def _class_method(owner: type, name: str, simulated: Callable[..., date]) -> Pat
     real = vars(owner)[name]
 
     def call(cls: type[datetime], /, *args: Any, **kwargs: Any) -> Any:
-        process = CURRENT.process
+        process = CURRENT.process or CURRENT.timekeeper
         return real(cls, *args, **kwargs) if process is None else simulated(cls, _wall(process), *args, **kwargs)
 
     method: Any = classmethod(call)
@@ -68,12 +68,12 @@ def patches() -> Iterator[Patch]:
     clocks: dict[str, Callable[..., float]] = {"time": _wall, "clock_gettime": _clock_gettime}
     clocks |= dict.fromkeys(("monotonic", "perf_counter", "process_time", "thread_time"), _uptime)
     for name, clock in clocks.items():
-        yield substitute(time, name, clock)
-        yield substitute(time, f"{name}_ns", partial(_nanoseconds, clock))
+        yield substitute(time, name, clock, is_wall_clock=clock is _wall)
+        yield substitute(time, f"{name}_ns", partial(_nanoseconds, clock), is_wall_clock=clock is _wall)
     for name in ("gmtime", "localtime", "ctime"):
-        yield substitute(time, name, partial(_of_seconds, getattr(time, name)))
-    yield substitute(time, "asctime", partial(_of_fields, time.asctime, 1))
-    yield substitute(time, "strftime", partial(_of_fields, time.strftime, 2))
+        yield substitute(time, name, partial(_of_seconds, getattr(time, name)), is_wall_clock=True)
+    yield substitute(time, "asctime", partial(_of_fields, time.asctime, 1), is_wall_clock=True)
+    yield substitute(time, "strftime", partial(_of_fields, time.strftime, 2), is_wall_clock=True)
     yield substitute(time, "sleep", Process.sleep)
     yield _class_method(date, "today", lambda cls, seconds: cls.fromtimestamp(seconds))
     yield _class_method(datetime, "now", _now)

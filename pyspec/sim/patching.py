@@ -34,11 +34,13 @@ class Patch(NamedTuple):
     value: object
 
 
-def substitute(owner: object, name: str, simulated: Callable[..., object]) -> Patch:
+def substitute(owner: object, name: str, simulated: Callable[..., object], *, is_wall_clock: bool = False) -> Patch:
     """Patch a function to call `simulated(process, ...)` inside a node, and the original anywhere else."""
 
     def call(real: Callable[..., object], /, *args: object, **kwargs: object) -> object:
         process = CURRENT.process
+        if process is None and is_wall_clock:
+            process = CURRENT.timekeeper
         return real(*args, **kwargs) if process is None else simulated(process, *args, **kwargs)
 
     original = getattr(owner, name)

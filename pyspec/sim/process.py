@@ -217,6 +217,7 @@ class Process:
 
 class _Current(threading.local):
     process: Process | None = None
+    timekeeper: Process | None = None  #: whose wall clock the code outside the nodes reads, if not the real one
     node_ips: frozenset[str] = frozenset()  #: of the open simulation; a real socket must not go to them
     is_offline = False  #: whether code outside the nodes may use no real network at all
     # These stay the real ones while those of `threading.local` are patched.

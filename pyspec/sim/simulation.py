@@ -12,6 +12,7 @@ import tempfile
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from copy import copy
 from functools import partial
 from heapq import heappop
 from operator import call
@@ -401,6 +402,19 @@ class Simulation:
                 self._do_chores()
         if not self._stopping and scheduler.now < until < math.inf:
             scheduler.now = until
+
+    def call_with_clock(self, function: Callable[[], object]) -> object:
+        """Call a function that sees the simulated wall clock, even between steps. There it gets the first node's."""
+        if CURRENT.process is not None:
+            return function()
+        machine = copy(self._machines[self.nodes[0]])
+        machine.time = self.now
+        CURRENT.timekeeper = Process(machine, "")
+        CURRENT.timekeeper.quiet = True
+        try:
+            return function()
+        finally:
+            CURRENT.timekeeper = None
 
     def _do_chores(self) -> None:
         """Collect garbage, and detect steps that follow each other without end."""

@@ -21,6 +21,7 @@ from pyspec.base import implementations
 from pyspec.runtime.core.effects import Command, Failure
 from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
+from pyspec.services.contents import MongoContents
 from pyspec.services.deployments import MongoDB
 from pyspec.services.history import LONGEST_LAG, Revision, WriteHistory
 from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, take_ttl_indexes, widen_indexes
@@ -78,7 +79,9 @@ class MongoService(SimulatedService):
     def read(self) -> dict[str, Any]:
         """Returns the primary's documents by "database.collection", in the order of their insertion."""
         collections = self._history.latest.state.collections
-        return {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()}
+        return MongoContents(
+            {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()}
+        )
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         handler: asyncio.Protocol = self._members[link.port].connect()

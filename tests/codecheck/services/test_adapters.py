@@ -6,6 +6,8 @@ import threading
 import time
 import weakref
 from contextlib import suppress
+from dataclasses import replace
+from datetime import UTC, datetime
 
 import pymongo
 import pytest
@@ -20,7 +22,9 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
+from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from pyspec.services import MongoDB, Redis, ZooKeeper
+from pyspec.sim.process import EPOCH
 from tests.codecheck.conftest import checked, error_of, plain
 from tests.codecheck.planted import EXAMPLE
 
@@ -100,6 +104,12 @@ def test_a_missing_extra(package, monkeypatch):
         ("redis", lambda cache: cache.eval("redis.pcall('object', 'freq', 'k')", 0), "OBJECT"),
         ("redis", lambda cache: cache.eval("return cmsgpack.pack(1)", 0), "cmsgpack"),
         ("redis", lambda cache: cache.pubsub().subscribe("__keyevent@0__:expired"), "keyspace notifications"),
+        ("redis", lambda cache: cache.eval("local packer = struct pcall(function() packer.pack() end)", 0), "struct"),
+        ("redis", lambda cache: cache.eval("return redis.REDIS_VERSION", 0), "REDIS_VERSION"),
+        ("redis", lambda cache: cache.eval("#!lua flags=no-writes\nreturn 1", 0), "#!"),
+        ("redis", lambda cache: cache.config_set("maxmemory", 1), "CONFIG SET"),
+        ("redis", lambda cache: cache.execute_command("SADDEX", "k", 1, 1), "SADDEX"),
+        ("redis", lambda cache: cache.execute_command("SET", "k", 2, "IFEQ", 1), "IFEQ"),
         ("zookeeper", lambda zk: zk.reconfig(None, "1", None), "reconfig"),
         ("mongodb", lambda shop: shop.command("dbStats"), "dbStats"),
         ("mongodb", lambda shop: shop.items.update_one({}, {"$bit": {"n": {"or": 1}}}), "$bit"),
@@ -334,3 +344,45 @@ def test_the_manual_shows_the_examples_as_they_are():
     page = (EXAMPLE.parents[1] / "services.md").read_text()
     for module, _, _ in EXAMPLES:
         assert all(part in page for part in (EXAMPLE.parent / f"services/{module}.py").read_text().split("\n\n\n"))
+
+
+def test_assertions_see_simulated_time_also_at_a_crash_and_at_the_end():
+    def check(self, nodes):
+        assert time.time() == pytest.approx(EPOCH + run.sim.now, abs=0.01)
+        assert datetime.now(UTC).timestamp() == pytest.approx(EPOCH + run.sim.now, abs=0.01)
+
+    cls = plain({"check": check, "finish": check}, services=CACHE)
+    run = Run(prepared(cls), Schedule(0, 1, 2, (Event(1, "kill", ("n1", None)),)))
+    assert run.execute().failure is None
+    assert run.judged["finish"] == 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "look_up", "advice"),
+    [
+        ("redis", lambda data: data.get(b"n"), "text"),
+        ("redis", lambda data: data["n"], "use .get"),
+        ("zookeeper", lambda data: "leader" in data, "'/leader'"),
+        ("mongodb", lambda data: data.get("totals", []), "'database.collection'"),
+    ],
+)
+def test_a_key_that_cannot_exist_is_an_error(kind, look_up, advice):
+    members = {"check": lambda self, nodes: [look_up(self.services["s"].read())]}
+    assert advice in error_of(plain(members, services={"s": kind})).message
+
+
+@pytest.mark.parametrize("timeout", [pymongo.errors.WTimeoutError, pymongo.errors.ExecutionTimeout])
+def test_a_timeout_of_the_server_fails_no_run(timeout):
+    def work():
+        redis.Redis().incr("n")
+        raise timeout("late")
+
+    members = {"start": lambda self, me: [threading.Thread(target=work).start()]}
+    assert checked(plain(members, services=CACHE), runs=1).verdict == "passed"
+
+
+def test_a_long_line_of_faults_is_wrapped_once():
+    findings = checked(using("redis", lambda cache: cache.incr("n")), runs=1)
+    findings = replace(findings, fault_counts={f"fault{number}": 10**9 for number in range(150)})
+    lines = "\n".join(AdapterCheck("Test", "test.py", 0, findings).lines()).splitlines()
+    assert not [line for line in lines if "fault" in line and "  " in line.strip()]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import textwrap
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
@@ -24,7 +25,8 @@ WIDTH = 120
 
 def _wrap(line: Line) -> Iterator[Line]:
     _, style = line.parts[0]
-    for text in textwrap.wrap(line, WIDTH, subsequent_indent=" " * 6, break_long_words=False, break_on_hyphens=False):
+    whole = re.sub(r"\n *", " ", line)  # a claim comes wrapped, with another indentation
+    for text in textwrap.wrap(whole, WIDTH, subsequent_indent=" " * 6, break_long_words=False, break_on_hyphens=False):
         yield Line(text, style)
 
 
