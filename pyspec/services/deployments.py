@@ -81,7 +81,7 @@ class MongoDB(Deployment):
     kind = "mongodb"
     port = 27017
     scheme = "mongodb://"
-    assumption = "one primary at a time, and each command atomic"
+    assumption = "one primary at a time, and each command but a single upsert atomic"
 
     members: int = 3
 

@@ -120,7 +120,7 @@ TRANSACTION = ("autocommit", "startTransaction")
 # ---------------------------------------------------------------------------------------------- filters
 
 
-def check_path(path: Any) -> list[str]:
+def check_path(path: Any, *, allows_position: bool = False) -> list[str]:
     """Return the parts of a dotted path."""
     string(path)
     parts: list[str] = path.split(".", DEEPEST)
@@ -128,7 +128,7 @@ def check_path(path: Any) -> list[str]:
     for part in parts:
         require(part and "\0" not in part, "a path must not have an empty part or a null byte", 56)
         require(len(part) <= MOST_DIGITS or not part.isdecimal(), f"a number in a path may have {MOST_DIGITS} digits")
-        if part.startswith("$"):
+        if part.startswith("$") and not (allows_position and part == "$"):
             raise not_offered(f"'{part[:100]}' in a path")
     return parts
 
@@ -141,15 +141,22 @@ def check_filter(query: Any) -> None:
             require(isinstance(wanted, list) and wanted, f"{name} needs an array that is not empty")
             for part in wanted:
                 check_filter(part)
+        elif queries.is_expression(name):
+            queries.compile_expression(wanted)
         elif name.startswith("$"):
             raise not_offered(name[:100])
         else:
             check_path(name)
-            _tests(wanted if operators(wanted) else {"$eq": wanted})
+            _tests(queries.read_tests(wanted))
 
 
 def _tests(tests: Document) -> None:
     for name, operand in tests.items():
+        if name in ("$regex", "$options") and "$regex" in tests and queries.UNLOGGED.get():
+            queries.compile_regex(tests)
+            continue
+        if name == "$type" and isinstance(operand, str) and operand in queries.TYPES and queries.UNLOGGED.get():
+            continue
         if name not in TESTS:
             raise not_offered(name[:100])
         TESTS[name](operand)
@@ -270,7 +277,7 @@ def _update(update: Any) -> None:
             raise not_offered(name[:100])
         document(changes)
         for path, value in changes.items():
-            paths.append(check_path(path))
+            paths.append(check_path(path, allows_position=queries.UNLOGGED.get()))
             OPERANDS[name](value)
             if name in ("$push", "$addToSet"):
                 value = value["$each"] if operators(value) else [value]
@@ -399,8 +406,21 @@ def _collection(name: Any) -> None:
         raise not_offered("a system collection")
 
 
+def _partial_filter(query: Any) -> None:
+    check_filter(query)
+    for name, wanted in query.items():
+        if name in ("$and", "$or"):
+            each(_partial_filter)(wanted)
+            continue
+        tests = queries.read_tests(wanted)
+        is_positive = tests.keys() <= {*queries.COMPARE, "$in", "$exists", "$type"} and tests.get("$exists", True)
+        require(is_positive and not name.startswith("$"), "Expression not supported in partial index", 67)
+
+
 def _index(index: Any) -> None:
     known = {"key": _sort, "name": string, "unique": flag, "background": flag, "v": only(2)}
+    if queries.UNLOGGED.get():
+        known |= {"sparse": flag, "partialFilterExpression": _partial_filter}
     fields(known, "key", "name")(index)
     require(index["key"] and index["name"] not in ("", "*"), "an index needs a key and a name", 67)
 

@@ -24,6 +24,7 @@ class Index:
     unique: bool
     taken: Map[Any, None] = NONE
     holders: Map[tuple[str, Any], Map[Any, None]] = NONE
+    covered: Document | None = None  #: a filter, if only some documents must be unique; never stored
 
     @property
     def described(self) -> Document:
@@ -33,6 +34,8 @@ class Index:
     def keys(self, document: Document | None) -> set[Any]:
         """Return a document's unique keys. An array has one for each element, and an absent field counts as null."""
         if document is None or not self.unique:
+            return set()
+        if self.covered is not None and not queries.matches(document, self.covered):
             return set()
         ranks = [set(map(queries.unique_key, _indexed(document, name))) or {(-1, 0)} for name, _ in self.fields]
         if sum([len(some) > 1 for some in ranks]) > 1:
@@ -78,9 +81,15 @@ def _indexed(document: Document, name: str) -> list[Any]:
 
 def index_of(asked: Document) -> Index:
     """Build an index from its description in `createIndexes`."""
+    covered = None
+    if queries.UNLOGGED.get():
+        asked = dict(asked)
+        covered = asked.pop("partialFilterExpression", None)
+        if asked.pop("sparse", False):
+            covered = {"$or": [{name: {"$exists": True}} for name in asked["key"]]}
     for option in sorted(asked.keys() - {"key", "name", "unique", "background", "v"}):
         raise not_offered(f"an index with {option}")
     if not asked["key"] or not all(direction in (1, -1) for direction in asked["key"].values()):
         raise not_offered("an index that is neither ascending nor descending")
     fields = tuple([(name, int(direction)) for name, direction in asked["key"].items()])
-    return Index(str(asked["name"]), fields, bool(asked.get("unique")))
+    return Index(str(asked["name"]), fields, bool(asked.get("unique")), covered=covered)

@@ -41,6 +41,10 @@ VERSION: ContextVar[int] = ContextVar("VERSION", default=2)
 """The version of the command that is running. Version 1 differs from MongoDB for rare types, for positions in a
 filter's paths, for sorts by dotted paths, and in the fields that an upsert takes from its filter."""
 
+UNLOGGED: ContextVar[bool] = ContextVar("UNLOGGED", default=False)
+"""Whether the running command enters no log, as in a simulated service. It may then use what no version has:
+`$regex`, `$expr`, `$type`, updates by position, and sparse and partial indexes."""
+
 DEEPEST_REPLAYED = 975
 """The depth up to which a write of version 1 may nest a document. Before there was a limit, deeper ones failed."""
 
@@ -177,8 +181,109 @@ def operators(value: Any) -> bool:
 
 
 COMPARE = {"$eq": operator.eq, "$lt": operator.lt, "$lte": operator.le, "$gt": operator.gt, "$gte": operator.ge}
+TYPES: dict[str, tuple[type, ...]] = {
+    "string": (str,),
+    "number": (int, Int64, float, Decimal128),
+    "bool": (bool,),
+    "date": (datetime.datetime, DatetimeMS),
+    "objectId": (ObjectId,),
+    "array": (list, Element),
+    "null": (type(None),),
+}
 NEGATED = {"$ne": "$eq", "$nin": "$in"}
 LOGIC: dict[str, Callable[[list[bool]], bool]] = {"$and": all, "$or": any, "$nor": lambda parts: not any(parts)}
+
+
+def is_expression(name: str) -> bool:
+    """Whether a name in a filter is `$expr`, and that may be used."""
+    return name == "$expr" and UNLOGGED.get()
+
+
+def read_tests(wanted: Any) -> Document:
+    """Return a filter's condition on a field as a document of operators."""
+    if isinstance(wanted, Regex) and UNLOGGED.get():
+        return {"$regex": wanted}
+    return wanted if operators(wanted) else {"$eq": wanted}
+
+
+def compile_regex(tests: Document) -> re.Pattern[str]:
+    """Return the pattern of `$regex` and `$options`. Raises Problem where Python's syntax differs from PCRE's."""
+    regex = tests["$regex"]
+    options = tests.get("$options", "")
+    if not isinstance(regex, str | Regex) or not isinstance(options, str) or set(options) - set("imsxu"):
+        raise Problem("$regex needs a string, and $options some of the letters imsxu")
+    if isinstance(regex, str):
+        regex = Regex(regex)
+    flags = (regex.flags | Regex("", options).flags) & ~re.UNICODE
+    folds_unicode = (flags & re.IGNORECASE or "(?i" in regex.pattern) and not regex.pattern.isascii()
+    if not folds_unicode and not re.search(r"\[:|\\[Zv]|\{,", regex.pattern):
+        with contextlib.suppress(re.error, ValueError):
+            return re.compile(regex.pattern, flags | re.ASCII)
+    raise not_offered(f"the regular expression {regex.pattern!r:.100}")
+
+
+def _is_true(value: Any) -> bool:
+    return rank(value) not in (rank(None), rank(False), rank(0))
+
+
+def _compare(holds: Callable[[Any, Any], bool], left: Any, right: Any) -> bool:
+    """Unlike in a filter, values of all types are ordered, and an absent one is less than null."""
+    return holds((left is not ABSENT, rank(left)), (right is not ABSENT, rank(right)))
+
+
+def _calculate(how: Callable[[Any, Any], Any], left: Any, right: Any) -> Any:
+    if rank(None) in (rank(left), rank(right)):
+        return None
+    if not is_number(left) or not is_number(right):
+        raise not_offered("arithmetic in $expr with what is no number")
+    return how(left, right)
+
+
+def _count_elements(array: Any) -> int:
+    if not isinstance(array, list):
+        raise Problem("The argument to $size must be an array", 17124)
+    return len(array)
+
+
+FUNCTIONS: dict[tuple[str, int], Callable[..., Any]] = {
+    **{(name, 2): partial(_compare, holds) for name, holds in (COMPARE | {"$ne": operator.ne}).items()},
+    ("$add", 2): partial(_calculate, operator.add),
+    ("$subtract", 2): partial(_calculate, operator.sub),
+    ("$multiply", 2): partial(_calculate, operator.mul),
+    ("$ifNull", 2): lambda value, default: default if rank(value) == rank(None) else value,
+    ("$not", 1): lambda value: not _is_true(value),
+    ("$size", 1): _count_elements,
+}
+"""The operators of `$expr` besides `$and` and `$or`, by their name and number of operands."""
+
+
+def compile_expression(expression: Any) -> Callable[[Document], Any]:
+    """Return a function that evaluates the operand of `$expr` on a document."""
+    if isinstance(expression, str) and expression.startswith("$"):
+        if expression.startswith("$$"):
+            raise not_offered(expression[:100])
+        return partial(read_field, path=expression[1:].split("."))
+    if not expression or not isinstance(expression, dict | list):
+        return lambda _: expression
+    if isinstance(expression, list) or len(expression) > 1:
+        raise not_offered("an array or a document in $expr")
+    ((name, operands),) = expression.items()
+    parts = list(map(compile_expression, operands if isinstance(operands, list) else [operands]))
+    if name in ("$and", "$or"):
+        combine = all if name == "$and" else any
+        return lambda document: combine(_is_true(part(document)) for part in parts)
+    if (name, len(parts)) not in FUNCTIONS:
+        raise not_offered(f"this use of {name[:100]} in $expr")
+    return lambda document: FUNCTIONS[name, len(parts)](*[part(document) for part in parts])
+
+
+def read_field(value: Any, path: list[str]) -> Any:
+    """Return the one value at a path."""
+    for name in path:
+        if isinstance(value, list):
+            raise not_offered(f"the path '{'.'.join(path)[:100]}' through an array")
+        value = value.get(name, ABSENT) if isinstance(value, dict) else ABSENT
+    return value
 
 
 def matches(document: Document, query: Document) -> bool:
@@ -187,15 +292,25 @@ def matches(document: Document, query: Document) -> bool:
     for name, wanted in query.items():
         if name in LOGIC:
             results.append(LOGIC[name]([matches(document, part) for part in wanted]))
+        elif is_expression(name):
+            # The other conditions may guard the expression against a document on which it fails.
+            others = {other: query[other] for other in query if other != name}
+            return matches(document, others) and _is_true(compile_expression(wanted)(document))
         elif name.startswith("$"):
             raise not_offered(name)
         else:
             values = list(found(document, name.split(".")))
-            results.append(_all_hold(values, wanted if operators(wanted) else {"$eq": wanted}))
+            results.append(_all_hold(values, read_tests(wanted)))
     return all(results)
 
 
 def _all_hold(values: list[Any], tests: Document, inside: bool = True) -> bool:
+    if "$regex" in tests and UNLOGGED.get():
+        pattern = compile_regex(tests)
+        elements = [item for value in values if inside and type(value) is list for item in value]
+        if not any(isinstance(text, str) and pattern.search(text) for text in values + elements):
+            return False
+        tests = {name: operand for name, operand in tests.items() if name not in ("$regex", "$options")}
     results = [_holds(values, *test, inside) for test in tests.items()]
     return all(results)
 
@@ -218,6 +333,9 @@ def _holds(values: list[Any], test: str, operand: Any, inside: bool) -> bool:
         return any(one[0] == wanted[0] and COMPARE[test](one, wanted) for one in map(rank, values + within))
     if test == "$not" and operators(operand):
         return not _all_hold(values, operand, inside)
+    if test == "$type" and UNLOGGED.get():
+        elements = [item for array in arrays if inside and type(array) is not Element for item in array]
+        return any(type(value) in TYPES[operand] for value in values + elements)
     if test == "$size":
         return any(len(array) == operand for array in arrays)
     if test == "$elemMatch":
@@ -359,7 +477,17 @@ def _change(
 ) -> None:
     """Change a field in place. Inner documents are shared, so each is copied once, and noted in `copies`."""
     old: Any = document
-    for name in path[:DEEPEST_REPLAYED]:
+    if "$" in path and UNLOGGED.get():
+        raise Problem("The positional operator did not find the match needed from the query.")
+    for depth, name in enumerate(path[:DEEPEST_REPLAYED]):
+        if isinstance(old, list) and UNLOGGED.get() and POSITION.fullmatch(name) and int(name) < len(old):
+            elements = {str(place): item for place, item in enumerate(old)}
+            _change(elements, path[depth:], change, value, copies)
+            if name not in elements and old[int(name)] is None:  # MongoDB counts this as a change
+                raise not_offered("$unset of a null in an array")
+            array = [elements.get(str(place)) for place in range(len(old))]  # `$unset` leaves null
+            _change(document, path[:depth], UPDATES["$set"], array, copies)
+            return
         if old is not ABSENT and not isinstance(old, dict):
             raise not_offered(f"an update of '{name}' within what is no document")
         old = ABSENT if old is ABSENT else old.get(name, ABSENT)
@@ -391,8 +519,10 @@ def implied(query: Document) -> Iterator[tuple[str, Any]]:
     for name, wanted in query.items():
         if name == "$and" or (name == "$or" and len(wanted) == 1):
             yield from (pair for part in wanted for pair in implied(part))
+        elif is_expression(name):
+            raise Problem("$expr is not allowed in the query predicate for an upsert", 224)
         elif name not in LOGIC:
-            for test, operand in wanted.items() if operators(wanted) else [("$eq", wanted)]:
+            for test, operand in read_tests(wanted).items():
                 if test in ("$eq", "$all") or (test == "$in" and len(distinct(operand)) == 1):
                     values = [operand] if test == "$eq" else operand if test == "$all" else operand[:1]
                     yield from ((name, value) for value in values)
@@ -403,8 +533,8 @@ def alternatives(query: Document) -> Iterator[tuple[str, list[Any]]]:
     for name, wanted in query.items():
         if name == "$and":
             yield from (pair for part in wanted for pair in alternatives(part))
-        elif name not in LOGIC:
-            tests = wanted if operators(wanted) else {"$eq": wanted}
+        elif name not in LOGIC and not is_expression(name):
+            tests = read_tests(wanted)
             if "$eq" in tests or "$in" in tests:
                 yield name, [tests["$eq"]] if "$eq" in tests else tests["$in"]
 

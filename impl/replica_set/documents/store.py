@@ -24,6 +24,7 @@ from impl.replica_set.documents import checks, queries
 from impl.replica_set.documents.checks import LARGEST as LARGEST
 from impl.replica_set.documents.indexes import PRIMARY, Index, index_of
 from impl.replica_set.documents.pipelines import aggregated
+from impl.replica_set.documents.positions import fill_in_positions
 from impl.replica_set.documents.queries import Document, Problem, index_key, not_offered, survey, unique_key
 from impl.shared.machine import Results, StateMachine
 from impl.shared.sessions import NONE
@@ -170,6 +171,8 @@ class Edit:
         A missing `_id` is derived from replicated state, so every replica generates the same one.
         """
         made = hashlib.sha256(b"%d %d" % (self.time, self.store.inserted)).digest()[:12]
+        if queries.UNLOGGED.get() and "_id" not in document:
+            made = ObjectId().binary  # as in MongoDB, these grow with time
         document = {"_id": ObjectId(made)} | document
         if unique_key(document["_id"]) in self.rows:
             raise Problem(f"E11000 duplicate key error collection: {self.name} index: _id_", 11000)
@@ -218,7 +221,8 @@ def _update(edit: Edit, index: int, statement: Document) -> Document:
     found = edit.select(_plain(statement)["q"], statement.get("sort"), None if statement.get("multi") else 1)
     if not found and statement.get("upsert"):
         return {"n": 1, "upserted": [{"index": index, "_id": edit.upsert(statement["q"], statement["u"])["_id"]}]}
-    return {"n": len(found), "nModified": sum([edit.put(queries.updated(one, statement["u"])) for one in found])}
+    changed = (queries.updated(old, fill_in_positions(statement["u"], statement["q"], old)) for old in found)
+    return {"n": len(found), "nModified": sum(map(edit.put, changed))}
 
 
 def _delete(edit: Edit, index: int, statement: Document) -> Document:
@@ -234,7 +238,7 @@ def _find_and_modify(edit: Edit) -> Document:
     if old and command.get("remove"):
         edit.remove(old)
     elif old:
-        edit.put(new := queries.updated(old, command["update"]))
+        edit.put(new := queries.updated(old, fill_in_positions(command["update"], command.get("query", {}), old)))
     elif command.get("upsert"):
         new = edit.upsert(command.get("query", {}), command["update"])
     shown = new if command.get("new") else old
@@ -264,6 +268,8 @@ def _create_indexes(edit: Edit) -> Document:
     """Create indexes. An existing one with the same name and options is left as it is."""
     for new in map(index_of, edit.command["indexes"]):
         same = [index.described for index in edit.indexes if new.name == index.name or new.fields == index.fields]
+        if any(index.fields == new.fields and index.covered != new.covered for index in edit.indexes):
+            raise not_offered("a second index on the same fields with another filter")
         if same not in ([], [new.described]):
             raise Problem(f"an index with this name or key exists, and is another one: {same[0]}", 86)
         fresh = () if same or new.fields == (("_id", 1),) else (new.filled(edit.select({})),)

@@ -1,4 +1,4 @@
-"""Rewrites commands with features that the store lacks: `$currentDate`, and TTL, sparse and partial indexes.
+"""Rewrites commands with features that the store lacks: `$currentDate`, TTL indexes, and upserts that race.
 
 The store has no clock, since all replicas must compute the same. So, like MongoDB's primary, the service turns
 what depends on the time into plain writes.
@@ -22,11 +22,16 @@ class TtlIndex(NamedTuple):
     name: str
     field: str
     seconds: float
+    covered: Document  #: the filter of a partial index
 
     def make_deletion(self) -> Document:
         """Returns the command that deletes what has expired by now."""
         expired = {self.field: {"$lte": datetime.now(UTC) - timedelta(seconds=self.seconds)}}
-        return {"delete": self.collection, "deletes": [{"q": expired, "limit": 0}], "$db": self.database}
+        return {
+            "delete": self.collection,
+            "deletes": [{"q": {"$and": [expired, self.covered]}, "limit": 0}],
+            "$db": self.database,
+        }
 
 
 def fill_in_dates(command: Document) -> None:
@@ -37,13 +42,14 @@ def fill_in_dates(command: Document) -> None:
             update["$set"] = update.get("$set", {}) | dict.fromkeys(update.pop("$currentDate"), datetime.now(UTC))
 
 
-def widen_indexes(command: Document) -> None:
-    """Lets a sparse or partial index cover all documents, unless it decides what is unique or what expires."""
-    for index in command.get("indexes", ()):
-        if not index.get("unique") or not index.get("sparse"):
-            index.pop("sparse", None)
-        if not index.get("unique") and "expireAfterSeconds" not in index:
-            index.pop("partialFilterExpression", None)
+def force_insertion(command: Document) -> Document | None:
+    """Returns a single upsert with a filter that implies the same fields, and matches nothing. Otherwise None."""
+    match command:
+        case {"findAndModify": _, "upsert": True, "query": query}:
+            return command | {"query": {"$and": [query], "$nor": [{}]}}
+        case {"updates": [{"upsert": True, "q": query} as statement]}:
+            return command | {"updates": [statement | {"q": {"$and": [query], "$nor": [{}]}}]}
+    return None
 
 
 def take_ttl_indexes(command: Document) -> list[TtlIndex]:
@@ -53,5 +59,6 @@ def take_ttl_indexes(command: Document) -> list[TtlIndex]:
         if "expireAfterSeconds" in index and len(index["key"]) == 1:
             (field,) = index["key"]
             seconds = index.pop("expireAfterSeconds")
-            indexes.append(TtlIndex(command["$db"], command["createIndexes"], index["name"], field, seconds))
+            covered = index.get("partialFilterExpression", {})
+            indexes.append(TtlIndex(command["$db"], command["createIndexes"], index["name"], field, seconds, covered))
     return indexes

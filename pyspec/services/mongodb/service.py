@@ -24,13 +24,14 @@ from pyspec.runtime.fronts.front import Done, Front
 from pyspec.services.contents import MongoContents
 from pyspec.services.deployments import MongoDB
 from pyspec.services.history import LONGEST_LAG, Revision, WriteHistory
-from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, take_ttl_indexes, widen_indexes
+from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, force_insertion, take_ttl_indexes
 from pyspec.services.mongodb.texts import Document, format_command, format_reply, list_errors
 from pyspec.services.records import Remark, describe_loss, shorten
 from pyspec.services.service import ClientLink, SimulatedService
 from pyspec.sim import Simulation
 
 store = implementations.load("impl.replica_set.documents.store")
+queries = implementations.load("impl.replica_set.documents.queries")
 front_end = implementations.load("impl.replica_set.front.mongodb")
 PROTOCOL = find("replica_set")
 
@@ -154,10 +155,35 @@ class MongoService(SimulatedService):
         if member != PRIMARY or not self._has_primary:
             done((NOT_PRIMARY,))
             return
+        outcome = self._execute(self._history.latest, command)
+        insertion = force_insertion(REQUEST.get().command)
+        if insertion is not None and outcome[0].inserted > self._history.latest.state.inserted:
+            # An upsert searches and then inserts. Only a unique index keeps two of them from both inserting.
+            seconds = random.uniform(*self.sim.conditions.delay)
+            self.loop.call_later(seconds, self._finish_upsert, self._term, concern, command, insertion, done)
+        else:
+            self._commit(concern, outcome, done)
+
+    def _finish_upsert(self, term: int, concern: bytes, command: Command, insertion: Document, done: Done) -> None:
+        if term != self._term or self.is_down:
+            done((INTERRUPTED,))
+            return
+        latest = self._history.latest
+        outcome = self._execute(latest, command)
+        if outcome[0].inserted == latest.state.inserted:
+            raced = self._execute(latest, (command[0], bson.encode(insertion)))
+            # After a duplicate key, MongoDB tries the upsert again.
+            if raced[0].inserted > latest.state.inserted:
+                outcome = raced
+                text = "its upsert found no match before the last write, and no unique index stops a second document"
+                self.remarks.append(Remark(text, REQUEST.get().link.client))
+        self._commit(concern, outcome, done)
+
+    def _commit(self, concern: bytes, outcome: tuple[Any, Any], done: Done) -> None:
         request = REQUEST.get()
         text = shorten(format_command(request.command))
         before = self._history.latest.state
-        after, result = self._execute(self._history.latest, command)
+        after, result = outcome
         request.has_written = after.collections != before.collections
         if _is_retry(before, request.command):
             self.note_fault("retried_write", f"`{text}` came again, and got its first reply")
@@ -220,6 +246,7 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         assert isinstance(writer.transport, ClientLink)
         REQUEST.set(MongoRequest(writer.transport, {}))
+        queries.UNLOGGED.set(True)
         await super()._serve(reader, writer)
 
     async def answer(self, command: Document, login: object = None) -> Document:
@@ -227,7 +254,6 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
         REQUEST.set(request)
         name = next(iter(command))
         fill_in_dates(command)
-        widen_indexes(command)
         ttl_indexes = take_ttl_indexes(command)
         reply: Document = await super().answer(command, login)
         if reply["ok"]:

@@ -114,7 +114,8 @@ def test_a_missing_extra(package, monkeypatch):
         ("mongodb", lambda shop: shop.command("dbStats"), "dbStats"),
         ("mongodb", lambda shop: shop.items.update_one({}, {"$bit": {"n": {"or": 1}}}), "$bit"),
         ("mongodb", lambda shop: shop.items.watch(), "$changeStream"),
-        ("mongodb", lambda shop: shop.items.create_index("n", unique=True, sparse=True), "sparse"),
+        ("mongodb", lambda shop: shop.items.find_one({"$expr": {"$concat": ["$a"]}}), "$concat"),
+        ("mongodb", lambda shop: shop.items.find_one({"a": {"$regex": "[[:alpha:]]"}}), "regular expression"),
     ],
 )
 def test_what_a_service_lacks_is_an_error_even_if_swallowed(kind, call, name):
@@ -386,3 +387,23 @@ def test_a_long_line_of_faults_is_wrapped_once():
     findings = replace(findings, fault_counts={f"fault{number}": 10**9 for number in range(150)})
     lines = "\n".join(AdapterCheck("Test", "test.py", 0, findings).lines()).splitlines()
     assert not [line for line in lines if "fault" in line and "  " in line.strip()]
+
+
+@pytest.mark.parametrize("method", ["update_one", "find_one_and_update"])
+@pytest.mark.parametrize(("is_unique", "verdict"), [(False, "failed"), (True, "passed")])
+def test_upserts_race_without_a_unique_index(method, is_unique, verdict, monkeypatch):
+    monkeypatch.setattr(campaign, "shrink", lambda *arguments: [])
+
+    def start(self, me):
+        visits = pymongo.MongoClient().shop.visits
+        visits.create_index("day", unique=is_unique)
+        for day in range(8):
+            time.sleep(0.5 - time.time() % 0.5)
+            getattr(visits, method)({"day": day}, {"$inc": {"n": 1}}, upsert=True)
+        return me
+
+    def finish(self, nodes):
+        assert [visit["n"] for visit in self.services["db"].read()["shop.visits"]] == [2] * 8
+
+    cls = plain({"start": start, "finish": finish}, nodes=2, services={"db": "mongodb"})
+    assert checked(cls, runs=2).verdict == verdict

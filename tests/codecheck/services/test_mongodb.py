@@ -92,3 +92,10 @@ def test_a_secondary_is_stale_but_not_within_a_causal_session(service):
             connect(w=3, wTimeoutMS=100).insert_one({})
         assert items.find_one(session=session)
     assert service.effects == {"stale_read": 1}
+
+
+@driven(MongoDB())
+def test_the_ids_of_upserted_documents_grow(service):
+    items = connect()
+    ids = [items.update_one({"n": n}, {"$set": {"a": 1}}, upsert=True).upserted_id for n in range(8)]
+    assert ids == sorted(ids)

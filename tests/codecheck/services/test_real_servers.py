@@ -9,6 +9,7 @@ import redis
 
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from tests import sweeps
+from tests.codecheck.services import mongodb_extras
 from tests.codecheck.services.driving import drive
 from tests.impl import real_servers
 from tests.impl.mongodb import scripts as mongodb_scripts
@@ -105,6 +106,12 @@ def test_the_recorded_replies_of_zookeeper():
 
 def test_the_recorded_replies_of_mongodb():
     compare_mongodb(mongodb_scripts.SEEDS, real_servers.recorded(mongodb_scripts.RECORDED))
+
+
+def test_the_recorded_replies_to_what_only_the_service_has():
+    replies = drive(MongoDB(), lambda service: mongodb_extras.list_replies(service.url))
+    pairs = zip(replies, real_servers.recorded(mongodb_extras.RECORDED), strict=True)
+    assert [(ours, real) for ours, real in pairs if ours != real] == []
 
 
 @pytest.mark.slow
