@@ -141,6 +141,10 @@ def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterat
         # A service begins empty, so without a write the program has only failed, or polled for nothing.
         if writes := totals.reach.writes[name]:
             yield CheckedClaim(f"the use of {name}", "sampled", f"{commands}, {plural(writes, 'write')}")
+            if totals.reach.work.calls and not totals.reach.after_start[name]:
+                # Excused, since a node may rightly take a lease or a range of numbers only when it starts.
+                reason = "only `start` sent commands; is an `await` or `execute()` missing?"
+                yield SkippedClaim(f"the use of {name} by `client`", reason, excused=True)
         else:
             yield SkippedClaim(f"the use of {name}", f"nothing was ever written to it, in {commands}", is_replay)
 

@@ -34,6 +34,7 @@ class Reach:
     work: WorkDone = field(default_factory=WorkDone)
     commands: Counter[str] = field(default_factory=Counter)  # how many each service has answered
     writes: Counter[str] = field(default_factory=Counter)  # those of them that changed its data
+    after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -50,6 +51,7 @@ class Reach:
             effects=sim.effects + run.services.effects,
             commands=run.services.commands,
             writes=run.services.writes,
+            after_start=run.services.after_start,
             judged=run.judged,
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
@@ -81,6 +83,7 @@ class Reach:
         self.streams += other.streams
         self.commands += other.commands
         self.writes += other.writes
+        self.after_start += other.after_start
         self.work.add(other.work)
 
 

@@ -37,6 +37,7 @@ class RunningServices:
         self.remarks: dict[int, list[Remark]] = {}  # for each step of a service
         self.commands: Counter[str] = Counter()  # how many each service has answered
         self.writes: Counter[str] = Counter()
+        self.after_start: Counter[str] = Counter()  # the commands of nodes whose `start` had returned
         self._heard: dict[str, dict[str, int]] = defaultdict(dict)  # each service's latest step of each client
         self._relayed: dict[int, tuple[int, ...]] = {}  # those steps, as they were at each step of a service
 
@@ -84,6 +85,8 @@ class RunningServices:
         for remark in service.remarks:
             self.commands[step.node] += remark.command is not None
             self.writes[step.node] += remark.is_write
+            if remark.command is not None and remark.client is not None:
+                self.after_start[step.node] += self._sim.program(remark.client) is not None
         service.remarks = []
         heard = self._heard[step.node]
         if step.sender is not None and step.causes:

@@ -49,7 +49,11 @@ class Index:
             taken = taken.delete(key)
         for key in self.keys(new):
             if key in taken:
-                raise Problem(f"E11000 duplicate key error index: {self.name}", 11000)
+                values = [
+                    next((item for item in _indexed(new or {}, name) if index_key(item) == part), None)
+                    for (name, _), part in zip(self.fields, key)
+                ]
+                raise describe_duplicate(f"index: {self.name}", dict(self.fields), values)
             taken = taken.set(key, None)
         holders, before, after = self.holders, self._entries(old), self._entries(new)
         for value, owner in before - after:
@@ -71,6 +75,15 @@ class Index:
         for document in documents:
             index = index.moved(None, document)
         return index
+
+
+def describe_duplicate(place: str, pattern: Document, values: list[Any]) -> Problem:
+    """Return a DuplicateKey error. The reply to a logged write is stored, so it gains no fields."""
+    problem = Problem(f"E11000 duplicate key error {place}", 11000)
+    if queries.UNLOGGED.get():
+        key = {name: None if value is queries.ABSENT else value for name, value in zip(pattern, values)}
+        problem.fields |= {"keyPattern": pattern, "keyValue": key}
+    return problem
 
 
 def _indexed(document: Document, name: str) -> list[Any]:

@@ -22,7 +22,7 @@ from bson.errors import BSONError
 
 from impl.replica_set.documents import checks, queries
 from impl.replica_set.documents.checks import LARGEST as LARGEST
-from impl.replica_set.documents.indexes import PRIMARY, Index, index_of
+from impl.replica_set.documents.indexes import PRIMARY, Index, describe_duplicate, index_of
 from impl.replica_set.documents.pipelines import aggregated
 from impl.replica_set.documents.positions import fill_in_positions
 from impl.replica_set.documents.queries import Document, Problem, index_key, not_offered, survey, unique_key
@@ -175,7 +175,7 @@ class Edit:
             made = ObjectId().binary  # as in MongoDB, these grow with time
         document = {"_id": ObjectId(made)} | document
         if unique_key(document["_id"]) in self.rows:
-            raise Problem(f"E11000 duplicate key error collection: {self.name} index: _id_", 11000)
+            raise describe_duplicate(f"collection: {self.name} index: _id_", {"_id": 1}, [document["_id"]])
         self.put(document)
         return document
 

@@ -45,7 +45,9 @@ INDEXES = [{"sparse": True}, *({"partialFilterExpression": {"a": test}} for test
 
 def list_replies(address):
     def run(**command):
-        replies.append([repr(command), comparable(command, database.command(command, check=False))])
+        reply = database.command(command, check=False)
+        keys = [[error.get("keyPattern"), error.get("keyValue")] for error in reply.get("writeErrors", ())]
+        replies.append([repr(command), comparable(command, reply), keys])
 
     def fill():
         database.c.delete_many({})
@@ -55,6 +57,7 @@ def list_replies(address):
     with pymongo.MongoClient(address) as client:
         database = client.extras
         fill()
+        run(insert="c", documents=[{"_id": 3}])
         for query in FILTERS:
             run(find="c", filter=query, sort={"_id": 1})
         for (query, path), name in product(UPDATES, ("$inc", "$set", "$unset")):

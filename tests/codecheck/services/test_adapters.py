@@ -407,3 +407,16 @@ def test_upserts_race_without_a_unique_index(method, is_unique, verdict, monkeyp
 
     cls = plain({"start": start, "finish": finish}, nodes=2, services={"db": "mongodb"})
     assert checked(cls, runs=2).verdict == verdict
+
+
+@pytest.mark.parametrize("executes", [False, True])
+def test_requests_that_never_reach_a_service_are_reported(executes):
+    def client(self, node, random):
+        pipeline = redis.Redis().pipeline().incr("n")
+        if executes:
+            pipeline.execute()
+
+    result = checked(
+        plain({"start": lambda self, me: redis.Redis().incr("n"), "client": client}, services=CACHE), runs=2
+    )
+    assert ("the use of cache by `client`" in [claim.claim for claim in result.scope.skipped]) != executes
