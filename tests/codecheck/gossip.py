@@ -3,6 +3,10 @@
 from types import SimpleNamespace
 
 import pyspec
+from pyspec.codecheck.adapter import prepare
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.nemesis import Nemesis
+from pyspec.codecheck.schedule import Schedule
 
 
 class Gossip:
@@ -34,3 +38,8 @@ class Gossip:
 
 def gossip(members=None, **options):
     return pyspec.implements(**{"steps": 150, **options})(type("Adapter", (Gossip,), members or {}))
+
+
+def explored(cls, seed, nemesis=Nemesis):
+    found = Run(prepare(cls), Schedule(seed, 0.3, 4.0))
+    return found.execute(nemesis(found, seed, 0).attach)

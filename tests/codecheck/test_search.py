@@ -9,22 +9,16 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck import coverage
-from pyspec.codecheck.adapter import FAULTS, OPTIONAL_FAULTS, prepare
+from pyspec.codecheck.adapter import FAULTS, OPTIONAL_FAULTS
 from pyspec.codecheck.execution import Run
-from pyspec.codecheck.nemesis import Nemesis
-from pyspec.codecheck.schedule import ACTIONS, Event, Schedule, read_schedule
+from pyspec.codecheck.schedule import ACTIONS, SERVICE_ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker, Outcome
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
-from tests.codecheck.gossip import gossip
+from tests.codecheck.gossip import explored, gossip
 from tests.codecheck.latch import adapter
 from tests.codecheck.planted import BUGS, PROGRAMS, copy_of
-
-
-def explored(cls, seed):
-    found = Run(prepare(cls), Schedule(seed, 0.3, 4.0))
-    return found.execute(Nemesis(found, seed, 0).attach)
 
 
 def test_every_kind_of_event_replays_from_a_file(tmp_path):
@@ -36,7 +30,8 @@ def test_every_kind_of_event_replays_from_a_file(tmp_path):
         again = Run(first.adapter, read_schedule(str(tmp_path / "s.json"), first.adapter.nodes)).execute()
         assert (again.steps, again.changes) == (first.steps, first.changes)
         actions |= {event.action for event in first.schedule.events}
-    assert actions == set(ACTIONS) - {"preemption", "stall", "late_stall"}  # these need threads: see test_threads.py
+    # The others need threads or services: see test_threads.py and services/test_adapters.py.
+    assert actions == set(ACTIONS) - {"preemption", "stall", "late_stall", *SERVICE_ACTIONS}
 
 
 def test_faults_that_are_not_allowed_are_not_injected():

@@ -8,6 +8,7 @@ import weakref
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 
 import pymongo
 import pytest
@@ -20,12 +21,14 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
 from pyspec.codecheck.execution import Run
-from pyspec.codecheck.schedule import Event, Schedule, read_schedule
+from pyspec.codecheck.schedule import SERVICE_ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
+from pyspec.codecheck.service_faults import ServiceNemesis
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from pyspec.sim.process import EPOCH
 from tests.codecheck.conftest import checked, error_of, plain
+from tests.codecheck.gossip import explored
 from tests.codecheck.planted import EXAMPLE
 
 CACHE = {"cache": "redis"}
@@ -282,6 +285,29 @@ def claim_once(self, me, random):
     if redis.Redis().set("lock", me.name, nx=True):
         assert not hasattr(self, "owner")
         self.owner = me.name
+
+
+def test_every_kind_of_event_at_a_service_replays_from_a_file(tmp_path):
+    def start(self, me):
+        tree = KazooClient(me.services["zk"].url)
+        tree.start_async()
+        items = pymongo.MongoClient(me.services["db"].url, w=1).shop.items
+        counters = [partial(redis.Redis(host=name).incr, "n") for name in ("cache", "single")]
+        return [*counters, partial(tree.create, "/n", sequence=True), lambda: items.insert_one({})]
+
+    services = {"cache": "redis", "single": Redis(replicas=0), "zk": "zookeeper", "db": "mongodb"}
+    methods = {"start": start, "client": lambda self, writes, random: random.choice(writes)()}
+    path = tmp_path / "schedule.json"
+    for name, action in SERVICE_ACTIONS.items():
+        cls = plain(methods, nodes=1, services=services, faults=[action.fault])
+        runs = (explored(cls, seed, ServiceNemesis) for seed in range(30))
+        first = next(run for run in runs if any(event.action == name for event in run.schedule.events))
+        path.write_text(first.schedule.to_text())
+        again = Run(first.adapter, read_schedule(str(path), ["n1"], services)).execute()
+        # The bytes differ, because pymongo's C extension numbers its requests with rand().
+        times = [[(step.time, step.node, step.kind) for step in run.steps] for run in (first, again)]
+        assert times[0] == times[1], name
+        assert again.services.remarks == first.services.remarks, name
 
 
 def test_a_failover_is_reported_in_commands_and_replayed(tmp_path):
