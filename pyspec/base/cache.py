@@ -62,12 +62,11 @@ def folder_for_module(file: str) -> Path | None:
     In a checkout it is the module's `__pycache__`. An installed package uses the cache, so that uninstalling leaves
     nothing behind.
     """
-    import tempfile
-
     checkout = (Path(__file__).parents[2] / "requirements.lock").exists()
     for folder in (partial(Path(file).with_name, "__pycache__"), cache_dir) if checkout else (cache_dir,):
-        with suppress(OSError), tempfile.TemporaryFile(dir=folder()):
-            return folder()
+        with suppress(OSError):
+            if os.access(path := folder(), os.W_OK | os.X_OK):
+                return path
     return None
 
 

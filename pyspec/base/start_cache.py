@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.cache import added, cache_dir, folder_for_module, used
 
 
 def load_record(name: str) -> dict[Any, Any]:
@@ -31,7 +31,7 @@ def store_record(name: str, record: dict[Any, Any]) -> None:
 def _locate(name: str) -> Path:
     """Each installation and each build of Python has its own records."""
     owner = ascii((name, __file__, sys.version, sys.flags.optimize))
-    return cache_dir() / f"start-{_checksum(owner.encode()).hex()}.marshal"
+    return (folder_for_module(__file__) or cache_dir()) / f"start-{_checksum(owner.encode()).hex()}.marshal"
 
 
 def _checksum(content: bytes) -> bytes:

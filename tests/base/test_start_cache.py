@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from pyspec.base import class_code, program
+from pyspec.base import class_code, program, start_cache
 from pyspec.base.library import library
 from pyspec.base.start_cache import load_record, store_record
 from pyspec.run.reference import about
@@ -15,6 +15,7 @@ from tests.library import library_spec
 @pytest.fixture(autouse=True)
 def cache(tmp_path, monkeypatch):
     monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path / "cache"))
+    monkeypatch.setattr(start_cache, "folder_for_module", lambda file: None)
     return tmp_path / "cache"
 
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from random import Random
+from typing import Any
 
 import click
-from lark import Token, Tree
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import core, load_spec
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.walk import descendants
-from pyspec.lang.text import lalr
+from pyspec.lang.text import grammar, lalr
 from pyspec.lang.text.lexer import lex
 from tests.metamorphic import rewrites
 from tests.metamorphic.generate import generate
@@ -32,10 +32,10 @@ def list_constructs() -> set[str]:
     """Returns every rule and keyword of the grammar, and every built-in operator."""
     rules = {
         rule.alias or rule.origin.name
-        for rule in lalr._lark().rules
+        for rule in grammar.load_lark().rules
         if rule.alias or not (rule.origin.name.startswith("_") or rule.options.expand1)
     }
-    words = {*lalr._literals(), *NAMED_KEYWORDS}
+    words = {*grammar.export_tables()["terminals"].keys() - {"int", "string"}, *NAMED_KEYWORDS}
     return {*(f"rule {x}" for x in rules), *(f"word {x}" for x in words), *(f"operator {x}" for x in OPERATORS)}
 
 
@@ -73,10 +73,10 @@ def _add_refinement(subject: Subject) -> Subject:
 
 def _list_syntax(text: str) -> Iterator[str]:
     for chunk in lalr.chunks(lex(Source("generated", text)).lines):
-        tokens: list[Token] = lalr._stream(chunk)
-        tree: Tree[Token] = lalr._tree(tokens, "decl", "generated")
+        tokens = lalr._stream(chunk)
+        tree: Any = lalr._parse_with_lark(tokens, "decl", "generated")
         yield from (f"rule {node.data}" for node in tree.iter_subtrees())
-        yield from (f"word {token}" for token in tokens if token.type != "NAME" or token in NAMED_KEYWORDS)
+        yield from (f"word {token.text}" for token in tokens if token.kind != "name" or token.text in NAMED_KEYWORDS)
 
 
 def list_options(command: click.Command) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Converts lark's parse tree to the syntax tree, with one entry of `RULES` for each grammar rule."""
+"""Builds the syntax tree, with one entry of `RULES` for each grammar rule."""
 
 from __future__ import annotations
 
@@ -7,22 +7,13 @@ import textwrap
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from lark import Transformer
-from lark.lexer import Token
-from lark.tree import Meta
-
 from pyspec.base.diagnostics import error
-from pyspec.base.source import NOWHERE, Span
+from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.text.timer_syntax import list_timer_rules
 
 Items = list[Any]
 Rule = Callable[[Span, Items], Any]
-
-
-def token_span(token: Token, file: str) -> Span:
-    """The source span of a token."""
-    return Span(file, token.line or 0, token.column or 0, token.end_line or 0, token.end_column or 0)
 
 
 def unquote(token: s.Name | None) -> str | None:
@@ -447,20 +438,3 @@ DECLARATIONS: dict[str, Rule] = {
 }
 
 RULES: dict[str, Rule] = {**EXPRESSIONS, **STATEMENTS, **DECLARATIONS, **list_timer_rules(unquote)}
-
-
-class Builder(Transformer[Token, Any]):
-    """Applies `RULES` bottom-up."""
-
-    def __init__(self, file: str) -> None:
-        super().__init__()
-        self._file = file
-
-    def __default__(self, data: Any, children: Items, meta: Meta) -> Any:
-        span = NOWHERE
-        if not meta.empty:
-            span = Span(self._file, meta.line, meta.column, meta.end_line, meta.end_column)
-        return RULES[str(data)](span, children)
-
-    def __default_token__(self, token: Token) -> s.Name:
-        return s.Name(str(token), span=token_span(token, self._file))

@@ -2,77 +2,34 @@
 
 from __future__ import annotations
 
-import sys
-from functools import cache, lru_cache
-from pathlib import Path
-from typing import Any
-
-from lark import Lark
-from lark.exceptions import UnexpectedInput, UnexpectedToken, VisitError
-from lark.lexer import PatternStr
-from lark.lexer import Token as LarkToken
-
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import syntax
-from pyspec.lang.text.build import Builder, token_span
 from pyspec.lang.text.lexer import SOFT, Line, Token
-from pyspec.lang.text.messages import closest, unexpected
-from pyspec.lang.text.tables import Tables
-
-_START = ("decl", "role_item", "stmt", "model_line", "expr")
-_TERMINALS = {"name": "NAME", "int": "INT", "string": "STRING"}
-
-
-def _cache_file() -> str | bool:
-    """The path of the cached parser tables. They are rebuilt when the grammar changes."""
-    from pyspec import __version__
-    from pyspec.base.cache import folder_for_module
-
-    folder = folder_for_module(__file__)
-    return str(folder / f"grammar-{__version__}-{sys.implementation.cache_tag}.lark") if folder else False
-
-
-@lru_cache(maxsize=1)
-def _lark() -> Lark:
-    text = (Path(__file__).parent / "grammar.lark").read_text()
-    options = {"parser": "lalr", "lexer": "basic", "start": list(_START), "maybe_placeholders": True}
-    return Lark(text, propagate_positions=True, cache=_cache_file(), **options)
-
-
-@lru_cache(maxsize=1)
-def _literals() -> dict[str, str]:
-    """Operator or keyword -> name of its terminal."""
-    return {t.pattern.value: t.name for t in _lark().terminals if isinstance(t.pattern, PatternStr)}
-
-
-def _lark_token(kind: str, text: str, span: Span) -> LarkToken:
-    return LarkToken(kind, text, line=span.line, column=span.column, end_line=span.end_line, end_column=span.end_column)
+from pyspec.lang.text.messages import closest
+from pyspec.lang.text.tables import load_tables
 
 
 def _after(span: Span) -> Span:
     return Span(span.file, span.end_line, span.end_column, span.end_line, span.end_column)
 
 
-def _stream(lines: list[Line]) -> list[LarkToken]:
+def _stream(lines: list[Line]) -> list[Token]:
     """Tokens of a chunk, with _NL, _INDENT and _DEDENT between them."""
-    out: list[LarkToken] = []
-    literals = _literals()
+    out: list[Token] = []
     stack = [lines[0].indent]
     for number, line in enumerate(lines):
-        for token in line.tokens:
-            kind = _TERMINALS.get(token.kind) or literals.get(token.kind) or "NAME"
-            out.append(_lark_token(kind, token.text, token.span))
+        out += line.tokens
         end = _after(line.tokens[-1].span)
-        out.append(_lark_token("_NL", "", end))
+        out.append(Token("_NL", "", end))
         following = lines[number + 1].indent if number + 1 < len(lines) else stack[0]
         if following > stack[-1]:
             stack.append(following)
-            out.append(_lark_token("_INDENT", "", end))
+            out.append(Token("_INDENT", "", end))
         opened = list(dict.fromkeys(stack))
         while following < stack[-1]:
             stack.pop()
-            out.append(_lark_token("_DEDENT", "", end))
+            out.append(Token("_DEDENT", "", end))
             if following > stack[-1]:
                 place = lines[number + 1].tokens[0].span
                 raise SpecError([_between(following, opened, place)])
@@ -93,32 +50,21 @@ def _parse(lines: list[Line], start: str, file: str) -> object:
     """Feed one chunk to the LALR parser."""
     tokens = _stream(lines)
     if start == "expr":  # a standalone expression has no line terminators
-        tokens = [token for token in tokens if token.type != "_NL"]
+        tokens = [token for token in tokens if token.kind != "_NL"]
     try:
-        return Builder(file).transform(_tables(start).parse(tokens) or _tree(tokens, start, file))
-    except VisitError as inner:
-        raise inner.orig_exc from None
+        node = load_tables().parse(tokens, start)
+    except (SpecError, RecursionError):
+        _parse_with_lark(tokens, start, file)  # an error against the grammar goes first, wherever it stands
+        raise
+    if node is None:
+        _parse_with_lark(tokens, start, file)
+    return node
 
 
-@cache
-def _tables(start: str) -> Tables:
-    return Tables(_lark(), start)
+def _parse_with_lark(tokens: list[Token], start: str, file: str) -> object:
+    from pyspec.lang.text.grammar import parse_tree
 
-
-def _tree(tokens: list[LarkToken], start: str, file: str) -> Any:
-    """Parse with lark's own loop, which is slower but reports the expected tokens on an error."""
-    parser = _lark().parse_interactive(None, start)
-    fed = 0
-    try:
-        for token in tokens:
-            parser.feed_token(token)
-            fed += 1
-        return parser.feed_eof(tokens[-1])  # type: ignore[no-untyped-call]
-    except UnexpectedToken as wrong:
-        accepts = set(wrong.accepts or wrong.expected)
-        raise SpecError([unexpected(tokens, min(fed, len(tokens) - 1), wrong.token, accepts, file)]) from None
-    except UnexpectedInput:
-        raise SpecError([Diagnostic("E0110", "invalid syntax", token_span(tokens[0], file))]) from None
+    return parse_tree(load_tables().classify(tokens), tokens, start, file)
 
 
 def chunks(lines: list[Line]) -> list[list[Line]]:

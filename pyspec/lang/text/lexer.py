@@ -28,6 +28,7 @@ SOFT = frozenset(
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry when either send reply assert
     pass match case return procedure hint disconnect initially clocks delay""".split()  # noqa: SIM905
 )
+_KEYWORDS = HARD | SOFT | {"free"}
 FOLLOW = {
     "ordered": {"sort"},
     "strongly": {"fair"},
@@ -101,7 +102,10 @@ def _raw(source: Source, found: list[Diagnostic], first: int) -> list[list[Token
     number, start = first, 0
     text = source.text
     for match in TOKEN.finditer(text):
-        kind, value = match.lastgroup or "bad", match.group()
+        kind = match.lastgroup or "bad"
+        if kind in ("blank", "comment"):
+            continue
+        value = match.group()
         column = match.start() - start + 1
         last, end_column = number, column + len(value)
         if kind == "string" and "\n" in value:
@@ -117,7 +121,7 @@ def _raw(source: Source, found: list[Diagnostic], first: int) -> list[list[Token
             hint = 'close it with " on the same line, or use """'
             found.append(Diagnostic("E0103", "this string is not closed", span, hint))
             lines[-1].append(Token("string", '""', span))
-        elif kind not in ("blank", "comment"):
+        else:
             lines[-1].append(_token(kind, value, span, found))
             if last != number:
                 start = match.start() + value.rfind("\n") + 1
@@ -149,7 +153,11 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
     """Mark the names that act as keywords. `within` holds the extra keywords of the enclosing declaration."""
     out: list[Token] = []
     for i, token in enumerate(tokens):
-        if token.kind == "name" and not (out and out[-1].kind == "."):
+        if (
+            (token.text in _KEYWORDS or token.text in within)
+            and token.kind == "name"
+            and not (out and out[-1].kind == ".")
+        ):
             before = out[-1].kind if out else ""
             soft = token.text in SOFT and (
                 i == 0 or token.text in FOLLOW.get(before, ()) or before == ":" == out[-1].text
@@ -264,9 +272,12 @@ def lex(source: Source, first: int = 1) -> Lexed:
             depth = 0
             result.append(Line(indent, list(tokens)))
         for token in tokens:
-            depth = max(0, depth + (token.kind in "([{") - (token.kind in ")]}"))
-            if depth > MAX_NESTING and deepest is None:
-                deepest = token
+            if token.kind in "([{":
+                depth += 1
+                if depth > MAX_NESTING and deepest is None:
+                    deepest = token
+            elif depth and token.kind in ")]}":
+                depth -= 1
         result[-1].opens = _opens(result[-1])
         if depth == 0 and raw[-1].kind == ":" and _ends_with_binder(raw):
             quantifiers.append(raw)

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Iterable
-
-from lark.lexer import Token as LarkToken
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.lang.text.lexer import HARD, SOFT
+
+if TYPE_CHECKING:
+    from lark.lexer import Token as LarkToken
 
 #: Infix keywords. Where a value is expected they indicate a missing operand, not a badly chosen name.
 _JOINING = frozenset(["and", "or", "implies", "in", "is", "if", "else", "to", "from", "of", "where"])

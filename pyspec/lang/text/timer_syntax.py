@@ -33,6 +33,8 @@ def find_timer_words(tokens: Sequence[_Word]) -> Iterator[int]:
         yield from (at for at, word in enumerate(("tick", "at"), 1) if texts[at : at + 1] == [word])
     elif texts == ["may", "pause"]:
         yield from (0, 1)
+    if _BEFORE.keys().isdisjoint(texts):
+        return
     for at, token in enumerate(tokens[:-1]):
         before = tokens[at - 1].kind if at else ""
         if token.kind == tokens[at + 1].kind == "name" and before in _BEFORE.get(token.text, ()):
