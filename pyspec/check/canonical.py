@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import itertools
 import math
+from collections.abc import Callable
+from operator import attrgetter
 
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
@@ -29,11 +31,13 @@ class Canonical:
         self._by = _combined(machine, self.sorts)
         self._met: dict[Value, int] = {}
         self._count = 0
+        names = machine.State.NAMES
+        self._read_variables: Callable[[State], Value] = attrgetter(*names) if names else lambda state: ()
 
     def _key(self, state: State) -> Value:
         if self._machine.instance.view is not None:
             return self._machine.view(state)
-        return tuple(state.values().values())
+        return self._read_variables(state)
 
     def known(self, state: State) -> bool:
         """Whether the state, or one that differs by a permutation only, has been added."""
@@ -46,9 +50,8 @@ class Canonical:
     def add(self, state: State) -> None:
         """Adds a state and all that differ from it by a permutation."""
         key = self._key(state)
-        if not self._by:
-            self._met[key] = self._count
-        for by in self._by:
+        self._met[key] = self._count
+        for by in self._by[1:]:  # the first is the identity
             self._met[permute(key, by)] = self._count
         self._count += 1
 

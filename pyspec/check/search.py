@@ -21,6 +21,7 @@ from typing import Any, Literal
 
 from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.nodes import tree_node
 from pyspec.check import laws
 from pyspec.check.canonical import Canonical, affordable_sorts
 from pyspec.check.options import USUAL, SearchOptions
@@ -51,7 +52,7 @@ PROGRESS_EVERY = 1000
 FIRST_PAUSE = 100_000
 
 
-@dataclass(frozen=True)
+@tree_node
 class Link:
     """How a state was first reached."""
 
@@ -80,7 +81,7 @@ class Budget:
         return time.monotonic() - self.began
 
 
-@dataclass(frozen=True)
+@tree_node
 class Finding:
     """A state (and the step after it) in which a property was decided, or an evaluation error occurred."""
 
@@ -194,7 +195,11 @@ class Search:
         A new one joins the level; one beyond a limit is checked at once and not expanded.
         """
         known = self.canonical.known(state)
-        if self.stopped is not None or state in self.outside or (known and self.instance.view is None):
+        if (
+            self.stopped is not None
+            or (known and self.instance.view is None)
+            or (self.outside and state in self.outside)
+        ):
             return
         if not self._is_within_limits(state):  # with a view, equivalent states may differ in this
             self.outside.add(state)
@@ -226,10 +231,11 @@ class Search:
             self._check_state(state)
 
     def _check_state(self, state: State) -> None:
+        finding = Finding(state)
         for prop in self.invariants:
-            self._check_property(prop, False, Finding(state))
+            self._check_property(prop, False, finding)
         for goal in self.goals:
-            self._check_property(goal, True, Finding(state))
+            self._check_property(goal, True, finding)
         self._test_antecedents(state, None)
 
     def _check_property(self, prop: core.Property, decisive: bool, finding: Finding) -> None:
@@ -237,12 +243,13 @@ class Search:
         # A goal is evaluated in the whole level that reaches it, or the order of the states could hide an error.
         if prop.name in (self.earlier if prop.kind == "reachable" else self.found):
             return
-        assert finding.state is not None
+        test = self.machine.find_function("property", prop.name)
         try:
-            if self.machine.holds(prop.name, finding.state, finding.after) == decisive:
+            holds = test(finding.state) if finding.after is None else test(finding.state, finding.after)
+            if bool(holds) == decisive:
                 self.found.setdefault(prop.name, finding)
-        except EvaluationError as problem:
-            self._record_error(Finding(finding.state, finding.runner, finding.args, finding.after, problem))
+        except (EvaluationError, RecursionError) as problem:
+            self._record_error(replace(finding, error=self.machine.locate(problem)))
 
     def _check_initial(self, state: State) -> None:
         """Check each `initially`, and the initial-state condition of each refinement."""
@@ -258,7 +265,7 @@ class Search:
     def _test_antecedents(self, state: State, after: State | None) -> None:
         """Mark as non-vacuous the implications whose left sides are true here."""
         kind = "invariant" if after is None else "step"
-        if any(antecedent.prop.kind == kind for antecedent in self.untested):
+        if self.untested and any(antecedent.prop.kind == kind for antecedent in self.untested):
             scope = Scope(state.values(), None if after is None else after.values(), self.functions)
             self.untested = [
                 antecedent
@@ -285,12 +292,12 @@ class Search:
         runs = 0
         args: Args = ()
         try:
-            for args in self.machine.each_arguments(runner, state):
-                for after in self.machine.each_run(runner, state, args):
+            for args in runner.arguments(state):
+                for after in runner.run(state, *args):
                     runs += 1
                     self._step(runner, args, state, after, following)
-        except EvaluationError as problem:
-            self._record_error(Finding(state, runner, args, error=problem))
+        except (EvaluationError, RecursionError) as problem:
+            self._record_error(Finding(state, runner, args, error=self.machine.locate(problem)))
             return runs or 1  # a state in which an action failed is not a deadlock
         return runs
 
@@ -298,12 +305,12 @@ class Search:
         self.generated += 1
         self.fired[runner.name] += 1
         # On every step, since one that leads to a known state may violate them too.
-        for prop in self.steps:
-            self._check_property(prop, False, Finding(state, runner, args, after))
         if self.steps:
+            finding = Finding(state, runner, args, after)
+            for prop in self.steps:
+                self._check_property(prop, False, finding)
             self._test_antecedents(state, after)
-        before = self.links[state]
-        self._visit(after, Link(state, runner, args, before.level + 1), following)
+        self._visit(after, Link(state, runner, args, self.depth + 1), following)
 
     def _is_terminal(self, state: State) -> bool:
         try:

@@ -13,7 +13,6 @@ from contextlib import suppress
 from functools import partial
 from itertools import islice
 from types import SimpleNamespace
-from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core.walk import bodies, descendants
@@ -48,11 +47,10 @@ class _Metered(Machine):
 
     work, most = 0.0, math.inf
 
-    def _load(self) -> dict[str, Any]:
-        space = super()._load()
+    def __init__(self, instance: Instance) -> None:
+        super().__init__(instance)
         loops = {name: partial(self._counted, getattr(operators, name)) for name in ("elements", "each")}
-        space["rt"] = SimpleNamespace(**vars(operators) | loops)
-        return space
+        self._module.space["rt"] = SimpleNamespace(**vars(operators) | loops)
 
     def _counted(self, listed: Callable[..., Sized], *arguments: object) -> Sized:
         items = listed(*arguments)

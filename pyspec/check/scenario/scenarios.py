@@ -36,7 +36,8 @@ from pyspec.check.scenario.scenario_vacuity import explain_unfit, find_vacuity
 from pyspec.check.widening import DefaultCapacities, Widening
 from pyspec.lang import core
 from pyspec.model.data.state import State
-from pyspec.model.instances.instance import Instance, choose_model, instantiate
+from pyspec.model.instances.concrete import FoldedParts
+from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.trace import Step, Trace
@@ -163,7 +164,9 @@ class _ScenarioSearcher:
         self._model = model
         self._flaws = flaws
         self._search = search
-        self._plain = Widening.of(instantiate(spec, model, {}, flaws))
+        # The products differ only in the type of the position, and each has its own statements about that.
+        self._folded: FoldedParts = {}
+        self._plain = Widening.of(InstanceRecipe(spec, model, {}, flaws).make(self._folded))
         self._capacities: DefaultCapacities = {}
         self._states = 0
         self._skipped: tuple[SkippedClaim, ...] = ()  # of the last product
@@ -219,7 +222,8 @@ class _ScenarioSearcher:
 
     def _search_product(self, lines: Sequence[core.ScenarioLine], start: State | None) -> CheckResult:
         product, model = build_product(self._spec, self._model, lines)
-        instance = Widening.of(instantiate(product, model, {}, self._flaws)).widen(self._capacities)
+        instance = InstanceRecipe(product, model, {}, self._flaws).make(self._folded)
+        instance = Widening.of(instance).widen(self._capacities)
         self._skipped = (*list_overridden_budgets(instance), *list_untried_values(instance))
         if start is not None:
             instance = instance.derive(partial(_start_at, state=start))

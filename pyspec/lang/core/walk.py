@@ -68,11 +68,43 @@ def _list_child_fields(kind: type[Any]) -> tuple[str, ...]:
 
 def descendants(node: object) -> Iterator[object]:
     """Yield a node and everything below it, in pre-order. Called functions are not entered."""
-    todo = [node]  # not recursion: generated expressions can be deeper than Python's stack
+    nodes = _recall_walk(id(node))
+    if not nodes:
+        nodes[:] = _walk(node)
+    return iter(nodes)
+
+
+@functools.lru_cache(maxsize=2048)  # the bodies of a few large specifications
+def _recall_walk(identity: int) -> list[object]:
+    """The walk from the node with this id, empty at first. Many analyses walk the same bodies, which never change.
+
+    A walk holds its root, so no other object can get that id while it is kept.
+    """
+    return []
+
+
+def _walk(root: object) -> list[object]:
+    nodes = [root]
+    todo: list[Any] = children(root)[::-1]  # not recursion: generated expressions can be deeper than Python's stack
     while todo:
-        node = todo.pop()
-        yield node
-        todo += children(node)[::-1]
+        part = todo.pop()
+        kind: Any = type(part)
+        if kind is core.Op:  # the commonest node
+            nodes.append(part)
+            todo += part.args[::-1]
+        elif (names := _list_fields_backwards(kind)) is not None:
+            nodes.append(part)
+            for name in names:
+                todo.append(getattr(part, name))
+        elif isinstance(part, tuple):
+            todo += part[::-1]
+    return nodes
+
+
+@functools.cache
+def _list_fields_backwards(kind: Any) -> tuple[str, ...] | None:
+    names = _list_child_fields(kind)
+    return names[::-1] if issubclass(kind, _NODES) else None
 
 
 def descendants_through_calls(node: object, functions: Mapping[str, core.Function]) -> Iterator[object]:
@@ -130,10 +162,13 @@ def variables_read(node: object, functions: Mapping[str, core.Function]) -> froz
 
 def tabulate_reads(functions: Iterable[core.Function]) -> dict[str, frozenset[str]]:
     """`variables_read` of the body of each function."""
-    bodies_by_name = {function.name: function.body for function in functions}
-    table: dict[str, frozenset[str]] = dict.fromkeys(bodies_by_name, frozenset())
+    table: dict[str, frozenset[str]] = {}
+    calls = {}
+    for function in functions:
+        table[function.name] = frozenset(variables_named(function.body))
+        calls[function.name] = {part.name for part in descendants(function.body) if isinstance(part, core.Call)}
     while True:  # functions may be recursive; the sets only grow, so this ends at the least fixed point
-        grown = {name: variables_read_by_table(body, table) for name, body in bodies_by_name.items()}
+        grown = {name: read.union(*[table.get(callee, ()) for callee in calls[name]]) for name, read in table.items()}
         if grown == table:
             return table
         table = grown

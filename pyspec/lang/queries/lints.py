@@ -10,7 +10,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
 from pyspec.lang.core.type_walk import messages_in
-from pyspec.lang.core.walk import children, descendants, descendants_through_calls, tabulate_reads
+from pyspec.lang.core.walk import children, descendants, descendants_through_calls, tabulate_reads, variables_named
 
 _STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
 
@@ -21,7 +21,15 @@ def _warn(code: str, message: str, span: Span, hint: str | None = None) -> Diagn
 
 def lint(spec: c.Spec) -> list[Diagnostic]:
     """Return the warnings for the main file, in source order. In imported files only shadowing is reported."""
-    found = [*_unread(spec), *_messages(spec), *_unused(spec), *_constant(spec), *_idle(spec), *_unclaimed(spec)]
+    read = _reads(spec)
+    found = [
+        *_unread(spec, read),
+        *_messages(spec, read),
+        *_unused(spec),
+        *_constant(spec),
+        *_idle(spec),
+        *_unclaimed(spec),
+    ]
     found += _unsigned(spec)
     main = spec.files[0] if spec.files else ""
     here = [d for d in found if d.span.file == main] + [*spec.shadowings, *_unchosen(spec)]
@@ -62,15 +70,14 @@ def _matters(node: object) -> Iterator[str]:
         for step in node.path:
             inside |= {n.name for n in descendants(step) if isinstance(n, c.StateVar)}
         yield from inside - {node.var}
-    elif isinstance(node, c.StateVar):
-        yield node.name
+    elif isinstance(node, c.Expr):
+        yield from variables_named(node)
     else:
         for child in children(node):
             yield from _matters(child)
 
 
-def _unread(spec: c.Spec) -> Iterator[Diagnostic]:
-    read = _reads(spec)
+def _unread(spec: c.Spec, read: set[str]) -> Iterator[Diagnostic]:
     for var in spec.vars:
         if var.kind in ("var", "field") and var.name not in read and not _begins_another(var, spec):
             short = var.name.rpartition(".")[2]
@@ -96,10 +103,9 @@ def _beginning(start: object) -> Span | None:
 # -------------------------------------------------------------------------------------------------- messages
 
 
-def _messages(spec: c.Spec) -> Iterator[Diagnostic]:
+def _messages(spec: c.Spec, read: set[str]) -> Iterator[Diagnostic]:
     actions = [a for a in spec.actions if a.kind != "fault"]
     sent, taken = _sent(actions), {a.message for a in actions if a.kind == "handler"}
-    read = _reads(spec)
     for m in spec.messages:
         name = m.type.name
         if name not in sent:
@@ -203,15 +209,15 @@ def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:
     nodes = [n for root in roots for n in descendants(root)]
     consts = {n.name for n in nodes if isinstance(n, c.Const)}
     bodies = {id(f.body) for f in spec.functions}
-    calls = callees(tuple(root for root in roots if id(root) not in bodies))
+    calls = {name for root in roots if id(root) not in bodies for name in callees(root)}
     together = cycles(spec.functions)
     for f in spec.functions:  # a call from its own cycle does not make a function used
         calls |= callees(f.body) - {*together.get(f.name, ())} | ({f.name} if f.in_constants else set())
     # A call in a property is inlined if the function reads forged messages that the property must ignore.
-    places = {n.span for p in spec.properties for n in descendants((p.body, p.second)) if isinstance(n, c.Expr)} - {
-        NOWHERE
-    }
-    calls |= {f.name for f in spec.functions if any(getattr(n, "span", None) in places for n in descendants(f.body))}
+    if uncalled := [f for f in spec.functions if f.name not in calls]:
+        places = {n.span for p in spec.properties for n in descendants((p.body, p.second)) if isinstance(n, c.Expr)}
+        places.discard(NOWHERE)
+        calls |= {f.name for f in uncalled if any(getattr(n, "span", None) in places for n in descendants(f.body))}
     calls |= {member for name in calls for member in together.get(name, ())}
     return consts, calls | set(map(declared_name, calls))
 

@@ -319,11 +319,10 @@ def in_range(value: int, low: int, high: int, place: str) -> int:
 class Names(tuple[Atom, ...]):
     """The members of an enum or the elements of a sort, in order, and each as an attribute."""
 
-    __slots__ = ()
-
     def __getattr__(self, name: str) -> Atom:
         for item in self:
             if item.name == name:
+                setattr(self, name, item)  # later lookups bypass __getattr__
                 return item
         raise AttributeError(name)
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import html
+import functools
 from collections.abc import Iterator, Mapping
-from dataclasses import fields
+from dataclasses import FrozenInstanceError, fields, make_dataclass
+from operator import attrgetter
 from typing import Any, ClassVar, Self
 
 from pyspec.base.origin import Origin
@@ -66,10 +67,61 @@ class State:
         printer.text(repr(self))
 
     def _repr_html_(self) -> str:
+        import html
+
         rows = "".join(
             f"<tr><td>{html.escape(n)}</td><td><code>{html.escape(v)}</code></td></tr>" for n, v in self.rows()
         )
         return f"<table>{rows}</table>"
+
+
+def make_state_class(names: tuple[str, ...]) -> type[State]:
+    """A new class of immutable states with these attributes. States of different classes are never equal."""
+    return type("State", (_make_frozen_class(names),), {"__slots__": ()})
+
+
+@functools.lru_cache(maxsize=256)
+def _make_frozen_class(names: tuple[str, ...]) -> Any:
+    """A frozen dataclass pays a call for each field that it sets. So a state is made mutable, then changes class."""
+    mutable: Any = make_dataclass(
+        "MutableState",
+        names,
+        bases=(State,),
+        namespace={"__doc__": "A state."},
+        slots=True,
+        repr=False,
+        unsafe_hash=True,
+    )
+    read_all: Any = attrgetter(*names) if len(names) > 1 else lambda state: tuple([getattr(state, n) for n in names])
+
+    class FrozenState(mutable):  # type: ignore[misc]
+        __slots__ = ()
+        __init__ = object.__init__
+
+        def __new__(cls, /, *values: Value, **named: Value) -> Any:
+            state = mutable(*values, **named)
+            state.__class__ = cls
+            return state
+
+        def __setattr__(self, name: str, value: object = None) -> None:
+            raise FrozenInstanceError(f"cannot change field {name!r}")
+
+        __delattr__ = __setattr__
+
+        def __reduce__(self) -> tuple[object, ...]:
+            return type(self), read_all(self)
+
+        def but(self, **changes: Value) -> Any:
+            state = mutable(*read_all(self))
+            for name, value in changes.items():
+                setattr(state, name, value)
+            state.__class__ = type(self)
+            return state
+
+        def values(self) -> dict[str, Value]:
+            return dict(zip(self.NAMES.values(), read_all(self), strict=True))
+
+    return FrozenState
 
 
 class Group:

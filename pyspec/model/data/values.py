@@ -8,8 +8,9 @@ otherwise the T itself.
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import TypeVar
+from collections.abc import Callable, Collection, ItemsView, Iterable, Iterator, Mapping, ValuesView
+from operator import attrgetter
+from typing import Any, TypeVar
 
 from pyspec.lang.core import types as ty
 
@@ -100,12 +101,11 @@ class Rec:
 
     def __init__(self, name: str, names: tuple[str, ...], values: Iterable[Value], index: int = 0) -> None:
         kept = tuple(values)
-        store = object.__setattr__
-        store(self, "_name", name)
-        store(self, "_names", names)
-        store(self, "_values", kept)
-        store(self, "_index", index)
-        store(self, "_hash", hash((name, kept)))
+        _set_name(self, name)
+        _set_names(self, names)
+        _set_values(self, kept)
+        _set_index(self, index)
+        _set_hash(self, hash((name, kept)))
 
     @staticmethod
     def hashed_late(name: str, names: tuple[str, ...], values: tuple[Value, ...], index: int = 0) -> Rec:
@@ -153,6 +153,10 @@ class Rec:
         return show(self)
 
 
+# Twice as fast as `object.__setattr__`.
+_set_hash, _set_index, _set_name, _set_names, _set_values = (vars(Rec)[slot].__set__ for slot in Rec.__slots__)
+
+
 def _field(name: str) -> property:
     """A property that reads the field of this name, at whatever position a record has it."""
 
@@ -174,8 +178,8 @@ class Bag:
 
     def __init__(self, items: Iterable[Value] | Mapping[Value, int] = ()) -> None:
         counts: dict[Value, int] = {}
-        if isinstance(items, Mapping):
-            counts.update((item, count) for item, count in items.items() if count > 0)
+        if isinstance(items, (dict, Mapping)):
+            counts = {item: count for item, count in items.items() if count > 0}
         else:
             for item in items:
                 counts[item] = counts.get(item, 0) + 1
@@ -242,7 +246,7 @@ class Map(Mapping[Value, Value]):
 
     def __init__(self, items: Mapping[Value, Value] | Iterable[tuple[Value, Value]] = ()) -> None:
         pairs = dict(items)
-        self._fill({key: pairs[key] for key in sorted(pairs, key=sort_key)})
+        self._fill({key: pairs[key] for key in _sort(pairs)})
 
     def _fill(self, ordered: dict[Value, Value]) -> None:
         object.__setattr__(self, "_items", ordered)
@@ -267,6 +271,12 @@ class Map(Mapping[Value, Value]):
 
     def __len__(self) -> int:
         return len(self._items)
+
+    def values(self) -> ValuesView[Value]:
+        return self._items.values()
+
+    def items(self) -> ItemsView[Value, Value]:
+        return self._items.items()
 
     def __eq__(self, other: object) -> bool:
         return self._items == other._items if isinstance(other, Map) else NotImplemented
@@ -318,7 +328,26 @@ def sort_key(value: Value) -> Key:
 
 def ordered(items: frozenset[Value]) -> tuple[Value, ...]:
     """The elements of a set in canonical order."""
+    return tuple(items) if len(items) < 2 else _order_same_set(id(items), items)
+
+
+@functools.lru_cache(maxsize=1024)
+def _order_same_set(identity: int, items: frozenset[Value]) -> tuple[Value, ...]:
+    """States share most of their sets, and the very same set needs no comparison of types."""
+    if type(next(iter(items))) in (Atom, int):
+        return tuple(_sort(items))
     return _ordered(items, element_types(items))
+
+
+_POSITION = attrgetter("index")
+
+
+def _sort(items: Collection[Any]) -> list[Value]:
+    """Sorts by `sort_key`, without calling it for atoms and integers."""
+    kinds = set(map(type, items))
+    if kinds == {int}:
+        return sorted(items)
+    return sorted(items, key=_POSITION if kinds == {Atom} else sort_key)
 
 
 def element_types(items: frozenset[Value]) -> object:

@@ -40,18 +40,28 @@ MOST_QUORUMS = 20_000  # all majorities of 15 nodes
 
 Node = TypeVar("Node")
 Container = ty.Set | ty.Bag | ty.Seq
+#: By the id of a node: the node, which keeps that id taken; its concrete form; and whether that has wider scopes.
+#: Instances may share one only if their constants, sizes, capacities and flaws are the same, and so are the types of
+#: the variables that their common nodes read.
+FoldedParts = dict[int, tuple[Any, Any, bool]]
 
 
 class Concretizer:
     """Computes constants, sorts and types on demand, and rewrites expressions and statements with them."""
 
     def __init__(
-        self, spec: core.Spec, given: Given, flaws: tuple[str, ...], most_elements: int = MOST_ELEMENTS
+        self,
+        spec: core.Spec,
+        given: Given,
+        flaws: tuple[str, ...],
+        most_elements: int = MOST_ELEMENTS,
+        shared: FoldedParts | None = None,
     ) -> None:
         self.spec = spec
         self.given = given
         self.flaws = flaws
         self.most_elements = most_elements
+        self._shared = {} if shared is None else shared
         self._consts = {decl.name: decl for decl in spec.consts}
         self._declared = {var.name: var for var in spec.vars}
         self._values: dict[str, Value] = {flaw.name: flaw.name in flaws for flaw in spec.flaws}
@@ -143,7 +153,7 @@ class Concretizer:
     def function(self, name: str) -> core.Function:
         """A function with its constants folded."""
         if name not in self._folded:
-            folded = self.node(self._functions[name])
+            folded = self.fold_once(self._functions[name])
             if name in self._cycles:
                 depth = self._evaluate_without_cycle(
                     "capacity recursion", folded.span, lambda: self.given.recursion(self)
@@ -258,6 +268,10 @@ class Concretizer:
 
     def expr(self, expr: core.Expr) -> core.Expr:
         """An expression with constants folded and types concrete."""
+        if type(expr) is core.Op:
+            return self._fold_operator(expr)
+        if type(expr) is core.Local:
+            return core.Local(self.type(expr.type, False), expr.name, span=expr.span, written=expr.written)
         if isinstance(expr, core.Const):
             return core.Lit(self.type(expr.type, False), self.const(expr.name), span=expr.span, written=expr.written)
         if isinstance(expr, core.Lit):
@@ -277,10 +291,15 @@ class Concretizer:
             self.note_truncation(expr.of, expr.span)
         if isinstance(expr, core.MapComp) and isinstance(expr.type, ty.Map) and expr.var in locals_in(expr.body):
             self.note_truncation(expr.type.key, expr.span)
-        if isinstance(expr, core.Op) and expr.op in ("set.in", "set.subset") and isinstance(expr.args[1], core.Domain):
+        return simplify(self.node(expr))
+
+    def _fold_operator(self, expr: core.Op) -> core.Expr:
+        if expr.op in ("set.in", "set.subset") and isinstance(expr.args[1], core.Domain):
             whole = dataclasses.replace(self.node(expr.args[1]), of=self._type_as_written(expr.args[1].of))
             return simplify(dataclasses.replace(expr, args=(self.expr(expr.args[0]), whole)))
-        return simplify(self.node(expr))
+        kind = self.type(expr.type, False)
+        args = tuple([self.expr(arg) for arg in expr.args])
+        return simplify(core.Op(kind, expr.op, args, span=expr.span, written=expr.written))
 
     def _type_as_written(self, of: ty.Type) -> ty.Type:
         """A type for a test of membership. A default capacity is a matter of storage, and must not make one false.
@@ -322,11 +341,25 @@ class Concretizer:
         """Any node, its parts rewritten."""
         kind: Any = type(node)
         kept, rewritten = _fields(kind)
-        values = {name: getattr(node, name) for name in kept}
+        values = {}
+        for name in kept:
+            values[name] = getattr(node, name)
         for name, stored in rewritten:
             values[name] = self._part(getattr(node, name), stored)
         made: Node = kind(**values)
         return made
+
+    def fold_once(self, node: Node) -> Node:
+        """Like `node`, for a statement or declaration that several actions or instances may have."""
+        had_wider_scopes = self.has_wider_scopes
+        if (known := self._shared.get(id(node))) is None:
+            self.has_wider_scopes = False
+            known = (node, self.node(node), self.has_wider_scopes)
+            if not self.truncated:  # each instance must note these itself
+                self._shared[id(node)] = known
+        self.has_wider_scopes = had_wider_scopes or known[2]
+        folded: Node = known[1]
+        return folded
 
     def _part(self, part: object, stored: bool) -> object:
         if isinstance(part, core.Expr):
@@ -345,7 +378,7 @@ class Concretizer:
         """Fold the constants in a block, and drop dead branches and guards that are always true."""
         statements: list[core.Stmt] = []
         for statement in block:
-            new = self.node(statement)
+            new = self.fold_once(statement)
             # A literal condition cannot fail, and the other branch never runs, so its errors cannot occur.
             if isinstance(new, core.If) and isinstance(new.cond, core.Lit):
                 branch = new.then if new.cond.value else new.other
@@ -497,6 +530,8 @@ def _simplify_implication(expr: core.Op) -> core.Expr:
 
 def _fold_literals(expr: core.Op) -> core.Expr:
     """Evaluate an operator on scalar literals now, with the evaluator that defines its meaning."""
+    if expr.args and type(expr.args[0]) is not core.Lit:
+        return expr
     plain = isinstance(expr.type, ty.Bool | ty.Int | ty.Range)
     if not plain or expr.op in LAZY or expr.op not in STRICT:
         return expr

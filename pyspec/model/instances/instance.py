@@ -19,7 +19,7 @@ from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
 from pyspec.model.data.domains import LISTABLE, cardinality, describe
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.values import Value, show
-from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, is_lit, spent_from_the_start
+from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, FoldedParts, is_lit, spent_from_the_start
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.given import Given, Override
@@ -112,7 +112,7 @@ class InstanceRecipe:
     #: Makes `spec` from its source, if that adds something such as a goal. A wider translation has a new source.
     load: Callable[[Source], core.Spec] | None = None
 
-    def make(self) -> Instance:
+    def make(self, shared: FoldedParts | None = None) -> Instance:
         """Makes the instance. Raises SpecError."""
         spec = self.spec
         block = self.model
@@ -121,7 +121,8 @@ class InstanceRecipe:
             block = dataclasses.replace(block, settings=(*block.settings, *added))
         check_flaws(spec, self.flaws)
         try:
-            make = Concretizer(spec, Given(spec, block, self.overrides, self.capped), self.flaws, self.most_elements)
+            given = Given(spec, block, self.overrides, self.capped)
+            make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             with phase("putting the sizes and constants into the specification"):
                 instance = _instantiate(make, block, self.flaws, self.searched)
         except RecursionError:
@@ -271,7 +272,7 @@ def _fold(make: Concretizer, actions: tuple[core.Action, ...]) -> core.Spec:
         spec,
         types={name: make.type(kind) for name, kind in spec.types.items()},
         consts=tuple(_fold_constant(make, decl) for decl in spec.consts),
-        vars=tuple(dataclasses.replace(make.node(var), type=make.var_type(var)) for var in kept),
+        vars=tuple(dataclasses.replace(make.fold_once(var), type=make.var_type(var)) for var in kept),
         init_where=tuple(map(make.expr, spec.init_where)),
         functions=tuple(make.function(function.name) for function in spec.functions),
         actions=actions,

@@ -44,11 +44,7 @@ class Generated:
 
 def generate(instance: Instance, permuted: tuple[str, ...] = ()) -> Generated:
     """The Python module of an instance. A quantifier over the `permuted` sorts that may fail visits every element."""
-    writer = ModuleWriter(instance)
-    if permuted:
-        failures = Failures(instance.spec)
-        writer.writer.visits_all = lambda node: is_ordered_by(node.domain, permuted) and failures.may_fail(node.body)
-    return writer.run()
+    return ModuleWriter(instance, permuted).run()
 
 
 HEAD = """
@@ -67,12 +63,15 @@ class ModuleWriter:
     head: str = HEAD
     writes: type[Writer] = Writer
 
-    def __init__(self, instance: Instance) -> None:
+    def __init__(self, instance: Instance, permuted: tuple[str, ...] = ()) -> None:
         self.instance, self.spec = instance, instance.spec
         self.names = Naming(instance)
         self.types = TypeTable(self.names)
         self.writer = self.writes(self.names, self.types, stateful(self.spec))
         self.module = Module()
+        if permuted:
+            failures = Failures(instance.spec)
+            self.writer.visits_all = lambda node: is_ordered_by(node.domain, permuted) and failures.may_fail(node.body)
 
     def run(self) -> Generated:
         """Write the module. The body comes first, because it determines which types the header must name."""

@@ -7,7 +7,7 @@ out and maps positions in the text back to those spans.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import Span
@@ -23,24 +23,35 @@ class Soft:
     deeper: int = 1
 
 
-@dataclass(slots=True)
+_AFTER_OPENING = Soft("")
+_BETWEEN_ITEMS = Soft(" ")
+_BEFORE_CLOSING = Soft("", 0)
+
+
 class Code:
     """A fragment of an expression. Lines may break only inside a fragment with `brackets`."""
 
-    parts: tuple[str | Soft | Code, ...]
-    span: Span | None = None
-    level: int = 20  # how tightly it binds, see pyspec.model.interpreter.pyexpr
-    brackets: bool = False
-    width: int = field(init=False, default=0)
+    __slots__ = ("brackets", "flat", "level", "parts", "span")
 
-    def __post_init__(self) -> None:
-        total = 0
-        for part in self.parts:
-            total += len(part) if isinstance(part, str) else part.width if isinstance(part, Code) else len(part.flat)
-        self.width = total
+    def __init__(
+        self, parts: tuple[str | Soft | Code, ...], span: Span | None = None, level: int = 20, brackets: bool = False
+    ) -> None:
+        self.parts = parts
+        self.span = span
+        self.level = level  # how tightly it binds, see pyspec.model.interpreter.pyexpr
+        self.brackets = brackets
+        flat = ""
+        for part in parts:
+            flat += part if isinstance(part, str) else part.flat
+        self.flat: str = flat
+
+    @property
+    def width(self) -> int:
+        """Its length on one line."""
+        return len(self.flat)
 
     def __str__(self) -> str:
-        return "".join(part.flat if isinstance(part, Soft) else str(part) for part in self.parts)
+        return self.flat
 
 
 def text(*parts: str | Soft | Code, span: Span | None = None, level: int = 20) -> Code:
@@ -53,12 +64,11 @@ def listed(
 ) -> Code:
     """Items between brackets, on one line or one per line."""
     parts: list[str | Soft | Code] = [opening]
-    for position, item in enumerate(items):
-        parts += [Soft("" if position == 0 else " "), item]
-        if separator and position + 1 < len(items):
-            parts.append(separator)
     if items:
-        parts.append(Soft("", 0))
+        parts += (_AFTER_OPENING, items[0])
+        for item in items[1:]:
+            parts += (separator, _BETWEEN_ITEMS, item)
+        parts.append(_BEFORE_CLOSING)
     return Code((*parts, closing), span, brackets=True)
 
 
@@ -101,7 +111,8 @@ class Region:
 class Module:
     """Python source, built line by line."""
 
-    def __init__(self) -> None:
+    def __init__(self, width: float = WIDTH) -> None:
+        self._width = width
         self.lines: list[str] = []
         self.regions: list[Region] = []
 
@@ -112,7 +123,7 @@ class Module:
             self.lines.append("    " * indent + content if content else "")
         else:
             self.lines.append("    " * indent)
-            self._put(content, indent, content.brackets, 4 * indent + content.width > WIDTH)
+            self._put(content, indent, content.brackets, 4 * indent + content.width > self._width)
         if span is not None:
             self.regions.append(Region(start, self._here(), span))
 
@@ -136,7 +147,7 @@ class Module:
         breaks = wide and may_break and any(isinstance(part, Soft) for part in code.parts)
         for part in code.parts:
             if isinstance(part, Code):
-                too_wide = wide and len(self.lines[-1]) + part.width > WIDTH
+                too_wide = wide and len(self.lines[-1]) + part.width > self._width
                 self._put(part, indent + 1 if breaks else indent, may_break, too_wide)
             elif isinstance(part, Soft) and breaks:
                 self.lines[-1] = self.lines[-1].rstrip()
@@ -145,3 +156,10 @@ class Module:
                 self.lines[-1] += part.flat if isinstance(part, Soft) else part
         if code.span is not None:
             self.regions.append(Region(start, self._here(), code.span))
+
+
+class FlatModule(Module):
+    """Source that is only run: it has no line breaks and no source map. `Module(math.inf)` gives the same text."""
+
+    def line(self, indent: int, content: str | Code = "", span: Span | None = None) -> None:
+        self.lines.append(f"{'    ' * indent}{content}")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable
 
 from pyspec.lang import core
@@ -41,7 +40,7 @@ class Writer:
     def expr(self, expr: core.Expr, level: int = 0) -> Code:
         """An expression, in parentheses if it binds less tightly than `level`."""
         code = EXPRESSIONS[type(expr)](self, expr)
-        code = dataclasses.replace(code, span=expr.span)
+        code.span = expr.span  # each fragment is new
         return code if code.level >= level else Code(("(", code, ")"), brackets=True)
 
     def all(self, exprs: tuple[core.Expr, ...]) -> list[Code]:
