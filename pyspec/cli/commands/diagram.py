@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pyspec.cli.output.console import make_console
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.reports import exits
@@ -74,6 +73,8 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
     except SpecError as wrong:
         if as_json:
             raise
+        from pyspec.cli.output.console import make_console
+
         diagnostics.show(make_console(stderr=True), wrong.diagnostics, {PLACE: wanted.by or ""})
         return exits.WRONG
     if as_json:
@@ -83,11 +84,10 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
         for note in drawn.notes:
             click.echo(note, err=True)
     else:
-        console = make_console()
         for note in drawn.notes:
-            console.out(note, highlight=False)
+            click.echo(note)
         for path, title in drawn.files:
-            console.out(f"{path}  {drawn.status.get(path, title)}", highlight=False)
+            click.echo(f"{path}  {drawn.status.get(path, title)}")
     return drawn.exit_code
 
 

@@ -101,11 +101,11 @@ class Rec:
 
     def __init__(self, name: str, names: tuple[str, ...], values: Iterable[Value], index: int = 0) -> None:
         kept = tuple(values)
-        _set_name(self, name)
-        _set_names(self, names)
-        _set_values(self, kept)
-        _set_index(self, index)
-        _set_hash(self, hash((name, kept)))
+        _store_name(self, name)
+        _store_names(self, names)
+        _store_values(self, kept)
+        _store_index(self, index)
+        _store_hash(self, hash((name, kept)))
 
     @staticmethod
     def hashed_late(name: str, names: tuple[str, ...], values: tuple[Value, ...], index: int = 0) -> Rec:
@@ -138,10 +138,9 @@ class Rec:
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Rec):
             return NotImplemented
-        return self._hash == other._hash and self._names == other._names and self._named(other)
-
-    def _named(self, other: Rec) -> bool:
-        return self._name == other._name and self._values == other._values
+        if self._hash != other._hash:
+            return False
+        return self._names == other._names and self._name == other._name and self._values == other._values
 
     def __hash__(self) -> int:
         return self._hash
@@ -153,8 +152,10 @@ class Rec:
         return show(self)
 
 
-# Twice as fast as `object.__setattr__`.
-_set_hash, _set_index, _set_name, _set_names, _set_values = (vars(Rec)[slot].__set__ for slot in Rec.__slots__)
+# These get past `Rec.__setattr__`, faster than `object.__setattr__` does.
+_store_hash, _store_index, _store_name, _store_names, _store_values = (
+    vars(Rec)[slot].__set__ for slot in Rec.__slots__
+)
 
 
 def _field(name: str) -> property:

@@ -127,8 +127,8 @@ def kept(value: Any, of: ty.Type, place: str = "") -> Value:
     """
     if isinstance(of, ty.Option):
         return None if value is None else kept(value, of.item, place)
-    if isinstance(value, Long | Pool):
-        assert isinstance(of, ty.Seq | ty.Set | ty.Bag)
+    if isinstance(value, (Long, Pool)):
+        assert isinstance(of, (ty.Seq, ty.Set, ty.Bag))
         if of.capacity is not None and len(value) > bound(of.capacity):
             raise EvaluationError(
                 "capacity", f"{place} would hold {len(value)} elements, its capacity is {of.capacity}"

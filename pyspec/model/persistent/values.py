@@ -28,9 +28,9 @@ class Cells(dict[Value, Value], Persistent):
     _digest: int
 
     def put(self, key: Value, value: Value) -> Cells:
-        """A copy of this map with the value of an existing key replaced."""
-        if key not in self:
-            raise KeyError(key)
+        """This map with the value of an existing key replaced."""
+        if self[key] is value:
+            return self
         made = Cells(self)
         made[key] = value
         return made
@@ -103,8 +103,12 @@ class Long(Persistent):
 
     def part(self, low: int, high: int) -> Sequence:
         """The items from low to high - 1."""
+        if high - low == 1:
+            return (self.items[self.low + low],)
         if high - low <= SHORT:
             return tuple(self.items.between(self.low + low, self.low + high))
+        if high - low == self.high - self.low:
+            return self  # with its digest
         of, count = self.checked
         return Long(self.items, self.low + low, self.low + high, None, (of, min(max(0, count - low), high - low)))
 
@@ -174,16 +178,17 @@ class Pool(Persistent):
 
     def plus(self, items: Iterable[Value]) -> Pool:
         """With these messages added."""
-        made = None
+        made = self
         for item in items:
-            had = (made or self).counts.get(item, 0)
+            had = made.counts.get(item, 0)
             if had and not self.bag:
                 continue
-            made = made or self._copy()
+            if made is self:
+                made = self._copy()
             made._set(item, had, had + 1)
-        if made is not None and made.keep and made.size >= made.keep:
+        if made is not self and made.keep and made.size >= made.keep:
             return made._aged()
-        return made or self
+        return made
 
     def _aged(self) -> Pool:
         """The young messages become the old ones."""
@@ -211,7 +216,7 @@ class Pool(Persistent):
             self.again += count - had
         self._digest ^= _mixed(item, had) ^ _mixed(item, count)
         self.counts = self.counts.set(item, count) if count else self.counts.delete(item)
-        if not had or not count:
+        if self.indexes and not (had and count):
             self.indexes = tuple([(at, _indexed(index, at, item, bool(count))) for at, index in self.indexes])
 
     def having(self, positions: tuple[int, ...], values: tuple[Value, ...]) -> Iterator[Value]:
