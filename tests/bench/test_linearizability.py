@@ -1,8 +1,10 @@
 """`make bench`: linearizability of long concurrent histories, against Porcupine.
 
 `check` is the CPU time of the checker alone, on a history in memory. `process` includes starting and reading the file.
+The peak memory of that process is compared with release 0.3.0 on the longest history.
 """
 
+import compileall
 import json
 import shutil
 import subprocess
@@ -14,8 +16,9 @@ import pytest
 
 from pyspec.histories.linear import MODELS, check_history, read_history
 from pyspec.histories.linear.compiled import load_library
-from tests.bench.peers import HERE, measured
+from tests.bench.peers import HERE, ROOT, measured
 from tests.histories.simulated import Workload, simulate
+from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 TEXTS = ("get", "put", "append")
@@ -55,9 +58,12 @@ def time_check(path: Path, model: str) -> tuple[str, float]:
     return verdict.verdict, min(times)
 
 
-def time_process(path: Path, model: str) -> float:
+def measure_process(path: Path, model: str, source: Path = ROOT, trials: int = 3) -> tuple[float, int]:
+    """Returns the least CPU seconds and peak bytes of a process that checks a file."""
+    compileall.compile_dir(source / "pyspec", quiet=2)
     call = f"import pyspec.run; pyspec.run.linearizable({str(path)!r}, model={model!r})"
-    return measured([sys.executable, "-c", call])[1]
+    runs = [measured([sys.executable, "-P", "-c", call], PYTHONPATH=str(source)) for _ in range(trials)]
+    return min(cpu for _, cpu, _, _ in runs), min(peak for *_, peak in runs)
 
 
 def time_porcupine(program: Path, path: Path, model: str) -> tuple[str, float, float]:
@@ -71,19 +77,28 @@ def test_linearizability(tmp_path: Path, publish) -> None:
     program = build_porcupine(tmp_path)
     if load_library() is None:
         print("there is no C compiler: pyspec searches in Python")
-    heads = ("operations", "check s", "Porcupine", "ratio", "process s", "Porcupine", "ratio")
+    heads = ("operations", "check s", "Porcupine", "ratio", "process s", "Porcupine", "ratio", "peak MB")
     print(" " * 28 + "".join(f"{head:>11}" for head in heads))
     path = tmp_path / "history.jsonl"
     for name, (model, load) in WORKLOADS.items():
         path.write_text("".join(json.dumps(record) + "\n" for record in simulate(load, seed=2)))
         verdict, check = time_check(path, model)
         assert verdict == ("not linearizable" if load.stale else "linearizable")
-        process = time_process(path, model)
+        process, peak = measure_process(path, model)
         cells = [f"{load.operations:,}", f"{check:.3f}", "", "", f"{process:.2f}", "", ""]
         if program is not None:
             peer_verdict, peer_check, peer_process = time_porcupine(program, path, model)
             assert peer_verdict in (verdict, "unknown")
             cells[2:4] = f"{'>' if peer_verdict == 'unknown' else ''}{peer_check:.3f}", f"{check / peer_check:.2f}"
             cells[5:] = f"{peer_process:.2f}", f"{process / peer_process:.1f}"
+        cells.append(f"{peak / 1e6:.0f}")
         print(f"{name:28}" + "".join(f"{cell:>11}" for cell in cells))
+        if name == "the same, long":
+            release = checkout("3b0d4e04", tmp_path / "release", ("pyspec",))
+            old_process, old_peak = measure_process(path, model, release, trials=1)
+            against_release = (
+                f"{load.operations:,} operations with 0.3.0: {old_process:.2f} s and {old_peak / 1e6:.0f} MB; "
+                f"now {process / old_process:.2f} of that time and {peak / old_peak:.2f} of that memory"
+            )
+    print(f"\n{against_release}")
     publish("Linearizability")

@@ -61,11 +61,13 @@ def test_both_readers_agree(tmp_path):
 @pytest.mark.parametrize(
     "odd",
     ["", "{},", "{} {}", "{}, 1", '{"a": [{}\n{}]}\n{},{}', '{"a": [1\n{}]}, 2', '{"a": "\n{"}', "{", '{"a": 1e3}']
-    + ['{"a": ' + value + "}" for value in ("[" * 100 + "]" * 100, "[" * 99 + "]" * 99, "1" * 4001)],
+    + ['{"a": ' + value + "}" for value in ("[" * 100 + "]" * 100, "[" * 99 + "]" * 99, "1" * 4001)]
+    + ['{"a": ' + value + "}" for value in ("NaN", "1e999", "9007199254740993.0", "1" * 30, '{"b": [0.10]}')],
     ids=lambda text: text[:20],
 )
 def test_blocks_are_read_like_single_lines(odd, monkeypatch):
     text = '{"n": 1}\n' * 9 + odd + '\n{"n": 2}' * 9
     single = attempt(lambda: list(formats.records(text, "h")))
     monkeypatch.setattr(formats, "_BLOCK", 60)
+    monkeypatch.setattr("pyspec.base.fast_json.LEAST_BYTES", 0)
     assert attempt(lambda: list(formats.records(text, "h"))) == single

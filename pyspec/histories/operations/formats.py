@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, check_json, load_json, too_long
+from pyspec.base.fast_json import ObjectDecoder, make_object_decoder
+from pyspec.base.limits import MOST_DEPTH, check_json, load_json, too_long
 from pyspec.base.source import Span
 from pyspec.base.text import MOST_CHARACTERS, TooLarge, with_line_feeds
 from pyspec.histories.operations import edn
@@ -113,7 +114,10 @@ def _json(text: str, name: str) -> Iterator[Record]:
         skip(at + 1)
         listed = True
     letter = past_space()
-    while not listed and (end := text.find("\n{", at + _BLOCK)) > 0 and (block := _decode_flat(text[at:end], decoder)):
+    decode = make_object_decoder(len(text), read_decimal)
+    while decode and not listed and (end := text.find("\n{", at + _BLOCK)) > 0:
+        if not (block := _decode_lines(text[at:end], decode)):
+            break
         yield from enumerate(block, line)
         skip(end + 1)
     while letter and not (listed and letter == "]"):
@@ -142,20 +146,19 @@ def _json(text: str, name: str) -> Iterator[Record]:
         raise bad(name, line, "the list is not closed" if not letter else "there is text after the end of the list")
 
 
-def _decode_flat(text: str, decoder: json.JSONDecoder) -> list[dict[str, Any]] | None:
-    """Decodes lines in one call, if each has one object with no other in it, and is within the limits."""
+def _decode_lines(text: str, decode: ObjectDecoder) -> list[dict[str, Any]] | None:
+    """Decodes lines at once, if each has one object and is within the limits."""
     lines = text.split("\n")
-    # Only the start of each line has a brace. So as many objects as lines means that each line has its own.
-    if not text.startswith("{") or not text.count("{") == text.count("\n{") + 1 == len(lines):
-        return None
     longest = max(map(len, lines))
-    if longest > MOST_DIGITS or (longest > MOST_DEPTH and max(line.count("[") for line in lines) >= MOST_DEPTH):
+    if longest > MOST_CHARACTERS:
         return None
     try:
-        objects: list[dict[str, Any]] = decoder.decode("[" + ",\n".join(lines) + "]")
-    except (ValueError, RecursionError):
+        if longest > len("[]") * MOST_DEPTH:
+            for line in lines:
+                check_json(line)
+        return list(map(decode, lines))
+    except ValueError:
         return None
-    return objects if len(objects) == len(lines) and {dict}.issuperset(map(type, objects)) else None
 
 
 def _no_json(text: str, name: str, line: int, wrong: json.JSONDecodeError) -> SpecError:

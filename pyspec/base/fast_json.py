@@ -1,0 +1,24 @@
+"""Decodes long files of JSON with msgspec, which is two to three times as fast as the standard library.
+
+It gives the same value, or raises ValueError. It refuses more than `json` does (NaN, 1e999, half a surrogate pair), so
+callers give whatever it refuses to `json`, which also has the better messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+ObjectDecoder = Callable[[str], dict[str, Any]]
+
+LEAST_BYTES = 250_000
+"""For a smaller file, importing msgspec takes longer than it saves."""
+
+
+def make_object_decoder(size: int, parse_float: Callable[[str], Any] | None = None) -> ObjectDecoder | None:
+    """Returns a function that decodes one JSON object; None if that does not pay for a file of this size."""
+    if size < LEAST_BYTES:
+        return None
+    import msgspec
+
+    return msgspec.json.Decoder(dict, float_hook=parse_float).decode
