@@ -13,11 +13,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform.following.reading import Reading, decoding, reader_of
-from pyspec.conform.log.decode import Naming, Undecodable, decoder
-from pyspec.conform.log.fetching import Fetcher
-from pyspec.conform.log.lines import ABSENT, Line, Record, getter
-from pyspec.conform.log.mapping import Rule
+from pyspec.conform.following.reading import Reading
+from pyspec.conform.log.decode import Naming, decoder
+from pyspec.conform.log.lines import ABSENT, Line, getter, tester
 from pyspec.conform.rules.places import aliases
 from pyspec.conform.rules.typed import Alternative, Binding, Condition, Post, Put, StepForm, TypedRule
 from pyspec.lang import core
@@ -55,47 +53,41 @@ class RulePlan:
             Reading(slot.path, getter(slot.path), decoder(concrete(slot.type, types, bounded), naming), slot.type)
             for slot in typed.slots
         ]
-        self._constants = [slot.constant for slot in typed.slots]
-        self._fixed: list[Value] | None = None
-        self._read: Callable[[Record], Slots] = reader_of(self.readings, f"rule {typed.rule.number}")
         self.where = None if typed.where is None else Check(typed.where, typed, None, model)
-        self._selects = selector_of(typed.rule, self.where, self.readings)
+        self._when = tester(typed.rule.when)
+        self._unless = tester(typed.rule.unless)
         self.ways = [WayPlan(way, typed, number, model, problems) for number, way in enumerate(typed.ways)]
-        self.matched = 0
+        #: Yields the states after the event, by any alternative. There may be duplicates.
+        self.after = self.ways[0].run if len(self.ways) == 1 else self._after_any
+        #: For each line that the rule took, a number with a bit for each slot that was absent.
+        self.absences: set[int] = set()
+
+    @property
+    def matched(self) -> bool:
+        """Whether the rule took a line."""
+        return bool(self.absences)
+
+    def find_absent(self, quantifier: Callable[[Iterable[int]], bool]) -> set[int]:
+        """Returns the slots that were absent from `all` lines of the rule, or from `any`."""
+        return {slot for slot in range(len(self.readings)) if quantifier(bits >> slot & 1 for bits in self.absences)}
 
     def match(self, line: Line) -> Slots | None:
         """Returns the values of the slots if `when`, `unless` and `where` select the line. An absent field makes
-        `where` false."""
-        try:
-            return self._read(line.record) if self._selects(line.record) else None
-        except Undecodable:
-            return [reading.read(line) for reading in self.readings]
+        `where` false. Raises SpecError for a value that does not fit its type."""
+        if (self._when and not self._when(line.record)) or (self._unless and self._unless(line.record)):
+            return None
+        if self.where is not None:
+            needed = {slot for _, slot, _ in self.where.sources}
+            values = [reading.read(line) if slot in needed else ABSENT for slot, reading in enumerate(self.readings)]
+            try:
+                if self.where.asked(None, values, ()) is not True:
+                    return None
+            except EvaluationError:
+                return None
+        return [reading.read(line) for reading in self.readings]
 
-    def after(self, state: State, values: Slots) -> Iterator[State]:
-        """Yields the states after the event, by any alternative. There may be duplicates."""
-        if len(self.ways) == 1:
-            return self.ways[0].run(state, values)
+    def _after_any(self, state: State, values: Slots) -> Iterator[State]:
         return (after for way in self.ways for after in way.run(state, values))
-
-
-def selector_of(rule: Rule, where: Check | None, readings: list[Reading]) -> Callable[[Record], bool]:
-    """Generates the test of `when`, `unless` and `where`. It reads only what they need, and may raise Undecodable."""
-    code = Fetcher()
-    if rule.when:
-        code.lines.append(f"if not ({code.test(rule.when)}): return False")
-    if rule.unless:
-        code.lines.append(f"if {code.test(rule.unless)}: return False")
-    result = "True"
-    if where is not None:
-        slots = sorted({slot for kind, slot, _ in where.sources if kind == "slot"})
-        code.lines.append(f"v = {{{', '.join(f'{slot}: {decoding(code, readings[slot])}' for slot in slots)}}}")
-        code.space[where.python] = where.function
-        present = [f"v[{slot}] is not ABSENT" for slot in slots]
-        result = " and ".join([*present, f"{where.text('None', '()', 'None')} is True"])
-    code.space["EvaluationError"] = EvaluationError
-    ending = (f"try: return {result}", "except EvaluationError: return False")
-    selects: Callable[[Record], bool] = code.function(f"selector of rule {rule.number}", *ending)
-    return selects
 
 
 def concrete(of: ty.Type, types: dict[str, ty.Type], bounded: Bounded) -> ty.Type:
@@ -126,7 +118,7 @@ class Check:
         self.condition = condition
         self.slot = condition.slot
         self.function = model.function(condition.function.name)
-        self._stateful = condition.function.name in model.stateful
+        self.is_stateful = condition.function.name in model.stateful
         # Elsewhere `sent` is an ordinary name, of a field or a parameter.
         of = dict(condition.function.params).get("sent")
         means_message = condition.kind == "after" and isinstance(of, ty.Record) and bool(of.message)
@@ -146,12 +138,12 @@ class Check:
         found = self.locals(values, args, sent)
         if any(value is ABSENT for value in found):
             return ABSENT
-        return self.function(state, *found) if self._stateful else self.function(*found)
+        return self.function(state, *found) if self.is_stateful else self.function(*found)
 
     def text(self, state: str, args: str, sent: str) -> str:
         """Returns the Python expression that evaluates the condition."""
         given = [_WRITE[kind](one, two, args, sent) for kind, one, two in self.sources]
-        first = [state] if self._stateful else []
+        first = [state] if self.is_stateful else []
         return f"{self.python}({', '.join([*first, *given])})"
 
     @property
@@ -451,12 +443,16 @@ MessageForm = tuple[str, tuple[str, ...], tuple[tuple[int, int], ...]]
 def candidates(pool: Pool, form: MessageForm, values: Slots) -> Iterable[Value]:
     """Returns the messages in a pool that match the event's fields, the newest first."""
     name, names, pairs = form
-    known = [(at, values[slot]) for at, slot in pairs if values[slot] is not ABSENT]
+    positions = []
+    known = []
+    for at, slot in pairs:
+        if values[slot] is not ABSENT:
+            positions.append(at)
+            known.append(values[slot])
     if len(known) == len(names):
-        message = Rec(name, names, [value for _, value in known])
+        message = Rec(name, names, known)
         return (message,) if message in pool else ()
-    positions = tuple([at for at, _ in known])
-    return pool.having(positions, tuple([value for _, value in known]))
+    return pool.having(tuple(positions), tuple(known))
 
 
 def repeated(

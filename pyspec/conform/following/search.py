@@ -22,6 +22,8 @@ from pyspec.model.persistent.operators import State
 
 QUICK = 20
 """1/QUICK of the tries run before the search with unlimited silent steps, whose answer may save the rest."""
+FORGET_EVERY = 16
+"""The lines before the window are dropped after this many events; one by one, it takes longer."""
 
 
 class Search(Explorer):
@@ -75,6 +77,22 @@ class Search(Explorer):
         self.failed = rejected
         return self._go_back()
 
+    def run(self) -> bool:
+        """Takes every event, as repeated calls of `step` do. Returns False if one has no explanation."""
+        if not self._single:
+            while went := self.step():
+                pass
+            return went is None
+        while (line := self.feed.line(0, self.events)) is not None:
+            event = self.event_of(line)
+            if after := self.advance(self.states, event):
+                self._take(0, Moment(self.cut, self.states, event, self._aside), after)
+            else:
+                self.failed = [event]
+                if not self._go_back():
+                    return False
+        return True
+
     def list_states(self) -> list[State]:
         """Returns the states after the last event, with those beyond the width."""
         return [*self.states, *self._aside]
@@ -98,7 +116,8 @@ class Search(Explorer):
             gone = history.popleft()
             if gone.aside:
                 self.conclusive = False
-            self.feed.forget(history[0].cut)
+            if self.events % FORGET_EVERY == 0:
+                self.feed.forget(history[0].cut)
 
     # ------------------------------------------------------------------------------------------ going back
 

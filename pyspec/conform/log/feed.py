@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import itertools
 import math
 from array import array
 from collections import deque
@@ -166,9 +167,4 @@ def feed(files: list[str], form: LogForm, chains: list[Iterator[Line]] | None = 
         return Feed([chain for lines in made for chain in clocks.chains(lines)], clocks.before)
     if form.order == "files":
         return Feed(made)
-    return Feed([_after_another(made)])
-
-
-def _after_another(chains: list[Iterator[Line]]) -> Iterator[Line]:
-    for chain in chains:
-        yield from chain
+    return Feed([itertools.chain(*made)])

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Hashable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from pyspec.conform.log.lines import ABSENT, as_word, getter
@@ -15,9 +17,8 @@ class Fetcher:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.space: dict[str, Any] = {"ABSENT": ABSENT, "as_word": as_word}
-        self._values: dict[str, str] = {}
-        self._parents: dict[str, str] = {}
+        self.space: dict[str, Any] = {"ABSENT": ABSENT, "as_word": as_word, "NO_FIELDS": {}}
+        self._variables: dict[Hashable, str] = {}
 
     def name(self, value: object) -> str:
         """Returns a name under which the code can use an object."""
@@ -25,21 +26,38 @@ class Fetcher:
         self.space[name] = value
         return name
 
+    def assign_once(self, meaning: Hashable, expression: str, *adjustments: str) -> str:
+        """Returns the variable with this meaning. If there is none yet, it gets the expression's value.
+
+        The `adjustments` are statements that follow. In them, `{0}` is the variable.
+        """
+        if meaning not in self._variables:
+            variable = f"x{len(self._variables)}"
+            self._variables[meaning] = variable
+            self.lines += [f"{variable} = {expression}", *(line.format(variable) for line in adjustments)]
+        return self._variables[meaning]
+
+    @contextmanager
+    def branch(self, condition: str) -> Iterator[None]:
+        """Puts the statements that are added meanwhile below an `if`, unless the condition is empty."""
+        start = len(self.lines)
+        assigned_before = dict(self._variables)
+        yield
+        if condition:
+            self.lines[start:] = [f"if {condition}:", *(f"    {line}" for line in self.lines[start:])]
+            self._variables = assigned_before
+
     def value(self, path: Any) -> str:
         """Returns a variable or name that holds the path's value, as `getter` reads it."""
         if not isinstance(path, str):
             return self.name(path)
-        if path not in self._values:
-            self._values[path] = own = f"x{len(self._values)}"
-            fields = path.rstrip("?")
-            if not _FIELDS.fullmatch(fields):
-                self.lines.append(f"{own} = {self.name(getter(path))}(record)")
-            elif "." not in fields:
-                self.lines.append(f"{own} = record.get({fields!r}, ABSENT)")
-            else:
-                self.lines.append(f"{own} = {self._nested(fields)}")
-                self.lines.append(f"if {own} is ABSENT: {own} = record.get({fields!r}, ABSENT)")
-        return self._values[path]
+        fields = path.rstrip("?")
+        if not _FIELDS.fullmatch(fields):
+            return self.assign_once(path, f"{self.name(getter(path))}(record)")
+        flat = f"record.get({fields!r}, ABSENT)"
+        if "." not in fields:
+            return self.assign_once(fields, flat)
+        return self.assign_once(fields, self._nested(fields), "if {0} is ABSENT: {0} = " + flat)
 
     def test(self, tests: tuple[tuple[str, tuple[Any, ...]], ...]) -> str:
         """Returns an expression that is true if each path has one of its values, as `tester` compares them."""
@@ -50,12 +68,8 @@ class Fetcher:
         prefix, _, last = fields.rpartition(".")
         if not prefix:
             return f"record.get({last!r})"
-        if prefix not in self._parents:
-            found = self._nested(prefix)
-            self._parents[prefix] = f"parent{len(self._parents)}"
-            self.lines.append(f"{self._parents[prefix]} = {found}")
-        parent = self._parents[prefix]
-        return f"{parent}.get({last!r}, ABSENT) if type({parent}) is dict else ABSENT"
+        parent = self.assign_once(("parent", prefix), self._nested(prefix), "if type({0}) is not dict: {0} = NO_FIELDS")
+        return f"{parent}.get({last!r}, ABSENT)"
 
     def function(self, title: str, *last_lines: str) -> Any:
         """Compiles the statements so far, followed by the given ones."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import math
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
@@ -12,10 +11,10 @@ from typing import Any
 from pyspec.base.diagnostics import error
 from pyspec.conform.log.decode import NONE, mentioned
 from pyspec.conform.log.fetching import Fetcher
-from pyspec.conform.log.lines import Record, getter, tester
+from pyspec.conform.log.lines import Line, Record, getter, tester
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
-from pyspec.conform.rules.typed import TypedMapping
+from pyspec.conform.rules.typed import Slot, TypedMapping
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -56,21 +55,26 @@ class Scanner:
         for rule in typed.rules:
             own = []
             for slot in rule.slots:
-                if not slot.constant and _tells(slot.type):
+                if not slot.constant and _tells(slot):
                     key = (slot.path, slot.type, slot.declared)
                     own.append(notes.setdefault(key, _Note(slot.path, slot.type, slot.declared, seen)))
             for name in rule.rule.names:
                 self._rules.setdefault(name, []).append((tester(rule.rule.when), own))
+        self._notes = list(notes.values())
 
-    def note(self, record: Record) -> None:
-        """Notes what one record mentions."""
-        self.seen.records += 1
-        kind = self._kind(record)
-        name = kind if type(kind) is str else str(kind)
-        name = name if name in self._rules else "*"
-        if name not in self._compiled:
-            self._compiled[name] = _scanner_of(self._rules.get(name, ()), name)
-        self._compiled[name](record)
+    def read(self, lines: Iterable[Line]) -> None:
+        """Notes what the lines mention."""
+        for line in lines:
+            self.seen.records += 1
+            name = str(self._kind(line.record))
+            if name not in self._rules:
+                name = "*"
+            if name not in self._compiled:
+                self._compiled[name] = _scanner_of(self._rules.get(name, ()), name)
+            self._compiled[name](line.record)
+        for note in self._notes:
+            if note.bounds is not None and note.greatest > self.seen.greatest.get(note.bounds, -1):
+                self.seen.greatest[note.bounds] = note.greatest
 
 
 def _scanner_of(rules: Iterable[tuple[Any, list[_Note]]], name: str) -> Callable[[Record], None]:
@@ -83,7 +87,7 @@ def _scanner_of(rules: Iterable[tuple[Any, list[_Note]]], name: str) -> Callable
             if note.whole:
                 is_new = f"(type({raw}) is not int or {raw} > {own}.greatest)"
             else:
-                is_new = f"(type({raw}) not in (str, int) or {raw} not in {own}.known)"
+                is_new = f"(type({raw}) is not str and type({raw}) is not int or {raw} not in {own}.known)"
             selected = "" if guard is None else f" and {code.name(guard)}(record)"
             tests.append(f"if {is_new} and {raw} is not ABSENT{selected}: {own}.value({raw})")
             always |= {note} if guard is None else set()
@@ -101,7 +105,7 @@ class _Note:
         self.whole = isinstance(of, ty.Int | ty.Range)
         self.known: set[str | int] = set()
         self.last: Any = None
-        self.greatest = seen.greatest.get(bounds, -1) if bounds is not None else math.inf
+        self.greatest = -1
 
     def value(self, value: Any) -> None:
         """Notes a value."""
@@ -110,9 +114,8 @@ class _Note:
         self.last = value
         if self.whole:
             number = whole(value)
-            if number is not None and self.bounds is not None and number > self.greatest:
+            if number is not None and number > self.greatest:
                 self.greatest = number
-                self.seen.greatest[self.bounds] = max(number, self.seen.greatest.get(self.bounds, -1))
             return
         for sort, word in mentioned(value, self.of):
             self.seen.word(sort, word)
@@ -120,8 +123,10 @@ class _Note:
                 self.known.add(value)
 
 
-def _tells(of: ty.Type) -> bool:
-    return not isinstance(of, ty.Bool | ty.Enum)
+def _tells(slot: Slot) -> bool:
+    if isinstance(slot.type, ty.Int | ty.Range):
+        return slot.declared is not None
+    return not isinstance(slot.type, ty.Bool | ty.Enum)
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -140,6 +140,9 @@ class _Typer:
         self.actions = {action.name: action for action in known.spec.actions}
         self.found: list[Diagnostic] = []
         self.made = TypedMapping(text, known)
+        #: What every rule would otherwise type again: [fields], [before] and [after].
+        self.field_types: dict[str, ty.Type] = {}
+        self.watched: dict[Hashable, Condition] = {}
 
     def run(self) -> TypedMapping:
         silent = self.generated(self.text.silent)
@@ -209,7 +212,8 @@ class _Typer:
     ) -> Condition:
         """An expression as a function of the local names it uses."""
         place = self.text.place(text)
-        used = tuple(name for name in scope if name in locals_in(expr))
+        mentioned = locals_in(expr)
+        used = tuple(name for name in scope if name in mentioned)
         name = f"observe {len(self.made.functions) + 1}"
         function = core.Function(name, tuple((n, scope[n]) for n in used), expr.type, expr, span=place)
         self.made.functions.append(function)
@@ -257,10 +261,12 @@ class _RuleTyper:
 
     def _field(self, key: str, path: Any) -> None:
         name, colon, kind = key.partition(":")
-        place = self.text.place(key)
-        if not colon or not name.strip().isidentifier():
-            raise error("E0823", f'a field needs a type: "{key.strip()}: TYPE" = path', place)
-        of = type_phrase(kind.strip(), place, self.typer.known)
+        if key not in self.typer.field_types:
+            place = self.text.place(key)
+            if not colon or not name.strip().isidentifier():
+                raise error("E0823", f'a field needs a type: "{key.strip()}: TYPE" = path', place)
+            self.typer.field_types[key] = type_phrase(kind.strip(), place, self.typer.known)
+        of = self.typer.field_types[key]
         self.rule_fields.add(name.strip())
         self.scope[name.strip()] = of
         self.names[name.strip()] = self.slot(path, of, of)
@@ -362,7 +368,14 @@ class _RuleTyper:
         message: Received | None = None,
     ) -> Condition:
         text, path = pair
-        made = self.typer.condition(text, scope, role, kind, -1, message)
+        if message is None:
+            # With the path: `find_monotonic` knows the conditions that must be true by their functions.
+            key = (text, repr(path), role, kind, *((name, of) for name, of in scope.items() if name in text))
+            if key not in self.typer.watched:
+                self.typer.watched[key] = self.typer.condition(text, scope, role, kind, -1)
+            made = self.typer.watched[key]
+        else:
+            made = self.typer.condition(text, scope, role, kind, -1, message)
         expr = made.function.body
         return replace(made, slot=self.slot(path, expr.type, declared(expr, self.typer.known.spec)))
 

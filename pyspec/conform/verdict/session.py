@@ -33,10 +33,11 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
 from pyspec.conform.following.course import Taken, course
-from pyspec.conform.following.plan import Check, Problems, RulePlan
+from pyspec.conform.following.matching import Matcher, compile_matcher
+from pyspec.conform.following.plan import Check, Problems, RulePlan, Slots
 from pyspec.conform.following.pools import Covering, find_monotonic, growing
 from pyspec.conform.following.search import Event, Limits, Search
-from pyspec.conform.log.decode import Naming
+from pyspec.conform.log.decode import Naming, Undecodable
 from pyspec.conform.log.feed import Feed, feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Memory, Record, getter, lines_of, tester
 from pyspec.conform.log.mapping import LogForm, MappingText, parse_mapping, read_mapping
@@ -74,7 +75,7 @@ class Reached:
 def few_collections() -> Iterator[None]:
     """Makes garbage collection rare. States have no cycles, and scanning their many shared parts is slow."""
     before = gc.get_threshold()
-    gc.set_threshold(200_000, 20, 100)
+    gc.set_threshold(700_000, 20, 100)
     try:
         yield
     finally:
@@ -93,13 +94,9 @@ class TraceMapping:
         """Reads the logs once, to collect the names and greatest numbers in them."""
         scanner = Scanner(self.typed, seen or Seen())
         with few_collections():
-            self._scan(scanner, files)
+            for file in files:
+                scanner.read(lines_of(file, self.text.log))
         return scanner.seen
-
-    def _scan(self, scanner: Scanner, files: Iterable[str]) -> None:
-        for file in files:
-            for line in lines_of(file, self.text.log):
-                scanner.note(line.record)
 
     def session(
         self,
@@ -217,8 +214,7 @@ class Session:
         self._fed = 0
         self._tally = LineTally()
         self._started = time.monotonic()
-        self._unseen = {plan.typed.rule.number: set(range(len(plan.readings))) for plan in self.plans}
-        self._lacking: dict[int, set[int]] = {number: set() for number in self._unseen}  # absent on some line
+        self._matchers: dict[str, Matcher] = {}
 
     @cached_property
     def assumptions(self) -> VerdictScope:
@@ -240,18 +236,25 @@ class Session:
         record = line.record
         kind = self._kind(record)
         name = kind if type(kind) is str else "" if kind is ABSENT else str(kind)
-        plans = self._by_name.get(name) or self._by_name.get("*", ())
-        for plan in plans:
-            if (values := plan.match(line)) is not None:
-                plan.matched += 1
-                if unseen := self._unseen[plan.typed.rule.number]:
-                    unseen.difference_update([at for at in unseen if values[at] is not ABSENT])
-                if ABSENT in values:
-                    self._lacking[plan.typed.rule.number].update(at for at, raw in enumerate(values) if raw is ABSENT)
-                return Event(line, plan, values)
+        if found := self._match(name, line):
+            plan, values, absent = found
+            plan.absences.add(absent)
+            return Event(line, plan, values)
         if name in self.text.log.ignore or "*" in self.text.log.ignore:
             return Event(line, None, [])
-        raise self._no_rule(name, bool(plans), line)
+        raise self._no_rule(name, name in self._by_name or "*" in self._by_name, line)
+
+    def _match(self, name: str, line: Line) -> tuple[RulePlan, Slots, int] | None:
+        if name not in self._by_name:
+            name = "*"
+        if name not in self._matchers:
+            self._matchers[name] = compile_matcher(self._by_name.get(name, ()), name)
+        try:
+            return self._matchers[name](line.record)
+        except Undecodable:
+            for plan in self._by_name[name]:
+                plan.match(line)  # raises the error that names the field
+            raise
 
     def _no_rule(self, name: str, known: bool, line: Line) -> SpecError:
         log = self.text.log
@@ -287,11 +290,10 @@ class Session:
 
     def _count_ignored(self, line: Line) -> Line:
         """Counts a line if it is ignored. `event_of` cannot, because backtracking calls it again for the same line."""
-        name = self.kind_of(line)
-        if name in self.text.log.ignore or "*" in self.text.log.ignore:
-            plans = self._by_name.get(name) or self._by_name.get("*", ())
-            if all(plan.match(line) is None for plan in plans):
-                self._tally.ignored[name] += 1
+        name = str(self._kind(line.record))
+        ignore = self.text.log.ignore
+        if (name in ignore or "*" in ignore) and self._match(name, line) is None:
+            self._tally.ignored[name] += 1
         return line
 
     def reach(self, files: list[str], max_seconds: float | None = None) -> Reached | None:
@@ -325,9 +327,10 @@ class Session:
 
     def _steps(self, search: Search, coverage: Coverage | None) -> bool:
         """Takes every event; False if one has no explanation."""
+        if coverage is None:
+            return search.run()
         while went := search.step():
-            if coverage is not None:
-                coverage.note(self, search)
+            coverage.note(self, search)
         return went is None
 
     def _open(self, source: Feed) -> Search:
@@ -393,9 +396,10 @@ class Session:
             self._constrained()
             warnings = self._unused()
             self._ended(search)
-            used = [(plan.typed, self._unseen[plan.typed.rule.number]) for plan in self.plans if plan.matched]
+            used = [(plan.typed, plan.find_absent(all)) for plan in self.plans if plan.matched]
             scope = extent.of_events(self.mapping.typed, used, events, self._tally)
-            scope = extent.extend(scope, self.assumptions, extent.find_partly_made(used, self._lacking))
+            lacking = {plan.typed.rule.number: plan.find_absent(any) for plan in self.plans}
+            scope = extent.extend(scope, self.assumptions, extent.find_partly_made(used, lacking))
         else:
             scope = extent.of_rejection(self._rejection, events)
         return TraceResult(
@@ -425,7 +429,7 @@ class Session:
             raise error("E0830", message, self.text.place("event"), "give the events an `action`, or `after`")
 
     def _constrains(self, plan: RulePlan) -> bool:
-        unseen = self._unseen[plan.typed.rule.number]
+        unseen = plan.find_absent(all)
         steps = all(any(form.least for form in way.steps) for way in plan.typed.ways) and bool(plan.typed.ways)
         compared = any(
             c.slot is not None and c.slot not in unseen and not extent.is_trivial(c)
@@ -441,8 +445,8 @@ class Session:
             plan.readings[at].path
             for plan in self.plans
             if plan.matched
-            for at in range(len(plan.readings))
-            if at not in self._unseen[plan.typed.rule.number] and isinstance(plan.readings[at].path, str)
+            for at in set(range(len(plan.readings))) - plan.find_absent(all)
+            if isinstance(plan.readings[at].path, str)
         }
         problems: dict[str, Diagnostic] = {}
         for plan in self.plans:
@@ -453,7 +457,7 @@ class Session:
                 )
                 found.append(Diagnostic("W0821", what, self.text.place(rule.names[0]), severity="warning"))
                 continue
-            for at in self._unseen[rule.number]:
+            for at in sorted(plan.find_absent(all)):
                 path = plan.readings[at].path
                 if path not in seen_paths and isinstance(path, str) and not path.endswith("?"):
                     message = f"no event has the field {path}"
