@@ -41,7 +41,7 @@ class NotExact(Exception):
     def __init__(self, explored: Explored) -> None:
         self.explored = explored
         what = "time" if explored.stopped_by == "time" else "state"
-        super().__init__(f"the {what} limit was reached after {len(explored.states):,} states")
+        super().__init__(f"the {what} limit was reached after {explored.count_states():,} states")
 
 
 def state_machines(model: HasInstance | Instance, *, look: bool = True, fields: Names = None) -> list[Diagram]:
@@ -171,7 +171,7 @@ class Graphing:
         self, instance: Instance, model: str, projection: Projection | None, max_states: int, max_seconds: float
     ) -> None:
         self.model, self.projection = model, projection
-        self.explored = explore(instance, max_states, max_seconds)
+        self.explored = explore(instance, max_states, max_seconds, projection)
         if not self.explored.complete:
             raise NotExact(self.explored)
         instance = self.explored.instance
@@ -183,8 +183,7 @@ class Graphing:
             assert labels
         else:
             self.columns = quotient.columns(spec, projection.labels, instance.view)
-            values = quotient.projected(self.explored, projection.member is not None)
-            self.quotient = quotient.quotient(self.explored, values, self.explored.same_view)
+            self.quotient = quotient.group_by_view(self.explored, projection.member is not None)
 
     def request(self, stutter: bool, most: int, links: dict[quotient.Pair, str] | None = None) -> quotient.Request:
         """The options for drawing the graph."""

@@ -18,9 +18,7 @@ from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
 from pyspec.explorer.searching import Searcher
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
 from pyspec.lang.queries.projection import Projection
-from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value
@@ -31,7 +29,7 @@ from pyspec.model.traces.text import show_in
 from pyspec.model.traces.trace import Step, Trace
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import CannotBuild
-from pyspec.native.search.classes import Classes, FailedStep, NoClasses
+from pyspec.native.search.classes import Classes, FailedStep, NoClasses, split_view
 
 SECONDS = 0.8  # the time limit for unfolding once
 MOST_NODES = 60  # more are unreadable
@@ -133,12 +131,7 @@ class Unfolding:
 
     def _expressions(self) -> tuple[core.Expr, ...]:
         """The expressions that distinguish nodes: the view, or its value for each member."""
-        view = self.instance.view
-        assert view is not None
-        if self.projection.member is None or not isinstance(view.type, ty.Map):
-            return (view,)
-        keys = (core.Lit(view.type.key, key) for key in values_of(view.type.key))
-        return tuple(core.Op(view.type.value, "map.at", (view, key)) for key in keys)
+        return split_view(self.instance, self.projection.member is not None)
 
     def _adopt(self, found: Classes) -> None:
         """Takes over the native engine's nodes and edges, computing the nodes' values with the interpreter."""

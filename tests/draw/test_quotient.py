@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.draw import api
 from pyspec.draw.analysis.explored import Explored
 from pyspec.draw.diagrams import quotient
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.run.verbs import diagrams
@@ -75,7 +76,7 @@ def test_the_native_engine_gives_the_same_quotient(monkeypatch: pytest.MonkeyPat
     native = graphing(TWO, by)
     assert isinstance(interpreted.explored.states, list) and not isinstance(native.explored.states, list)
     assert edges_of(native) == edges_of(interpreted)
-    assert len(native.explored.edges) == len(interpreted.explored.edges)
+    assert native.explored.count_steps() == interpreted.explored.count_steps()
     assert native.quotient.values == interpreted.quotient.values
     assert native.quotient.states == interpreted.quotient.states
     first, second = (found.diagram().content for found in (interpreted, native))
@@ -189,9 +190,26 @@ def test_both_engines_project_states_of_varying_length(by: str, tmp_path: Path, 
     monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", 1)
     monkeypatch.setattr("pyspec.native.search.explore.BATCH", 7)
     native = graphing(str(path), by)
-    assert native.explored.same_view and native.explored.beyond and not interpreted.explored.same_view
-    assert native.explored.edges == interpreted.explored.edges
-    assert native.quotient == interpreted.quotient
+    assert native.explored.classes and native.explored.beyond and not interpreted.explored.classes
+    assert native.diagram(stutter=True) == interpreted.diagram(stutter=True)
+    monkeypatch.setattr("pyspec.native.search.classes.MOST_CLASSES", 1)
+    ungrouped = graphing(str(path), by)
+    assert not ungrouped.explored.classes and ungrouped.explored.edges == interpreted.explored.edges
+    assert ungrouped.quotient == interpreted.quotient
+
+
+@pytest.mark.compiler
+def test_grouping_natively_reports_limits_and_errors(tmp_path: Path, monkeypatch) -> None:
+    path = tmp_path / "queue.pspec"
+    path.write_text(QUEUE)
+    monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", 1)
+    with pytest.raises(api.NotExact, match=r"state limit was reached after [1-9]"):
+        draw.state_graph(path, "n", max_states=30)
+    with pytest.raises(EvaluationError, match="index 0"):
+        draw.state_graph(path, "items[0]")
+    path.write_text(QUEUE + "action overflow:\n    when len(items) == 3\n    n = n + 1\n")
+    with pytest.raises(EvaluationError, match="5 is outside"):
+        draw.state_graph(path, "n")
 
 
 def test_a_diagram_is_cached_until_its_text_or_options_change(tmp_path: Path, monkeypatch) -> None:

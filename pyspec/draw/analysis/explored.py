@@ -1,6 +1,7 @@
 """Computes the full state graph of an instance, including self-loops.
 
 Small instances are explored by the interpreter, larger ones by the native engine, whose states are decoded on access.
+For a projection, the native engine groups the states itself, and hands over only those that a diagram shows.
 """
 
 from __future__ import annotations
@@ -10,13 +11,13 @@ import itertools
 import time
 from array import array
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
-from operator import and_
+from functools import cache, partial
 from typing import Any, overload
 
 from pyspec.check import driver
-from pyspec.lang.core.walk import variables_read
+from pyspec.lang.queries.projection import Projection
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
@@ -26,6 +27,7 @@ from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import CannotBuild
+from pyspec.native.search.classes import Classes, FailedStep, NoClasses, StoppedEarly, classify, split_view
 from pyspec.native.search.explore import Graph
 from pyspec.native.search.explore import explore as explore_native
 
@@ -68,8 +70,17 @@ class Explored:
     complete: bool = True
     stopped_by: str = ""
     beyond: bool = False  # whether states beyond a limit were skipped
-    #: For each state, the first one that agrees on the variables that the view reads. Empty if that is not known.
-    same_view: list[int] = field(default_factory=list)
+    #: The states grouped by the view. If they are, `states` has only those of `classes.records`, and `edges` is empty.
+    classes: Classes | None = None
+    omitted: int = 0  # how many states were found that are not in `states`
+
+    def count_states(self) -> int:
+        """How many states were found."""
+        return len(self.states) + self.omitted
+
+    def count_steps(self) -> int:
+        """How many steps there are."""
+        return len(self.edges) // 3 if self.classes is None else self.classes.taken
 
     @property
     def instance(self) -> Instance:
@@ -112,26 +123,39 @@ class Explored:
         return Trace(tuple(steps), None, None, self.instance)
 
     def _step(self, before: int, after: int, action: int | None) -> Step:
+        source = self.states[before]
+        target = self.states[after]
         for number, runner in enumerate(self.machine.runners):
             if action is not None and number != action:
                 continue
-            for args in self.machine.arguments(runner, self.states[before]):
-                if self.states[after] in self.machine.runs(runner, self.states[before], args):
-                    return step_of(runner, args, self.states[after])
+            for args in self.machine.arguments(runner, source):
+                if target in self.machine.runs(runner, source, args):
+                    return step_of(runner, args, target)
         raise AssertionError("a step that was explored cannot be found again")
 
 
-def explore(instance: Instance, max_states: int = 50_000, max_seconds: float = 30.0) -> Explored:
-    """Explores an instance until it is complete or reaches either bound. Raises EvaluationError."""
+def explore(
+    instance: Instance, max_states: int = 50_000, max_seconds: float = 30.0, projection: Projection | None = None
+) -> Explored:
+    """Explores an instance until it is complete or reaches either bound. Raises EvaluationError.
+
+    With the `projection` that is the instance's view, the result may have `classes` in place of the whole graph.
+    """
     deadline = time.monotonic() + max_seconds
-    return driver.explore(instance, partial(_explore_once, max_states=max_states, deadline=deadline))
+    return driver.explore(
+        instance, partial(_explore_once, max_states=max_states, deadline=deadline, projection=projection)
+    )
 
 
-def _explore_once(instance: Instance, max_states: int, deadline: float) -> Explored:
+def _explore_once(instance: Instance, max_states: int, deadline: float, projection: Projection | None) -> Explored:
     found = interpret(instance, min(max_states, SMALL), deadline)
     if found.complete or found.stopped_by == "time" or max_states <= SMALL:
         return found
     try:
+        if projection is not None:
+            # The whole graph then shows what is wrong with the projection: it is undefined, or has too many values.
+            with suppress(NoClasses, CannotEmit):
+                return _group(found.machine, projection, max_states, deadline)
         return _native(found.machine, max_states, deadline)
     except (CannotBuild, CannotEmit):
         return interpret(instance, max_states, deadline)
@@ -160,6 +184,31 @@ def interpret(instance: Instance, max_states: int, deadline: float) -> Explored:
     return found
 
 
+def _group(machine: Machine, projection: Projection, max_states: int, deadline: float) -> Explored:
+    """Groups the states with the native engine. One thread finds them in the same order each time."""
+    expressions = split_view(machine.instance, projection.member is not None)
+    seconds = deadline - time.monotonic()
+    try:
+        classes = classify(machine.instance, expressions, seconds, lambda _: None, max_states=max_states + 1, threads=1)
+    except FailedStep:
+        return interpret(machine.instance, max_states, deadline)  # raises the error, with its trace
+    except StoppedEarly as stop:
+        limit = "states" if stop.states > max_states else "time"
+        return Explored(machine, complete=False, stopped_by=limit, omitted=stop.states)
+    numbers = number_records(classes)
+    records = [classes.records[position] for position in numbers]
+    states = Packed(machine, [words for words, _ in records], cache(classes.decode))
+    parents = [numbers.get(parent, -1) for _, parent in records]
+    return Explored(
+        machine, states, parents, beyond=classes.beyond, classes=classes, omitted=classes.states - len(states)
+    )
+
+
+def number_records(classes: Classes) -> dict[int, int]:
+    """For each log position that the classes mention, the number of its state in `Explored.states`."""
+    return {position: number for number, position in enumerate(sorted(classes.records))}
+
+
 def _native(machine: Machine, max_states: int, deadline: float) -> Explored:
     """Explores with the native engine. The model's view is dropped, since it would merge states."""
     instance = dataclasses.replace(machine.instance, view=None)
@@ -169,10 +218,6 @@ def _native(machine: Machine, max_states: int, deadline: float) -> Explored:
             return _unfinished(found, graph, machine, deadline, max_states)
         words, found.parents = graph.number_states()
         found.states = Packed(machine, words, graph.values)
-        functions = {function.name: function for function in instance.spec.functions}
-        mask = graph.find_bits(variables_read(machine.instance.view, functions))
-        first: dict[tuple[int, ...], int] = {}
-        found.same_view = [first.setdefault(tuple(map(and_, state, mask)), at) for at, state in enumerate(words)]
         for sources, actions, targets in graph.number_steps(words):
             if time.monotonic() > deadline:
                 found.complete, found.stopped_by = False, "time"

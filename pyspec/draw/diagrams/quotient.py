@@ -6,21 +6,22 @@ to a state with the other. It is exact: every explored step is included.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
-from pyspec.draw.analysis.explored import Explored
+from pyspec.draw.analysis.explored import Explored, number_records
 from pyspec.draw.diagrams.captions import describe_model
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Map, Value, sort_key
 from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
+from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Trace
 
@@ -46,42 +47,47 @@ class Quotient:
     initial: set[int] = field(default_factory=set)
 
 
-def quotient(
-    explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]], same_as: Sequence[int] = ()
-) -> Quotient:
+def quotient(explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]]) -> Quotient:
     """The quotient by a projection. `projected` has one value for each state, or one for each member of a sort. In the
-    second case the graph shows the behaviour of a single member, and another member's step is a self-loop.
-
-    `same_as` saves time: it has for each state the first one that is known to have the same projection.
-    """
+    second case the graph shows the behaviour of a single member, and another member's step is a self-loop."""
     found = Quotient()
     numbers: dict[tuple[Value, ...], int] = {}
-    kinds = same_as or range(len(projected))
-    rows: dict[int, tuple[int, ...]] = {}
-    for state, count in Counter(kinds).items():
-        for value in projected[state]:
+    rows: list[tuple[int, ...]] = []
+    for state, values in enumerate(projected):
+        for value in values:
             if value not in numbers:
                 numbers[value] = len(found.values)
                 found.values.append(value)
                 found.states.append(0)
                 found.first.append(state)
-        rows[state] = tuple(numbers[value] for value in projected[state])
-        for node in dict.fromkeys(rows[state]):
-            found.states[node] += count
-    found.initial = {node for state in explored.initial() for node in rows[kinds[state]]}
-    for source, action, target in _list_first_steps(explored, kinds):
-        for pair in dict.fromkeys(zip(rows[kinds[source]], rows[kinds[target]], strict=True)):
+        rows.append(tuple(numbers[value] for value in values))
+        for node in set(rows[state]):
+            found.states[node] += 1
+    found.initial = {node for state in explored.initial() for node in rows[state]}
+    for source, action, target in explored.transitions():
+        for pair in zip(rows[source], rows[target], strict=True):
             found.edges.setdefault(pair, {}).setdefault(action, (source, target))
     return ordered(explored, found)
 
 
-def _list_first_steps(explored: Explored, kinds: Sequence[int]) -> list[Sequence[int]]:
-    """The first step of each action between each two kinds of states, as its source, action and target."""
-    edges = explored.edges
-    # Backwards, so that the first one stays in the dictionary.
-    keys = zip(map(kinds.__getitem__, edges[-3::-3]), edges[-2::-3], map(kinds.__getitem__, edges[::-3]))
-    places = dict(zip(keys, reversed(range(0, len(edges), 3))))
-    return [edges[place : place + 3] for place in sorted(places.values())]
+def group_by_view(explored: Explored, member: bool) -> Quotient:
+    """The quotient by the instance's view; see `projected`."""
+    if explored.classes is None:
+        return quotient(explored, projected(explored, member))
+    numbers = number_records(explored.classes)
+    found = Quotient()
+    for node, group in enumerate(explored.classes.classes):
+        first = numbers[group.position]
+        found.values.append(_project(explored, explored.states[first], member)[group.member])
+        found.states.append(group.states)
+        found.first.append(first)
+        if explored.parents[first] < 0:  # the initial states are found before all others
+            found.initial.add(node)
+    if len(set(found.values)) < len(found.values):
+        raise EngineDisagreement("the native engine distinguishes states in which the expression has the same value")
+    for (source, target, action), (before, after) in explored.classes.first_steps.items():
+        found.edges.setdefault((source, target), {})[action] = (numbers[before], numbers[after])
+    return ordered(explored, found)
 
 
 def whole(explored: Explored) -> Quotient:
@@ -109,15 +115,13 @@ def ordered(explored: Explored, found: Quotient) -> Quotient:
 def projected(explored: Explored, member: bool) -> list[list[tuple[Value, ...]]]:
     """The projection of each state, or with `member` of each member in each state. The projection is the instance's
     view (see `pyspec.lang.queries.projection`). Raises EvaluationError."""
-    found: list[list[tuple[Value, ...]]] = []
-    for number, first in enumerate(explored.same_view or range(len(explored.states))):
-        if first < number:
-            found.append(found[first])
-            continue
-        value = explored.machine.view(explored.states[number])
-        rows = list(value.values()) if member and isinstance(value, Map) else [value]
-        found.append([tuple(row[:-1]) for row in rows if isinstance(row, tuple)])
-    return found
+    return [_project(explored, state, member) for state in explored.states]
+
+
+def _project(explored: Explored, state: State, member: bool) -> list[tuple[Value, ...]]:
+    value = explored.machine.view(state)
+    rows = list(value.values()) if member and isinstance(value, Map) else [value]
+    return [tuple(row[:-1]) for row in rows if isinstance(row, tuple)]
 
 
 # ------------------------------------------------------------------------------------------------ drawing
@@ -183,7 +187,7 @@ picture = diagram  # its name in 0.2.0
 
 def _about(explored: Explored, request: Request) -> str:
     model = describe_model(explored.instance, request.model)
-    of = f"{len(explored.states):,} states and {len(explored.edges) // 3:,} steps of {model}"
+    of = f"{explored.count_states():,} states and {explored.count_steps():,} steps of {model}"
     return f"All {of}." if request.by is None else f"Exact: covers all {of}."
 
 

@@ -15,7 +15,7 @@ from pyspec.draw.diagrams.snapshot import Snapshot
 from pyspec.draw.measures import page
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.measures.theme import Theme
-from pyspec.draw.output import cards, compact_chart, compact_graph, lanes, layout, mermaid, plantuml
+from pyspec.draw.output import layout, mermaid, plantuml
 from pyspec.draw.output import pdf as pdf_file
 from pyspec.draw.output import svg as svg_text
 from pyspec.draw.output import tikz as tikz_text
@@ -86,11 +86,15 @@ class Diagram:
             return replace(self._compact_scene(self.column / page.POINTS), points=page.POINTS)
         if isinstance(self.content, Graph):
             return compose(self.content, layout.lay_out(self.content))
+        from pyspec.draw.output import cards, lanes
+
         if isinstance(self.content, Snapshot):
             return cards.draw(self.content)
         return lanes.draw(self.content)
 
     def _compact_scene(self, room: float) -> Scene:
+        from pyspec.draw.output import cards, compact_chart, compact_graph
+
         if isinstance(self.content, Graph):
             return compact_graph.draw(self.content, room)
         if isinstance(self.content, Snapshot):

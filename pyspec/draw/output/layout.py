@@ -13,8 +13,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import graphviz
-
 from pyspec.base.diagnostics import error
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.output.dot import request
@@ -68,12 +66,9 @@ def run(source: str, form: str, engine: str = "dot") -> bytes:
     program = graphviz_program()
     fixed = 2 if engine == "neato" else None
     try:
-        if Path(program).name == "dot":
-            made: bytes = graphviz.pipe(engine, form, source.encode(), neato_no_op=fixed, quiet=True)
-            return made
         command = [program, f"-K{engine}", *([f"-n{fixed}"] if fixed else []), f"-T{form}"]
         return subprocess.run(command, input=source.encode(), capture_output=True, check=True, timeout=SECONDS).stdout
-    except (subprocess.SubprocessError, graphviz.CalledProcessError) as problem:
+    except subprocess.SubprocessError as problem:
         stderr = getattr(problem, "stderr", b"") or b""
         text = stderr if isinstance(stderr, str) else stderr.decode(errors="replace")
         last = text.strip().splitlines()[-1:] or [str(problem)]

@@ -10,7 +10,6 @@ import io
 import re
 import unicodedata
 from functools import cache
-from importlib.resources import files
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
@@ -54,6 +53,8 @@ def printable(character: str) -> bool:
 @cache
 def _font(face: str) -> str:
     """Registers one of ReportLab's fonts under a name of our own, and returns that name."""
+    from importlib.resources import files
+
     from reportlab.pdfbase import pdfmetrics, ttfonts
 
     name = f"pyspec-{face}"

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from typing import Any, Final
-from xml.sax.saxutils import escape, quoteattr
 
 from pyspec.draw.measures.metrics import FONTS
 from pyspec.draw.measures.theme import HUES, INKS, Theme, colour
@@ -25,7 +24,7 @@ def svg(scene: sc.Scene, theme: Theme | None = "auto") -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{w}" height="{h}" viewBox="0 0 {w} {h}" role="{role}"'
         f' font-family="{FONTS}">'
     )
-    about = [f"<title>{escape(_clean(scene.title))}</title>", f"<desc>{escape(_clean(scene.about))}</desc>"]
+    about = [f"<title>{_escape(scene.title)}</title>", f"<desc>{_escape(scene.about)}</desc>"]
     paper = f'<rect class="f-paper" width="{w}" height="{h}" rx="6"/>'
     style = _style(body, theme) if theme is not None else []
     return "\n".join([head, *about, *style, paper, *body, "</svg>"]) + "\n"
@@ -35,6 +34,11 @@ def number(value: float) -> str:
     """A coordinate with at most two decimals."""
     text = f"{value:.2f}".rstrip("0").rstrip(".")
     return "0" if text in ("-0", "") else text
+
+
+def _escape(text: str) -> str:
+    # Not with xml.sax.saxutils: it imports urllib and ssl, which takes longer than most drawings.
+    return _clean(text).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
 def _clean(text: str) -> str:
@@ -112,15 +116,20 @@ def _text(mark: sc.Text) -> Iterator[str]:
     look += ' font-weight="600"' if mark.bold else ""
     look += ' font-style="italic"' if mark.italic else ""
     look += f' text-anchor="{mark.anchor}"' if mark.anchor != "start" else ""
-    place, words = f'x="{number(mark.x)}" y="{number(mark.y)}"', escape(_clean(mark.text))
+    place, words = f'x="{number(mark.x)}" y="{number(mark.y)}"', _escape(mark.text)
     rim = ' stroke-width="4" stroke-linejoin="round" paint-order="stroke"' if mark.halo else ""
     yield f"<text {place} {_paint(mark.ink, 'paper' if mark.halo else None)}{look}{rim}>{words}</text>"
 
 
 def _group(mark: sc.Group) -> Iterator[str]:
-    yield f"<a href={quoteattr(_clean(mark.link))}>" if mark.link else "<g>"
+    if mark.link:
+        from xml.sax.saxutils import quoteattr
+
+        yield f"<a href={quoteattr(_clean(mark.link))}>"
+    else:
+        yield "<g>"
     if mark.tip:
-        yield f"<title>{escape(_clean(mark.tip))}</title>"
+        yield f"<title>{_escape(mark.tip)}</title>"
     yield from _marks(mark.marks)
     yield "</a>" if mark.link else "</g>"
 

@@ -2,14 +2,17 @@
  * from one class to another. A model defines model_classes() and N_CLASSES (classes per state: one, or one for each member
  * of a sort) only if classes are requested.
  *
- * Every state in the log is expanded again. A step leads from the i-th class of a state to the i-th class of its successor. */
+ * Every state in the log is expanded again. A step leads from the i-th class of a state to the i-th class of its successor.
+ * The classes depend only on some bits of a state, so a step that agrees with a recent one in these bits is only counted. */
 #ifndef PYSPEC_CLASSES_H
 #define PYSPEC_CLASSES_H
 
 enum { C_MEMORY = -1, C_ERROR = -2, C_LOG = -3, C_MANY = -4 };
+enum { RECENT_STEPS = 1 << 16 }; /* half a megabyte, which stays in the processor's cache */
 
 typedef struct { U key, first, states, member; } Class; /* its first state, and the member for which it is in the class */
-typedef struct { U from, to, action; } Step;
+/* `source` and `target`: the log positions of the first such step. `arrival`: the target's fingerprint, to find its position. */
+typedef struct { U from, to, action, source, target, arrival; } Step;
 
 typedef struct Classes {
     Search *g;
@@ -20,13 +23,21 @@ typedef struct Classes {
     uint32_t *of_class, *of_step; /* open addressing: index + 1, or 0 if free */
     U slots;
     int fault;
-    U here[N_CLASSES];
+    U taken, beyond; /* the numbers of steps within the model's limit, and beyond it */
+    U here[N_CLASSES], here_bits; /* of the state being expanded: its classes, and a fingerprint of the bits in `mask` */
+    U mask[W_MAX], recent[RECENT_STEPS];
 } Classes;
 
 static void classes_free(Classes *c) {
     if (!c) return;
     free(c->cx); free(c->class); free(c->step); free(c->of_class); free(c->of_step);
     free(c);
+}
+
+/* A fingerprint of W_MAX words, or of their bits in a mask. */
+static U mix_state(U seed, const U *w, const U *mask) {
+    for (int i = 0; i < W_MAX; i++) seed = mix(seed + 0x9e3779b97f4a7c15ULL + (mask ? w[i] & mask[i] : w[i]));
+    return seed;
 }
 
 static U class_of(Classes *c, U key) {
@@ -39,14 +50,14 @@ static U class_of(Classes *c, U key) {
     return c->classes - 1;
 }
 
-static void class_step(Classes *c, U from, U to, U action) {
+static void class_step(Classes *c, U from, U to, U action, const U *target) {
     U i = mix(mix(from << 32 | to) + action) & (c->slots - 1);
     for (; c->of_step[i]; i = (i + 1) & (c->slots - 1)) {
         const Step *s = &c->step[c->of_step[i] - 1];
         if (s->from == from && s->to == to && s->action == action) return;
     }
     if (c->steps == c->most) { c->fault = C_MANY; return; }
-    c->step[c->steps] = (Step){from, to, action};
+    c->step[c->steps] = (Step){from, to, action, c->at, NO_PARENT, mix_state(0, target, NULL)};
     c->of_step[i] = (uint32_t)++c->steps;
 }
 
@@ -66,9 +77,16 @@ static int classify(Classes *c, const S *s, U *to) {
 /* Records a step to a successor. The successor is in the log, so its class will get a first state. */
 static void classes_tapped(Cx *cx) {
     Classes *c = cx->classes;
-    U key[N_CLASSES];
-    if (c->fault || (HAS_LIMIT && !within(cx)) || !classify(c, &cx->nxt, key)) return;
-    for (int i = 0; i < N_CLASSES; i++) class_step(c, c->here[i], class_of(c, key[i]), (U)cx->item);
+    U key[N_CLASSES], w[W_MAX + 1] = {0};
+    if (c->fault) return;
+    if (HAS_LIMIT && !within(cx)) { c->beyond++; return; }
+    c->taken++;
+    model_pack(&cx->nxt, w);
+    U step = mix_state(mix(c->here_bits + (U)cx->item), w, c->mask);
+    if (c->recent[step % RECENT_STEPS] == step) return;
+    c->recent[step % RECENT_STEPS] = step;
+    if (!classify(c, &cx->nxt, key)) return;
+    for (int i = 0; i < N_CLASSES; i++) class_step(c, c->here[i], class_of(c, key[i]), (U)cx->item, w);
 }
 
 static void classes_state(Classes *c, const U *w, unsigned n) {
@@ -89,16 +107,42 @@ static void classes_state(Classes *c, const U *w, unsigned n) {
         for (int j = 0; j < i; j++) again |= c->here[j] == c->here[i];
         one->states += !again;
     }
+    c->here_bits = mix_state(0, cx->padded, c->mask);
     cx->item = 0;
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
     if (!c->fault) expand_state(cx);
 }
 
-API Classes *classes_open(Search *g, U most) {
+/* Finds the target of each step in the log. `of_step` has done its work, and now holds the steps by their `arrival`. */
+static void locate_targets(Classes *c) {
+    U last = c->slots - 1, left = c->steps, head = 0;
+    memset(c->of_step, 0, c->slots * sizeof *c->of_step);
+    for (U step = 0; step < c->steps; step++) {
+        U i = c->step[step].arrival & last;
+        while (c->of_step[i]) i = (i + 1) & last;
+        c->of_step[i] = (uint32_t)step + 1;
+    }
+    for (U at = 0; left && at < c->g->log.end; at += (head & 0xffff) + 1) {
+        U w[W_MAX + 1] = {0};
+        if (search_log(c->g, at, 1, &head)) break;
+        if (!(head & 0xffff)) continue;
+        if (search_log(c->g, at + 1, head & 0xffff, w)) break;
+        U arrival = mix_state(0, w, NULL);
+        for (U i = arrival & last; c->of_step[i]; i = (i + 1) & last) {
+            Step *step = &c->step[c->of_step[i] - 1];
+            if (step->arrival == arrival) { step->target = at; left--; }
+        }
+    }
+    if (left) c->fault = C_LOG;
+}
+
+/* `mask` has W_MAX words, and covers the variables that the expressions read. */
+API Classes *classes_open(Search *g, U most, const U *mask) {
     Classes *c = calloc(1, sizeof *c);
     if (!c) return NULL;
     c->g = g;
     c->most = most;
+    memcpy(c->mask, mask, sizeof c->mask);
     for (c->slots = 64; c->slots < 2 * most; c->slots *= 2) {}
     c->cx = cx_new(1);
     c->class = malloc(most * sizeof *c->class);
@@ -126,11 +170,12 @@ API I classes_build(Classes *c, U words) {
         }
         c->at += n + 1;
     }
+    if (c->at >= end && !c->fault) locate_targets(c);
     return c->fault ? c->fault : (I)(end - (c->at < end ? c->at : end));
 }
 
-/* The numbers of classes and steps; then their data, 4 and 3 words each. */
-API void classes_count(Classes *c, U *to) { to[0] = c->classes; to[1] = c->steps; }
+/* The numbers of classes and steps, `taken` and `beyond`; then the classes and steps, 4 and 6 words each. */
+API void classes_count(Classes *c, U *to) { to[0] = c->classes; to[1] = c->steps; to[2] = c->taken; to[3] = c->beyond; }
 API void classes_read(Classes *c, U *classes, U *steps) {
     memcpy(classes, c->class, c->classes * sizeof *c->class);
     memcpy(steps, c->step, c->steps * sizeof *c->step);

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.draw import api, saved
+from pyspec.draw import api
 from pyspec.draw.measures import page
-from pyspec.draw.outdated import open_trace
 from pyspec.draw.output.diagram import Diagram
 from pyspec.model.traces.charts.fields import fields_of
 from pyspec.model.traces.text import group_ticks
@@ -221,6 +220,8 @@ class Maker:
 
     def trace_chart(self, path: str) -> Diagram:
         """Draws a saved trace."""
+        from pyspec.draw import saved
+        from pyspec.draw.outdated import open_trace
         from pyspec.model.instances.instance import instantiate
 
         wanted = self.wanted

@@ -6,7 +6,6 @@ import dataclasses
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
-from pyspec.draw import saved
 from pyspec.run.reports.schema import Report
 from pyspec.run.verbs.diagrams.options import Wanted
 
@@ -31,6 +30,7 @@ def find_trace(
     verdict: Verdict,
 ) -> Trace:
     """The run that gives a property this verdict. Raises SpecError or BudgetSpent if there is none."""
+    from pyspec.draw import saved
     from pyspec.model.instances.instance import choose_model, instantiate
     from pyspec.run.search.runner import Request, bounds
 
