@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.lazy import cached_property
 from pyspec.conform.following.reading import Reading
 from pyspec.conform.log.decode import Naming, decoder
 from pyspec.conform.log.lines import ABSENT, Line, getter, tester
@@ -56,11 +57,19 @@ class RulePlan:
         self.where = None if typed.where is None else Check(typed.where, typed, None, model)
         self._when = tester(typed.rule.when)
         self._unless = tester(typed.rule.unless)
-        self.ways = [WayPlan(way, typed, number, model, problems) for number, way in enumerate(typed.ways)]
-        #: Yields the states after the event, by any alternative. There may be duplicates.
-        self.after = self.ways[0].run if len(self.ways) == 1 else self._after_any
+        self._problems = problems
         #: For each line that the rule took, a number with a bit for each slot that was absent.
         self.absences: set[int] = set()
+
+    @cached_property
+    def ways(self) -> list[WayPlan]:
+        """The alternatives. They are compiled on first use, since most logs need only some rules."""
+        return [WayPlan(way, self.typed, at, self.model, self._problems) for at, way in enumerate(self.typed.ways)]
+
+    @cached_property
+    def after(self) -> Callable[[State, Slots], Iterator[State]]:
+        """Yields the states after the event, by any alternative. There may be duplicates."""
+        return self.ways[0].run if len(self.ways) == 1 else self._after_any
 
     @property
     def matched(self) -> bool:

@@ -15,7 +15,7 @@ from pyspec.conform.log.lines import Line, Record, getter, tester
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import Slot, TypedMapping
-from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
+from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
@@ -188,7 +188,7 @@ def read_renames(text: MappingText, spec: core.Spec) -> dict[str, dict[str, str]
 class _Sizer:
     def __init__(self, typed: TypedMapping, seen: Seen, overrides: dict[str, Any]) -> None:
         self.typed, self.text, self.seen = typed, typed.text, seen
-        self.spec = followed(typed.known.spec, typed.functions)
+        self.spec = typed.followed
         self.given = {**dict(self.text.model), **overrides}
         self.base = self.given.pop("model", None)
         self.renames: dict[str, dict[str, str]] = {}
@@ -273,7 +273,9 @@ class _Sizer:
         for decl in bounds:
             if decl.name in self.given or decl.name.startswith("budget.") or decl.quorum is not None:
                 continue
-            if is_horizon(decl.name, self.spec):
+            if decl.name not in self.typed.horizons:
+                self.typed.horizons[decl.name] = is_horizon(decl.name, self.spec)
+            if self.typed.horizons[decl.name]:
                 self.values[decl.name] = FAR
                 self.guessed.add(decl.name)
                 self.notes.append(f"{decl.name} without limit")

@@ -8,12 +8,14 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
 from pyspec.conform.log.mapping import MappingText, Rule, check_path
 from pyspec.conform.rules.places import aliases, declared, read_names, sends, targets_of, updated, variable_of
 from pyspec.conform.rules.received import Received, received
 from pyspec.conform.rules.shared_names import select_actions, strip_action
 from pyspec.conform.rules.wording import worded
+from pyspec.inference.unbounded import followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import apply_where_typed, declared_name, find_actions
@@ -122,6 +124,13 @@ class TypedMapping:
     functions: list[core.Function] = field(default_factory=list)
     end: tuple[Condition, ...] = ()
     silent: tuple[core.Action, ...] = ()
+    #: What `is_horizon` said of each constant. A diagnosis chooses sizes once for each flaw.
+    horizons: dict[str, bool] = field(default_factory=dict)
+
+    @cached_property
+    def followed(self) -> core.Spec:
+        """The part of the specification that the steps and this mapping need."""
+        return followed(self.known.spec, self.functions)
 
 
 #: How often a repeated step (`name*`) may be taken for one event.

@@ -17,7 +17,6 @@ from pyspec.conform.following.search import Limits
 from pyspec.conform.log.lines import Line
 from pyspec.conform.rules.sizes import Seen
 from pyspec.conform.verdict.session import Reached, TraceMapping, TraceResult
-from pyspec.inference.unbounded import followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import expressions
@@ -184,7 +183,7 @@ class _Trials:
     def changes(self) -> list[_Change]:
         """Returns the flaws and settings that affect a step. No other can explain the trace."""
         spec = self.mapping.known.spec
-        lean = followed(spec, self.mapping.typed.functions)
+        lean = self.mapping.typed.followed
         places = (*lean.actions, *lean.functions, *lean.vars, *lean.init_where, *self.mapping.typed.functions)
         named = {node.name for place in places for node in expressions(place) if isinstance(node, core.Const)}
         found = [_Change(one.name, one.doc or "", one.violates, (one.name,)) for one in spec.flaws]
