@@ -41,7 +41,7 @@ collect_ignore = ["installed"]
 def pytest_configure(config: pytest.Config) -> None:
     """Keep tests out of the user's cache. All processes of a run share a temporary one, so C is compiled once."""
     core_validator.validate_after_every_pass()
-    gc.set_threshold(50_000, 20, 20)  # as the command does
+    gc.set_threshold(400_000, 20, 20)  # as the command does
     if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
         # Shells ignore SIGINT in background jobs, and the programs that tests interrupt would inherit that.
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -54,6 +54,16 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     sample_sweeps(items)
     levels.assign_levels(config, items)
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # the modules and the tests stay to the end, so the collector need not scan them
+
+
+def pytest_runtest_logfinish() -> None:
+    """Frees the cycles that a test left. One may hold a z3 context of 16 MB, and a large process is slow to fork."""
+    tests_since_full_collection = gc.get_count()[2]
+    gc.collect(1 if tests_since_full_collection < 500 else 2)
 
 
 def sample_sweeps(items: list[pytest.Item]) -> None:

@@ -32,8 +32,18 @@ def parsed(path: Path) -> ast.Module:
 
 @cache
 def nodes(tree: ast.AST) -> tuple[ast.AST, ...]:
-    """All nodes of a tree. Most rules need them, and walking a tree costs more than parsing it."""
+    """All nodes of a tree. Several rules need them, and walking a tree costs more than parsing it."""
     return tuple(ast.walk(tree))
+
+
+@cache
+def statements(tree: ast.AST) -> tuple[ast.AST, ...]:
+    """The statements of a tree, at any depth."""
+    found = [tree]
+    for node in found:
+        for block in ("body", "orelse", "finalbody", "handlers", "cases"):
+            found += getattr(node, block, ())
+    return tuple(found)
 
 
 def sources(*folders: str) -> Iterator[tuple[str, ast.Module]]:
@@ -46,7 +56,7 @@ def sources(*folders: str) -> Iterator[tuple[str, ast.Module]]:
 
 def imported(tree: ast.AST, package: str) -> Iterator[tuple[str, int]]:
     """(dotted module, line) of every import, relative ones resolved against `package`."""
-    for node in nodes(tree):
+    for node in statements(tree):
         if isinstance(node, ast.Import):
             yield from ((alias.name, node.lineno) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):

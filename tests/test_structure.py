@@ -7,8 +7,20 @@ from collections.abc import Iterator
 
 import pytest
 
+from pyspec.base.garbage import collector_paused
 from tests.layers import LAYERS
-from tests.repository import ROOT, assert_no_cycle, imported, imports_among, modules_of, nodes, parsed, sources, tracked
+from tests.repository import (
+    ROOT,
+    assert_no_cycle,
+    imported,
+    imports_among,
+    modules_of,
+    nodes,
+    parsed,
+    sources,
+    statements,
+    tracked,
+)
 
 TOP_LEVEL = {"specs", "pyspec", "impl", "refinement", "tests", "docs", "Makefile", "README.md"}
 EXPECTED_BY_TOOLS = {
@@ -29,7 +41,9 @@ MUTABLE_CALLS = {"bytearray", "defaultdict", "deque", "dict", "list", "set", "Co
 @pytest.fixture(scope="module", autouse=True)
 def _free_the_trees() -> Iterator[None]:
     """Drop the cached trees, which would slow down garbage collection in later tests."""
-    yield
+    with collector_paused():
+        yield
+    statements.cache_clear()
     parsed.cache_clear()
     nodes.cache_clear()
 
@@ -148,8 +162,9 @@ def mutable_names(tree: ast.Module) -> dict[str, int]:
 
 def mutations(tree: ast.Module, names: set[str]) -> Iterator[tuple[str, int]]:
     """Places inside functions that change one of the module-level names."""
-    functions = [n for n in nodes(tree) if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)]
-    for node in (n for function in functions for n in ast.walk(function)):
+    walk = ast.walk if names else statements  # without such names, only `global` can change the module
+    functions = [n for n in statements(tree) if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)]
+    for node in (n for function in functions for n in walk(function)):
         if isinstance(node, ast.Global):
             yield from ((name, node.lineno) for name in node.names)
         elif isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Store | ast.Del):

@@ -12,6 +12,7 @@ import pytest
 
 from pyspec.cli.main import guarded
 from pyspec.conform import Diagnosis, diagnose, make_mapping
+from tests.library import map_to_library
 
 SPECS = Path(__file__).parents[2] / "specs"
 LOCK = """
@@ -48,7 +49,7 @@ def written(folder: Path, text: str) -> str:
 
 
 def diagnosed(folder: Path, text: str) -> Diagnosis:
-    mapping, file = make_mapping(SPECS / "redis_lock.pspec", LOCK), written(folder, text)
+    mapping, file = map_to_library(SPECS / "redis_lock.pspec", LOCK), written(folder, text)
     return diagnose(mapping, [file], mapping.validate([file]))
 
 

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform import TraceMapping, load_mapping, make_mapping
+from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record
 from tests.conform.rawnode import rawnode_log
 from tests.conform.walks import ROOT, write
+from tests.library import map_to_library
 
 pytestmark = pytest.mark.library
 
@@ -140,7 +141,7 @@ def test_a_commit_without_an_answer(mapping: TraceMapping, log: list[Record], tm
 def mistakes(line: str) -> str:
     text = f'[log]\nnode = "node"\n[[event]]\nname = "lost"\nfields = {{ "n: Index" = "last" }}\n{line}\n'
     with pytest.raises(SpecError) as found:
-        make_mapping(RAFT, text)
+        map_to_library(RAFT, text)
     return str(found.value)
 
 
@@ -163,7 +164,7 @@ set = { "self.log" = "self.log[:n]" }
 before = { "n <= len(self.log)" = true }
 after = { "len(self.log)" = "kept" }
 """
-    made = make_mapping(RAFT, text)
+    made = map_to_library(RAFT, text)
     good = [{"event": "begins", "node": "a"}, {"event": "lost", "node": "a", "last": 1, "kept": 1}]
     result = made.validate([write(tmp_path / "log.jsonl", good)])
     assert result.accepted, result.text()
@@ -224,7 +225,7 @@ set = { "self.log" = "self.log[:n]", "self.mode" = "follower", "self.votes" = "{
 
 def test_unacknowledged_entries_may_be_lost(tmp_path: Path) -> None:
     """Lines that are written before the disk has what they say."""
-    mapping = make_mapping(RAFT, CRASH)
+    mapping = map_to_library(RAFT, CRASH)
     leads = [{"event": "leads", "node": "a"}, {"event": "appends", "node": "a"}, {"event": "appends", "node": "a"}]
     silent = {"event": "stores", "node": "b", "from": "a", "last": 2, "match": 0}
     told = silent | {"match": 2, "told": "a"}

@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.conform import Limits, TraceResult, make_mapping
 from tests.conform.raft_logs import FULL, RAFT, without
 from tests.conform.walks import ROOT, Record, raft_records, write
+from tests.library import map_to_library
 
 pytestmark = pytest.mark.library
 
@@ -48,7 +49,7 @@ def by_node(records: list[Record], folder: Path) -> list[Path]:
 
 
 def validate(log: str, files: list[Path]) -> TraceResult:
-    return make_mapping(RAFT, FULL.replace("[log]", f"[log]\n{log}")).validate(files)
+    return map_to_library(RAFT, FULL.replace("[log]", f"[log]\n{log}")).validate(files)
 
 
 @pytest.mark.parametrize(("log", "skew"), [
@@ -92,10 +93,10 @@ def test_steps_that_no_line_shows(records: list[Record], tmp_path: Path) -> None
     """Nobody logs the leader's sends: they are silent, and taken only where they are needed."""
     log = write(tmp_path / "log.jsonl", without(records, "append_entries"))
     mapping = FULL.replace('[event.append_entries]\naction = "append_entries"\nwith = { peer = "peer" }\n', "")
-    assert not make_mapping(RAFT, mapping).validate([log]).accepted
+    assert not map_to_library(RAFT, mapping).validate([log]).accepted
     silent = '[silent]\nactions = ["append_entries"]\n'
     for most in (1, 3):
-        result = make_mapping(RAFT, mapping + silent + f"most = {most}\n").validate([log])
+        result = map_to_library(RAFT, mapping + silent + f"most = {most}\n").validate([log])
         assert result.accepted and 0 < result.silent_steps <= sum(r["event"] == "append_entries" for r in records)
 
 
@@ -116,7 +117,7 @@ before = { "held[c]" = "token" }
 
 
 def test_lines_of_text(tmp_path: Path) -> None:
-    mapping = make_mapping(ROOT / "specs" / "fenced_lock.pspec", LOCKS)
+    mapping = map_to_library(ROOT / "specs" / "fenced_lock.pspec", LOCKS)
     log = tmp_path / "log.txt"
     log.write_text("0.1 ann GOT 1\n0.2 bob GOT 2\n0.3 ann PUT 1\n0.4 ann GOT 3\n0.5 bob PUT 2\n")
     assert mapping.validate([log]).accepted
@@ -129,7 +130,7 @@ def test_pairs_of_key_and_value(tmp_path: Path) -> None:
     text = LOCKS.replace(
         "pattern = '^(?P<time>[\\d.]+) (?P<who>\\w+) (?P<event>\\w+)(?: (?P<token>\\d+))?'", 'format = "logfmt"'
     )
-    mapping = make_mapping(ROOT / "specs" / "fenced_lock.pspec", text)
+    mapping = map_to_library(ROOT / "specs" / "fenced_lock.pspec", text)
     log = tmp_path / "log.txt"
     log.write_text('time=1 event=GOT who="ann" token=1\ntime=2 event=PUT who=ann token=1\n')
     assert mapping.validate([log]).accepted
@@ -137,7 +138,7 @@ def test_pairs_of_key_and_value(tmp_path: Path) -> None:
 
 def test_a_search_that_gives_up_does_not_reject(records: list[Record], tmp_path: Path) -> None:
     files = by_node(stamped(records, 0.0), tmp_path)
-    mapping = make_mapping(RAFT, FULL.replace("[log]", '[log]\norder = "files"'))
+    mapping = map_to_library(RAFT, FULL.replace("[log]", '[log]\norder = "files"'))
     damaged = json.loads(json.dumps(stamped(records, 0.0)))
     damaged[60]["state"]["term"] += 5
     files = by_node(damaged, tmp_path)
@@ -150,9 +151,9 @@ def test_a_search_that_gives_up_does_not_reject(records: list[Record], tmp_path:
 @pytest.mark.sampled(3)
 def test_a_dropped_message_does_not_cause_a_rejection(seed: int, tmp_path: Path) -> None:
     log = [write(tmp_path / "log.jsonl", raft_records(120, seed))]
-    few = make_mapping(RAFT, FULL.replace("[log]", "[log]\nkeep = 1")).validate(log)
+    few = map_to_library(RAFT, FULL.replace("[log]", "[log]\nkeep = 1")).validate(log)
     assert few.verdict == "unknown" and "have been forgotten" in few.text()
-    assert make_mapping(RAFT, FULL.replace("[log]", "[log]\nkeep = 0")).validate(log).accepted
+    assert map_to_library(RAFT, FULL.replace("[log]", "[log]\nkeep = 0")).validate(log).accepted
 
 
 HIDDEN = """protocol hidden

@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform import TraceMapping, make_mapping
+from pyspec.conform import TraceMapping
 from tests.conform.foreign import Record
 from tests.conform.walks import ROOT, write
+from tests.library import map_to_library
 
 MAP = """
 [log]
@@ -47,7 +48,7 @@ LOG: list[Record] = [
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return make_mapping(ROOT / "specs" / "raft.pspec", MAP)
+    return map_to_library(ROOT / "specs" / "raft.pspec", MAP)
 
 
 def test_the_line_before_is_of_the_same_node(mapping: TraceMapping, tmp_path: Path) -> None:
@@ -73,7 +74,7 @@ def test_events_that_are_fed_have_one_too(mapping: TraceMapping) -> None:
 
 
 def test_a_field_of_it_that_is_nowhere(tmp_path: Path) -> None:
-    wrong = make_mapping(ROOT / "specs" / "raft.pspec", MAP.replace('"@previous.term"', '"@previous.trem"'))
+    wrong = map_to_library(ROOT / "specs" / "raft.pspec", MAP.replace('"@previous.term"', '"@previous.trem"'))
     with pytest.raises(SpecError) as found:
         wrong.validate([write(tmp_path / "log.jsonl", LOG)])
     assert "no event has the field @previous.trem" in str(found.value)
@@ -93,12 +94,12 @@ with = { boss = "from" }
 before = { "prev <= self.commit" = true }
 """
     with pytest.raises(SpecError) as found:
-        make_mapping(ROOT / "specs" / "raft.pspec", text)
+        map_to_library(ROOT / "specs" / "raft.pspec", text)
     assert "`prev` is a field of the mapping, and also a parameter of on_Append" in str(found.value)
-    make_mapping(ROOT / "specs" / "raft.pspec", text.replace("prev", "p"))  # a name of its own
+    map_to_library(ROOT / "specs" / "raft.pspec", text.replace("prev", "p"))  # a name of its own
     same = text.replace('boss = "from"', 'boss = "from", prev = "state.commit"')
-    make_mapping(ROOT / "specs" / "raft.pspec", same)  # both are the same
+    map_to_library(ROOT / "specs" / "raft.pspec", same)  # both are the same
     repeated = same.replace('action = "on_Append"', 'steps = ["on_Append?"]')
-    make_mapping(
+    map_to_library(
         ROOT / "specs" / "raft.pspec", repeated.replace(', prev = "state.commit"', "")
     )  # has no parameters there

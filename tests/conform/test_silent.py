@@ -10,6 +10,7 @@ import pytest
 from pyspec.conform import TraceMapping, TraceResult, make_mapping
 from tests.conform.raft_logs import FULL, RAFT, without
 from tests.conform.walks import raft_records, write
+from tests.library import map_to_library
 
 MAP = """
 [[event]]
@@ -119,7 +120,7 @@ action end:
 def silent_sends() -> TraceMapping:
     """A mapping for logs in which the leader's sends do not show."""
     mapping = FULL.replace('[event.append_entries]\naction = "append_entries"\nwith = { peer = "peer" }\n', "")
-    return make_mapping(RAFT, mapping + '[silent]\nactions = ["append_entries"]\n')
+    return map_to_library(RAFT, mapping + '[silent]\nactions = ["append_entries"]\n')
 
 
 @pytest.mark.parametrize("seed", range(4))

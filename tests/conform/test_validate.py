@@ -10,17 +10,18 @@ from typing import Any
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform import TraceMapping, make_mapping
+from pyspec.conform import TraceMapping
 from pyspec.conform.verdict.coverage import Coverage
 from tests.conform.raft_logs import FULL, RAFT
 from tests.conform.walks import Record, raft_records, write
+from tests.library import map_to_library
 
 pytestmark = pytest.mark.library
 
 
 @pytest.fixture(scope="module")
 def full() -> TraceMapping:
-    return make_mapping(RAFT, FULL)
+    return map_to_library(RAFT, FULL)
 
 
 @pytest.fixture(scope="module")
@@ -97,14 +98,14 @@ def test_two_swapped_lines_of_a_node_are_noticed(full: TraceMapping, records: li
 ])  # fmt: skip
 def test_errors_in_a_mapping(text: str, code: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError) as found:
-        make_mapping(RAFT, text).validate([write(tmp_path / "log.jsonl", [{"event": "timeout", "node": "a"}])])
+        map_to_library(RAFT, text).validate([write(tmp_path / "log.jsonl", [{"event": "timeout", "node": "a"}])])
     assert [d.code for d in found.value.diagnostics] == [code]
     assert all(d.span.line > 0 for d in found.value.diagnostics)
 
 
 def case(log: str, mapping: str, tmp_path: Path) -> Any:
     (tmp_path / "log.jsonl").write_text(log)
-    return make_mapping(RAFT, mapping).validate([tmp_path / "log.jsonl"])
+    return map_to_library(RAFT, mapping).validate([tmp_path / "log.jsonl"])
 
 
 TIMEOUT = '[log]\nnode = "node"\n[model]\nServer = 3\n[event.timeout]\naction = "timeout"\n'
@@ -139,7 +140,7 @@ def test_coverage_reports_what_no_trace_exercised(full: TraceMapping, tmp_path: 
     coverage = Coverage()
     mapping = full
     for name in ("state.term", "state.role", "state.vote", "state.log", "state.commit", "msg.term", "msg.last"):
-        mapping = make_mapping(RAFT, mapping.text.text.replace(f'"{name}"', f'"{name}?"'))
+        mapping = map_to_library(RAFT, mapping.text.text.replace(f'"{name}"', f'"{name}?"'))
     log = write(tmp_path / "log.jsonl", start)
     assert mapping.validate([log], sizes={"Server": ["a", "b", "c"]}, coverage=coverage).accepted
     assert coverage.taken == {"timeout": 1, "on_RequestVote": 1, "on_Vote": 1, "client_request": 1}

@@ -16,12 +16,21 @@ from tests.draw.specs import LIFT, QUEUE
 from tests.library import library_spec
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
-WITH_ENUMS = [path.stem for path in sorted(SPECS.glob("*.pspec")) if mode_vars(library_spec(path))]
+#: Written out, because every process that collects the tests would take seconds to load the library.
+WITH_ENUMS = [
+    "hotstuff", "raft", "raft_core", "raft_membership", "raft_mongo", "raft_prevote", "raft_reads", "raft_snapshots",
+    "replica_set", "replica_set_messages", "tendermint", "transaction_commit", "two_phase_commit", "zab",
+]  # fmt: skip
 
 
 def pairs(spec: core.Spec, name: str, sure: bool | None = None) -> set[tuple[str, str, str]]:
     var = next(var for var in mode_vars(spec) if var.name == name)
     return {move.seen for move in moves(spec, var) if sure is None or move.sure == sure}
+
+
+@pytest.mark.library
+def test_every_specification_with_an_enum_is_listed() -> None:
+    assert [path.stem for path in sorted(SPECS.glob("*.pspec")) if mode_vars(library_spec(path))] == WITH_ENUMS
 
 
 @pytest.mark.compiler

@@ -3,15 +3,22 @@
 It has what real implementations add: pre-votes, batches, pipelining, back-off, and several messages in one step.
 """
 
+from pathlib import Path
 from random import Random
 
+from pyspec.base.library import find
 from pyspec.inference import Checker, Observation
+from tests.library import library_spec
 
 OPTIONS = {"BATCH": 1000} | dict.fromkeys(["PIECES", "CHECK_QUORUM", "LATE_TERMS", "STORED_COMMIT"], True)
 
 
 def make_checker(nodes=3, values="x"):
-    return Checker("raft", {"Server": [f"n{n}" for n in range(nodes)]}, {"Value": list(values), **OPTIONS})
+    return Checker(
+        library_spec(Path(find("raft"))),
+        {"Server": [f"n{n}" for n in range(nodes)]},
+        {"Value": list(values), **OPTIONS},
+    )
 
 
 class Server:

@@ -3,6 +3,7 @@
 docs/decisions/library.md states the budget. A `deep` model that is searched to its end must pin its count.
 """
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -19,13 +20,18 @@ from tests.library import library_spec
 
 SPECS = sorted((Path(__file__).parents[2] / "specs").rglob("*.pspec"))
 PROTOCOLS = [path for path in SPECS if path.parent.name != "lib"]
-MODELS = [(path, model.name) for path in PROTOCOLS for model in library_spec(path).models]
+#: From the text, because every process that collects the tests would take seconds to load the library.
+MODELS = [(path, name) for path in PROTOCOLS for name in re.findall(r"(?m)^model (\w+)", path.read_text("utf-8"))]
 #: No model that pins its count has more states; the others are searched up to this budget.
 ENOUGH = 11_000_000
 #: Random runs reach deeper states than a breadth-first search that is cut off.
 RUNS, STEPS = 10_000, 150
 
 pytestmark = pytest.mark.slow
+
+
+def test_every_model_is_found() -> None:
+    assert [(path, model.name) for path in PROTOCOLS for model in library_spec(path).models] == MODELS
 
 
 @pytest.mark.parametrize(("path", "model"), MODELS, ids=[f"{path.stem}-{model}" for path, model in MODELS])
