@@ -22,6 +22,7 @@ COUNTER = "added-by-pyspec"
 _COMMON = r"common-[0-9a-f]{32}\.(o|sum)"
 _RECORD = r"[0-9a-f]{32,64}\.json"
 _PART = r"tmp[a-z0-9_]{8}\.part"
+_HIDDEN = rf"\.{_RECORD}\.[a-z0-9_]{{8,12}}"
 _WORK = r"pyspec-[a-z0-9_]{8}"
 #: Folder -> the names of pyspec's entries in it. Nothing else is deleted: PYSPEC_CACHE may name a shared folder.
 _ENTRIES = {
@@ -34,8 +35,8 @@ _ENTRIES = {
 }
 #: Folder -> the names of pyspec's temporary files in it.
 _TEMPORARY = {
-    "verdicts": _PART,
-    "tla": rf"\.{_RECORD}\.[a-z0-9_]{{8}}",
+    "verdicts": f"{_PART}|{_HIDDEN}",
+    "tla": _HIDDEN,
     "proofs/[0-9a-f]{2}": _PART,
     _WORK: r"model\.(c|o|so|sum)",
     f"native/{_WORK}": r"model\.(c|o|so|sum)",

@@ -8,29 +8,37 @@ import dataclasses
 import marshal
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 from pyspec.base.start_cache import load_record, store_record
 
-#: Several times as many as pyspec has. The programs that it checks add their own.
-MOST_METHODS = 10_000
+#: Several times as many as a package of pyspec has. Its earlier versions leave theirs.
+MOST_METHODS = 3_000
 
 
 @contextmanager
 def keeping_class_code() -> Iterator[None]:
     """In the block, `dataclasses` compiles only the texts that no earlier run has compiled."""
-    compiled = load_record("classes")
-    known = len(compiled)
+    load_package = cache(lambda package: load_record(f"classes {package}"))  # a cached verdict needs few packages
+    changed = set()
 
     def run_cached(text: str, *namespaces: Any, **options: Any) -> None:
+        module = namespaces[0].get("__name__", "")
+        if not module.startswith("pyspec."):  # each model would add its class of states
+            return exec(text, *namespaces, **options)
+        package = module.split(".")[1]
+        compiled = load_package(package)
         if text not in compiled:
             compiled[text] = marshal.dumps(compile(text, "<string>", "exec", dont_inherit=True))
-        exec(marshal.loads(compiled[text]), *namespaces, **options)
+            changed.add(package)
+        return exec(marshal.loads(compiled[text]), *namespaces, **options)
 
     vars(dataclasses)["exec"] = run_cached  # hides the builtin, in that module only
     try:
         yield
     finally:
         del vars(dataclasses)["exec"]
-        if len(compiled) > known:
-            store_record("classes", compiled if len(compiled) <= MOST_METHODS else {})
+        for package in changed:
+            compiled = load_package(package)
+            store_record(f"classes {package}", compiled if len(compiled) <= MOST_METHODS else {})

@@ -6,7 +6,6 @@ a formula and one slow step do not. For those, a watching thread raises `OutOfTi
 
 from __future__ import annotations
 
-import ctypes
 import sys
 import threading
 import time
@@ -63,6 +62,8 @@ class _Alarm:
     """Interrupts the thread that made it, once `ends` and a grace period have passed, unless it is paused."""
 
     def __init__(self, ends: float, grace: float, least_work: float) -> None:
+        import ctypes
+
         self.ends = ends
         self.fired = False
         self._grace = grace
@@ -74,6 +75,8 @@ class _Alarm:
         self._done = threading.Event()
 
     def _interrupt(self) -> None:
+        import ctypes
+
         ctypes.pythonapi.PyThreadState_SetAsyncExc(self._worker, ctypes.py_object(OutOfTime))
 
     def _watch(self) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 import time
 from functools import cache
@@ -11,6 +10,13 @@ from pathlib import Path
 
 from pyspec.base.start_cache import load_record, store_record
 
+try:  # `hashlib` has this very function, but loads OpenSSL first, which takes 5% of the time of a cached verdict
+    from _blake2 import blake2b
+except ImportError:
+    from hashlib import blake2b
+
+#: The packages on which the report of a search depends.
+SEARCHING = ("base", "lang", "model", "check", "native", "tla", "run")
 PACKAGE = Path(__file__).parents[1]
 #: Nanoseconds. A file that changed this recently may change again without getting another time.
 SETTLED = 3 * 10**9
@@ -20,41 +26,50 @@ def digest(path: str | Path) -> str:
     """The digest of a file's bytes; "absent" if it cannot be read."""
     try:
         with open(path, "rb", buffering=0) as file:  # `identity` reads a thousand files, and `Path` doubles its time
-            return hashlib.sha256(file.readall()).hexdigest()
+            return blake2b(file.readall(), digest_size=32).hexdigest()
     except OSError:
         return "absent"
+
+
+def digest_text(text: str) -> str:
+    """The digest of a text."""
+    return blake2b(text.encode(), digest_size=32).hexdigest()
 
 
 @cache
 def identity(*packages: str) -> str:
     """A digest of pyspec's files, or those of some packages. It changes after an edit but not after a reinstall."""
-    now = time.time_ns()
-    files = [file for top in packages or ("",) for file in _list_files(str(PACKAGE / top))]
-    # As in git's index, a file is not read again while its status stays. No program can set `st_ctime` back.
-    statuses = [(file.name, *_read_status(file)) for file in files]
-    name = f"identity {packages}"
+    name = f"identity {PACKAGE} {packages}"
     record = load_record(name)
-    if record.get("statuses") == statuses:
+    # As in git's index, a file is not read again while its status stays. No program can set `st_ctime` back.
+    # A file that is added or removed changes the status of its folder.
+    if record.get("name") == name and record["statuses"] == list(map(_read_status, record["paths"])):
         return str(record["digest"])
-    whole = hashlib.sha256("".join(f"{file.name}:{digest(file.path)}\n" for file in files).encode()).hexdigest()
-    if all(changed < now - SETTLED for _, changed, *_ in statuses):
-        store_record(name, {"statuses": statuses, "digest": whole})
+    now = time.time_ns()
+    paths = [path for top in packages or ("",) for path in _list_paths(str(PACKAGE / top))]
+    statuses = list(map(_read_status, paths))
+    whole = digest_text(
+        "".join(f"{os.path.basename(path)}:{digest(path)}\n" for path in paths if not os.path.isdir(path))
+    )
+    if all(changed < now - SETTLED for changed, *_ in statuses):
+        store_record(name, {"name": name, "paths": paths, "statuses": statuses, "digest": whole})
     return whole
 
 
-def _list_files(folder: str) -> list[os.DirEntry[str]]:
+def _list_paths(folder: str) -> list[str]:
+    """A folder, and the files and folders below it."""
     with os.scandir(folder) as listing:
         entries = sorted(listing, key=attrgetter("name"))
-    files = [entry for entry in entries if not entry.is_dir()]
+    paths = [folder, *(entry.path for entry in entries if not entry.is_dir())]
     for entry in entries:
         if entry.is_dir(follow_symlinks=False) and entry.name != "__pycache__":
-            files += _list_files(entry.path)
-    return files
+            paths += _list_paths(entry.path)
+    return paths
 
 
-def _read_status(file: os.DirEntry[str]) -> tuple[int, int, int, int]:
+def _read_status(path: str) -> tuple[int, int, int, int]:
     try:
-        status = file.stat()
+        status = os.stat(path)
     except OSError:  # a broken link, such as an editor's lock
         return 0, 0, 0, 0
     return status.st_ctime_ns, status.st_mtime_ns, status.st_size, status.st_ino

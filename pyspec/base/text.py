@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import codecs
-import gzip
 import io
 import os
 import re
@@ -120,6 +119,8 @@ def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = Fa
     """
     number = 1
     with open(path, "rb") as raw:
+        import gzip
+
         try:
             file = gzip.GzipFile(fileobj=raw) if gunzip and raw.peek(2).startswith(b"\x1f\x8b") else raw
             start = file.peek(64)

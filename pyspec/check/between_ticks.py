@@ -10,12 +10,7 @@ from pyspec.check import driver
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.claims import BUDGETS, EVALUATION, NOT_CLAIMS, claims_of
 from pyspec.check.options import SearchOptions
-from pyspec.check.realtime.cells import read_variable
-from pyspec.check.realtime.covers import build_coarse_cover, build_fine_cover, build_punctual
-from pyspec.check.realtime.finer import allows_finer_ticks, build_finer
 from pyspec.check.realtime.gaps import TickGaps, find_gaps, is_timed
-from pyspec.check.realtime.reads import TimeReads
-from pyspec.check.realtime.restate import assume_ticks_go_on, check_only_when_settled
 from pyspec.check.rounds import SearchedInstance
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -35,6 +30,8 @@ def confirm_search(searched: SearchedInstance, options: SearchOptions, engines: 
     result, instance = searched
     if not is_timed(instance.spec) or result.guided or result.bitstate:
         return result
+    from pyspec.check.realtime.reads import TimeReads
+
     reads = TimeReads(instance.spec)
     universal = _list_true_of_all_runs(result)
     reached = _list_reached(result)
@@ -81,6 +78,10 @@ def _doubt_counterexample(searched: SearchedInstance) -> Iterator[str]:
 
 def list_covers(instance: Instance, claims: Sequence[core.Property]) -> Iterator[Callable[[core.Spec], core.Spec]]:
     """What builds each cover in which a search can decide these claims, the smallest first."""
+    from pyspec.check.realtime.covers import build_coarse_cover, build_fine_cover
+    from pyspec.check.realtime.finer import allows_finer_ticks, build_finer
+    from pyspec.check.realtime.restate import assume_ticks_go_on, check_only_when_settled
+
     gaps = find_gaps(instance.spec, claims, instance.limits)
 
     def build_coarse(spec: core.Spec, early: Sequence[str] = gaps.early) -> core.Spec:
@@ -102,6 +103,8 @@ def list_covers(instance: Instance, claims: Sequence[core.Property]) -> Iterator
 
 def make_variant(instance: Instance, build: Callable[[core.Spec], core.Spec], claims: Sequence[str]) -> Instance:
     """The same model of a variant of the specification, with only these claims. Its view shows the new variables."""
+    from pyspec.check.realtime.cells import read_variable
+
     recipe = instance.recipe
     assert recipe is not None
     kept = tuple(prop for prop in recipe.spec.properties if prop.name in claims or prop.kind in NOT_CLAIMS)
@@ -141,6 +144,8 @@ class _CoverSearcher:
         for build in list_covers(self._instance, claims):
             names = self._search(build, names)
             left = [claim for claim in claims if claim.name in names]
+            from pyspec.check.realtime.finer import allows_finer_ticks
+
             if left and allows_finer_ticks(self._instance, left) and not allows_finer_ticks(self._instance, claims):
                 return self.confirm_always(left)
         return dict.fromkeys(names, self._explain("decided on ticks, but not in continuous time", gaps))
@@ -150,6 +155,8 @@ class _CoverSearcher:
         gaps = find_gaps(self._instance.spec, goals)
         if not gaps.adds_runs:
             return {}
+        from pyspec.check.realtime.covers import build_punctual
+
         names = self._search(build_punctual, [goal.name for goal in goals])
         return dict.fromkeys(names, self._explain("reached only with a late timeout", gaps))
 
@@ -168,6 +175,8 @@ class _CoverSearcher:
         result = driver.search(variant, options, self._engines).result
         self._options = self._options.deduct(result.seconds)
         self._stopped_by = result.stopped_by
+        from pyspec.check.realtime.covers import build_punctual
+
         held = _list_reached(result) if build is build_punctual else _list_true_of_all_runs(result)
         if _has_seen_all(result):
             held.add(EVALUATION)

@@ -29,6 +29,7 @@ class Canonical:
         self._machine = machine
         self.sorts = affordable_sorts(machine.instance) if symmetry else ()
         self._by = _combined(machine, self.sorts)
+        self.orbit_size = len(self._by) or 1  # at most
         self._met: dict[Value, int] = {}
         self._count = 0
         names = machine.State.NAMES

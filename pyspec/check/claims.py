@@ -12,8 +12,8 @@ from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.beyond import ended_at_violation
 from pyspec.check.realtime.gaps import list_time_assumptions
-from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
+from pyspec.lang.core import LIVENESS
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import descendants_through_calls, variables_read
 from pyspec.lang.desugar.clocks import TIME_GOES_ON

@@ -21,7 +21,7 @@ from pyspec.check.beyond import finish_after_expected, go_on, has_assertions, on
 from pyspec.check.capacities import SavedCapacities
 from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
 from pyspec.check.rounds import Attempt, FixedRoom, SearchedInstance, SearchRounds
-from pyspec.check.simulate import simulate
+from pyspec.check.small_models import check_if_small
 from pyspec.check.widening import find_room, note_widening, widen_like
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
@@ -42,6 +42,7 @@ class EngineChoice:
     is_required: bool = False
     head_states: int | None = None
     head_seconds: float | None = None
+    interprets_small: bool = False  # without a head start, it still takes what `small_models.py` finds small
 
 
 INTERPRETER = EngineChoice()
@@ -58,6 +59,8 @@ def search(instance: Instance, options: SearchOptions = USUAL, engines: EngineCh
             elif early := _take_head_start(rounds.instance, rounds.options, engines):
                 rounds.record(early)
             else:
+                engines = replace(engines, interprets_small=False)  # more room makes it no smaller
+                assert engines.native is not None
                 try:
                     rounds.record(engines.native(rounds.instance, rounds.options))
                 except NativeUnavailable as problem:
@@ -99,6 +102,8 @@ def walk(
     """Takes random walks, with the seed and the time limit of the options. Raises SpecError."""
 
     def walk_once(sized: Instance, asked: SearchOptions) -> CheckResult:
+        from pyspec.check.simulate import simulate
+
         asked = replace(asked, max_seconds=seconds_left(asked.max_seconds))
         interpret = partial(simulate, sized, runs=runs, steps=steps, seed=asked.seed, max_seconds=asked.max_seconds)
         if engines.native is None:
@@ -153,7 +158,7 @@ def _plan_rounds(instance: Instance, options: SearchOptions) -> SearchRounds:
 def _take_head_start(instance: Instance, options: SearchOptions, engines: EngineChoice) -> CheckResult | None:
     """The interpreter's result, unless the end of its head start is what stopped it."""
     if engines.head_states is None and engines.head_seconds is None:
-        return None
+        return check_if_small(instance, options) if engines.interprets_small else None
     states = min(filter(None, (options.max_states, engines.head_states)), default=None)
     seconds = min(filter(None, (options.max_seconds, engines.head_seconds)), default=None)
     result = interpreter.check(instance, options, max_states=states, max_seconds=seconds)

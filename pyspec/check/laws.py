@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import random
 import time
 from collections.abc import Iterable
 from dataclasses import replace
@@ -13,7 +12,6 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.sampling import draw
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
@@ -76,6 +74,10 @@ def _holds(law: core.Property, row: Row, machine: Machine) -> bool:
 
 
 def _sample(types: list[ty.Type]) -> Iterable[Row]:
+    import random
+
+    from pyspec.model.data.sampling import draw
+
     # A fixed seed, so that a law gets the same sample in every run.
     chance = random.Random(0)
     return (tuple(draw(of, chance) for of in types) for _ in range(SAMPLE))

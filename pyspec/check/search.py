@@ -17,7 +17,7 @@ import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic
@@ -27,12 +27,9 @@ from pyspec.check.canonical import Canonical, affordable_sorts
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
 from pyspec.check.out_of_time import search_in_time
-from pyspec.check.renaming import REPEATED, evaluated_properties, find_failures, rename
-from pyspec.check.temporal.graph import LIVENESS, Explored, Undefined
-from pyspec.check.temporal.liveness_without_view import with_liveness
 from pyspec.check.temporal.partial_graph import Pauses, Violations, find_violations, interpret
-from pyspec.check.temporal.prefixes import with_prefixes
 from pyspec.lang import core
+from pyspec.lang.core import LIVENESS
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.evaluate import Scope, evaluate
@@ -43,6 +40,9 @@ from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult,
 from pyspec.model.traces.sample import LEVELS, SAMPLE_SIZE, StateSample, spread
 from pyspec.model.traces.trace import Failing, Trace
 from pyspec.model.traces.vacuity import Antecedent, antecedents, no_initial_state, unless_empty
+
+if TYPE_CHECKING:
+    from pyspec.check.temporal.graph import Explored, Undefined
 
 #: Kinds of properties whose verdict a search of states and steps gives; liveness is decided on the whole graph.
 SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "deadlock_free")
@@ -208,11 +208,14 @@ class Search:
             return
         if known:
             return
-        self.canonical.add(state)
+        self._admit(state)
         self.links[state] = link
-        self.distinct += 1
         level.append(state)
         self.stopped = self.stopped or self.budget.spent(self.distinct)
+
+    def _admit(self, state: State) -> None:
+        self.canonical.add(state)
+        self.distinct += 1
 
     def _is_within_limits(self, state: State) -> bool:
         try:
@@ -338,13 +341,17 @@ def _is_true(antecedent: Antecedent, scope: Scope) -> bool:
 
 def check(instance: Instance, options: SearchOptions = USUAL, **changes: Any) -> CheckResult:
     """Searches all reachable states of an instance. `changes` are options by name, such as `max_states=1000`."""
-    options = replace(options, **changes)
+    return check_with(Search, instance, replace(options, **changes))
+
+
+def check_with(kind: type[Search], instance: Instance, options: SearchOptions) -> CheckResult:
+    """Like `check`, with a subclass of `Search`."""
     options = replace(options, max_seconds=seconds_left(options.max_seconds))
-    return search_in_time(instance, options, "python", lambda: _check(instance, options))
+    return search_in_time(instance, options, "python", lambda: _check(kind(instance, options), options))
 
 
-def _check(instance: Instance, options: SearchOptions) -> CheckResult:
-    search = Search(instance, options)
+def _check(search: Search, options: SearchOptions) -> CheckResult:
+    instance = search.instance
     search.run()
     result = _Report(search).result()
     if options.explain and result.stopped_by:
@@ -362,7 +369,11 @@ def _check(instance: Instance, options: SearchOptions) -> CheckResult:
         return check(whole, options.deduct(spent), symmetry=False, only=names, keep_going=False, whole=to_the_end)
 
     if instance.view is None:
+        from pyspec.check.temporal.prefixes import with_prefixes
+
         return with_prefixes(instance, result, again)
+    from pyspec.check.temporal.liveness_without_view import with_liveness
+
     return with_liveness(instance, tuple(p.name for p in search.lively), result, again)
 
 
@@ -379,6 +390,8 @@ def _take_sample(search: Search) -> StateSample:
 
 def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> CheckResult | None:
     """The result with a run that shows the error of a search with symmetry; None if no renaming of its run does."""
+    from pyspec.check.renaming import evaluated_properties, find_failures, rename
+
     assert finding.error is not None
     machine = Machine(search.instance)
     steps = result.error_trace.steps if result.error_trace is not None else ()
@@ -394,6 +407,8 @@ def _confirm_error(search: Search, finding: Finding, result: CheckResult) -> Che
 
 
 def _repeat_without_symmetry(instance: Instance, options: SearchOptions, first: CheckResult) -> CheckResult:
+    from pyspec.check.renaming import REPEATED
+
     result = check(instance, options.deduct(first.seconds), symmetry=False)
     return replace(result, seconds=first.seconds + result.seconds, notes=(*result.notes, REPEATED))
 
@@ -459,6 +474,8 @@ class _Report:
             return self.search.cycles[prop.name]
         if not self.complete or self.search.instance.view is not None:
             return PropertyResult(prop.name, prop.kind, "incomplete", "bounded", None, prop.span)
+        from pyspec.check.temporal.graph import Explored, Undefined
+
         try:
             self.explored = self.explored or Explored(self.machine)
             return self.explored.verdict(prop, exhaustive(limited=bool(self.search.outside), viewed=False))

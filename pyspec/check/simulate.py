@@ -14,8 +14,8 @@ from dataclasses import dataclass, field, replace
 from pyspec.check import laws
 from pyspec.check.search import SEARCHED, diagnostic_of
 from pyspec.check.shorten import shortened
-from pyspec.check.temporal.graph import LIVENESS
 from pyspec.lang import core
+from pyspec.lang.core import LIVENESS
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance

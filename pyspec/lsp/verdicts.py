@@ -58,7 +58,9 @@ class Verdicts:
         """The cached report of an earlier run."""
         for model in (what, None) if what == default_model(self.session, path) else (what,):
             asked = Request(path=str(path), model=None if what == "flaws" else model).decides()
-            found = cache.load(cache.key(str(path), {"campaign": "flaws", **asked} if what == "flaws" else asked))
+            found = cache.load(
+                cache.key_of_search(str(path), {"campaign": "flaws", **asked} if what == "flaws" else asked)
+            )
             if found is not None:
                 return found
         return None

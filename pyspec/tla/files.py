@@ -6,19 +6,20 @@ This needs no parser, so that a cached verdict is found quickly.
 from __future__ import annotations
 
 import copy
-import hashlib
 import os
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
-from pyspec.tla.config import Config, embedded_config, parse_config
+
+if TYPE_CHECKING:
+    from pyspec.tla.config import Config
 
 MOST_BYTES = 4 << 20
 #: In the place of a path, among what a model has read.
@@ -65,13 +66,19 @@ class ModelFiles(ForeignPath):
         module = Path(self)
         if self.config is None:
             beside = Path(_with_suffix(os.path.splitext(self)[0], ".cfg"))
-            return module if not beside.exists() and embedded_config(_text(module), module.stem) else beside
+            if beside.exists():
+                return beside
+            from pyspec.tla.config import embedded_config
+
+            return module if embedded_config(_text(module), module.stem) else beside
         names = (self.config, f"{self.config}.cfg")
         candidates = [folder / name for folder in (Path(), module.parent) for name in names]
         return next((one for one in candidates if os.path.isfile(one)), candidates[0])
 
     def read_config(self) -> Config:
         """Reads the configuration. Raises SpecError if it or the module is missing or invalid."""
+        from pyspec.tla.config import embedded_config, parse_config
+
         module, file = Path(self), self.config_file()
         if not os.path.isfile(module):
             raise error("E0001", f"there is no file {module}", Span(str(module)))
@@ -146,6 +153,8 @@ class ModelFiles(ForeignPath):
 
 def digest_input(path: str) -> str:
     """A digest of a file that a model reads, or of the ENVIRONMENT. It is empty for what cannot be read twice."""
+    import hashlib
+
     if path == ENVIRONMENT:
         return hashlib.sha256(ascii(list(os.environ.items())).encode()).hexdigest()
     if os.path.isfile(path):

@@ -22,16 +22,15 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.tla import bounds as guessing
 from pyspec.tla import stored, values
 from pyspec.tla.config import Config
-from pyspec.tla.constants import apply_constants, replace_constants
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.notation import NOT_TRANSLATED, Notation
-from pyspec.tla.sampling import Sample
 from pyspec.tla.translate.result import Bounds, Translation
 from pyspec.tla.translate.slots import MOST_CAPACITY
 
 if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
     from pyspec.tla.premises import ModulePremise
+    from pyspec.tla.sampling import Sample
     from pyspec.tla.translate.translator import Translator
 
 #: Above this many characters, optimizing takes too long to do it on a guess.
@@ -65,6 +64,8 @@ def read_config(files: ModelFiles) -> Config:
     except SpecError as refusal:
         if not is_limit(refusal.diagnostics[0]):
             raise
+    from pyspec.tla.constants import replace_constants
+
     return replace_constants(files.read_config(), dict(files.constants))
 
 
@@ -86,6 +87,8 @@ class Imported:
         self.config = files.read_config()
         if files.constants:
             configured = Imported(files.with_constants(())).spec("open")
+            from pyspec.tla.constants import apply_constants
+
             self.config = apply_constants(self.config, configured, dict(files.constants))
         self._written: dict[str, Translation] = {}  # by the text of the bounds
         self._sources: dict[tuple[str, str], Translated] = {}
@@ -248,6 +251,8 @@ class Imported:
         return sample.bounds()
 
     def _sample(self, sorts: Mapping[str, object]) -> Sample:
+        from pyspec.tla.sampling import Sample
+
         spec = self.spec("open")
         instance = instantiate(replace(spec, properties=()), None, {**sorts, **NO_CAPACITIES})
         return Sample(self.translation(Bounds()), instance)

@@ -18,9 +18,7 @@ from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult
 from pyspec.model.traces.steps import TraceData
 from pyspec.tla import values
 from pyspec.tla.config import Config
-from pyspec.tla.explaining import Explanation
 from pyspec.tla.forms import FormsByType
-from pyspec.tla.python_values import converted
 from pyspec.tla.translate.result import UNDECIDED, MapForm, OptionForm, Translation
 
 NOT_TRANSLATED = "E0024"
@@ -136,10 +134,14 @@ class Notation(Origin):
 
     def explanation(self, trace: TraceData, prop: core.Property) -> list[str]:
         """The bound variables and definitions that make a property false, and the variables that it reads."""
+        from pyspec.tla.explaining import Explanation
+
         return Explanation(self, self.translation.names, trace).of(prop)
 
     def from_python(self, variable: str, value: object, *, of_one_key: bool) -> object:
         """Converts what a program shows of a variable, or of its value for one node."""
+        from pyspec.tla.python_values import converted
+
         form = self.translation.variables.get(variable)
         if of_one_key and isinstance(form, MapForm):
             form = OptionForm(form.value, "") if form.partial else form.value

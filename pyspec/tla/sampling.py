@@ -50,7 +50,7 @@ class _Metered(Machine):
     def __init__(self, instance: Instance) -> None:
         super().__init__(instance)
         loops = {name: partial(self._counted, getattr(operators, name)) for name in ("elements", "each")}
-        self._module.space["rt"] = SimpleNamespace(**vars(operators) | loops)
+        self.namespace["rt"] = SimpleNamespace(**vars(operators) | loops)
 
     def _counted(self, listed: Callable[..., Sized], *arguments: object) -> Sized:
         items = listed(*arguments)

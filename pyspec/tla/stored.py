@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import hashlib
 import json
 from collections.abc import Mapping
 from contextlib import suppress
@@ -11,7 +10,7 @@ from typing import Any
 
 from pyspec.base.cache import added, cache_dir, used
 from pyspec.base.files import write_whole
-from pyspec.base.program import digest, identity
+from pyspec.base.program import SEARCHING, digest, digest_text, identity
 from pyspec.base.source import Span
 from pyspec.tla.files import ModelFiles
 from pyspec.tla.translate import result
@@ -23,7 +22,7 @@ _CLASSES = {name: kind for name, kind in vars(result).items() if dataclasses.is_
 def key(files: ModelFiles) -> str:
     """The name of the record for a model. Paths count, because a translation has positions in these files."""
     contents = [(file, digest(file)) for file in files.files()]
-    return _checksum(json.dumps([identity("tla", "lang"), contents, repr(files.constants)]))
+    return digest_text(json.dumps([identity(*SEARCHING), contents, repr(files.constants)]))
 
 
 def load(name: str) -> tuple[Bounds, Translation] | None:
@@ -31,7 +30,7 @@ def load(name: str) -> tuple[Bounds, Translation] | None:
     with suppress(OSError, ValueError):
         record = cache_dir() / "tla" / f"{name}.json"
         checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
-        if checksum == _checksum(text):
+        if checksum == digest_text(text):
             used(record)
             bounds, translation = _decoded(json.loads(text))
             return bounds, translation
@@ -42,12 +41,8 @@ def store(name: str, bounds: Bounds, translation: Translation) -> None:
     """Stores a translation, unless the cache cannot be written."""
     text = json.dumps(_encoded((bounds, translation)))
     with suppress(OSError):
-        write_whole(cache_dir() / "tla" / f"{name}.json", f"{_checksum(text)}\n{text}")
+        write_whole(cache_dir() / "tla" / f"{name}.json", f"{digest_text(text)}\n{text}")
         added(len(text))
-
-
-def _checksum(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()
 
 
 def _encoded(value: Any) -> Any:

@@ -2,11 +2,14 @@
 
 import dataclasses
 import os
+import py_compile
+from functools import partial
 
 import pytest
 
 from pyspec.base import class_code, program, start_cache
 from pyspec.base.library import library
+from pyspec.base.own_modules import OwnModuleFinder
 from pyspec.base.start_cache import load_record, store_record
 from pyspec.run.reference import about
 from tests.library import library_spec
@@ -33,10 +36,12 @@ def test_a_damaged_record_is_empty(cache):
 def test_classes_of_one_shape_share_code_but_not_defaults(monkeypatch):
     def make_point(default):
         with class_code.keeping_class_code():
-            return dataclasses.make_dataclass("Point", [("x", int, default)], frozen=True)()
+            return dataclasses.make_dataclass(
+                "Point", [("x", int, default)], frozen=True, namespace={"__module__": class_code.__name__}
+            )()
 
     assert make_point(1).x == 1
-    assert load_record("classes")
+    assert load_record("classes base")
     monkeypatch.setattr(class_code, "compile", None, raising=False)
     assert make_point(2).x == 2
     assert "exec" not in vars(dataclasses)
@@ -58,6 +63,31 @@ def test_the_identity_is_kept_until_a_file_is_replaced(tmp_path, monkeypatch):
     os.utime(tmp_path / "a.py", ns=(0, source.stat().st_mtime_ns))
     (tmp_path / "a.py").replace(source)
     assert identify() != first
+
+
+def test_a_new_file_changes_the_identity(tmp_path, monkeypatch):
+    folder = tmp_path / "package" / "inner"
+    folder.mkdir(parents=True)
+    os.utime(folder, ns=(0, 0))
+    monkeypatch.setattr(program, "PACKAGE", folder.parent)
+    monkeypatch.setattr(program, "SETTLED", -(10**18))
+    first = program.identity.__wrapped__()
+    (folder / "a.py").write_text("1")
+    assert program.identity.__wrapped__() != first
+
+
+def test_byte_code_is_used_only_while_its_source_is_unchanged(tmp_path):
+    source = tmp_path / "a.py"
+    source.write_text("x = 1")
+    find = partial(OwnModuleFinder().find_spec, "pyspec.a", [str(tmp_path)])
+    assert find() is None
+    py_compile.compile(source, dfile="elsewhere.py", invalidation_mode=py_compile.PycInvalidationMode.TIMESTAMP)
+    assert find().loader.get_code("pyspec.a").co_filename == str(source)
+    written = source.stat().st_mtime
+    for text, modified in (("x = 2", written + 2), ("x = 22", written)):
+        source.write_text(text)
+        os.utime(source, (0, modified))
+        assert find() is None
 
 
 @pytest.mark.library

@@ -172,6 +172,7 @@ def test_a_warning_about_a_missing_compiler_does_not_outlive_it(
     def no_compiler(*_: object, **__: object) -> None:
         raise CannotBuild("no compiler")
 
+    monkeypatch.setattr("pyspec.check.small_models.MOST_WORK", 0)
     with monkeypatch.context() as without:
         without.setattr("pyspec.native.search.engine.check", no_compiler)
         without.setattr("pyspec.native.search.engine.available", lambda: False)

@@ -29,7 +29,7 @@ class Finder:
         if name == {module!r}:
             raise KeyboardInterrupt
 sys.meta_path.insert(0, Finder())
-sys.argv = ["pyspec", "check", {spec!r}, "--no-cache", *{more!r}]
+sys.argv = ["pyspec", "check", {spec!r}, "--no-cache", "--threads", "2", *{more!r}]
 runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
 """
 MODULES = [
@@ -37,7 +37,7 @@ MODULES = [
     "pyspec.cli.main",
     "click",
     "pyspec.cli.commands.check",
-    "lark",
+    "pyspec.lang.text.tables",
     "pyspec.native.search.engine",
 ]
 
@@ -54,7 +54,7 @@ def test_ctrl_c_while_the_program_is_loaded(module: str) -> None:
     assert done.stderr.strip() == "pyspec: interrupted before there was an answer"
 
 
-@pytest.mark.parametrize("module", ["pyspec.cli.main", "lark"])
+@pytest.mark.parametrize("module", ["pyspec.cli.main", "pyspec.lang.text.tables"])
 def test_ctrl_c_while_the_program_is_loaded_with_json(module: str) -> None:
     done = loading(module, "--json")
     assert (done.returncode, done.stderr.strip()) == (exits.BUDGET, "")

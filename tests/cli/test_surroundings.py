@@ -15,6 +15,7 @@ from pyspec.run.reports import exits
 pytestmark = pytest.mark.processes
 
 ROOT = Path(__file__).resolve().parents[2]
+NOT_INTERPRETED = ("--threads", "2")  # or the interpreter would take so small a model
 TEXT = """protocol steps
 var x: 0..3 = 0
 action up:
@@ -28,7 +29,7 @@ def check(*arguments: str, path: Path, **environment: str | None) -> subprocess.
     """Runs `pyspec check` on the specification, with variables of the environment set, or (None) removed."""
     path.write_text(TEXT)
     given = {k: v for k, v in {**os.environ, **environment}.items() if v is not None}
-    line = [sys.executable, "-m", "pyspec", "check", str(path), "--json", *arguments]
+    line = [sys.executable, "-m", "pyspec", "check", str(path), "--json", *NOT_INTERPRETED, *arguments]
     done = subprocess.run(line, capture_output=True, text=True, cwd=ROOT, env=given, check=False)
     assert "Traceback" not in done.stdout + done.stderr
     return done
@@ -80,7 +81,7 @@ def test_names_with_spaces_and_signs_and_another_encoding(tmp_path: Path) -> Non
 def test_two_runs_share_a_cache(tmp_path: Path) -> None:
     path = tmp_path / "s.pspec"
     path.write_text(TEXT)
-    line = [sys.executable, "-m", "pyspec", "check", str(path), "--json", "--no-cache"]
+    line = [sys.executable, "-m", "pyspec", "check", str(path), "--json", "--no-cache", *NOT_INTERPRETED]
     environment = {**os.environ, "PYSPEC_CACHE": str(tmp_path / "cache")}
     runs = [subprocess.Popen(line, stdout=subprocess.PIPE, text=True, cwd=ROOT, env=environment) for _ in range(3)]
     for one in runs:

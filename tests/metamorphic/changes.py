@@ -111,6 +111,7 @@ _SIMULATE_OPTIONS = tuple(f"simulate.{name}" for name in generated_tests.OPTIONS
 
 CHANGES = (
     _search("native_engine", _NATIVE, 0.6),
+    _search("engine_by_size", {"engine": "auto"}, 0.6),
     _search("recheck", _NATIVE | {"recheck": True}, 0.3, may_refuse=True),
     _search("two_threads", _NATIVE | {"threads": 2}, 0.3),
     _search("partial_order", _NATIVE | {"partial_order": True, "only": _choose_property}, 0.6, same_counts=False),

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.base.program import SEARCHING
 from tests.cli.endings import HOLDS
 from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
 
@@ -67,6 +68,18 @@ def test_help_and_a_cached_verdict_load_no_parser(tmp_path: Path) -> None:
     cached = loaded_by(command("check p.pspec --engine python"), tmp_path)
     assert "pyspec.run.verbs.check" in cached
     assert not cached & {"lark", "pyspec.lang", "pyspec.model", "multiprocessing", "pyspec.run.verbs.prove"}
+
+
+def test_a_search_loads_only_the_packages_in_its_key(tmp_path: Path) -> None:
+    code = "import pyspec\nassert pyspec.run.check('two_phase_commit', with_flaws=True, cache=False).ok"
+    packages = {name.split(".")[1] for name in loaded_by(code, tmp_path) if name.startswith("pyspec.")}
+    assert packages <= set(SEARCHING)
+
+
+def test_a_small_model_needs_neither_lark_nor_the_native_engine(tmp_path: Path) -> None:
+    code = "import pyspec\nassert pyspec.run.check('two_phase_commit', cache=False).ok"
+    loaded_by(code, tmp_path)  # stores the parser's tables
+    assert not loaded_by(code, tmp_path) & {"lark", "pyspec.native"}
 
 
 def test_checking_a_users_program_loads_no_cluster_runtime(tmp_path: Path) -> None:

@@ -16,12 +16,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from pyspec.check.realtime.reads import Detail, TimeReads
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.fairness import fairness_of
-from pyspec.lang.queries.unparse import expr_text
 
 
 @dataclass(frozen=True)
@@ -99,6 +97,8 @@ def list_time_assumptions(spec: core.Spec) -> Iterator[str]:
     if not is_timed(spec):
         return
     clocks = _clocks(spec)
+    from pyspec.lang.queries.unparse import expr_text
+
     rates = "..".join(dict.fromkeys(map(expr_text, (clocks.slow, clocks.fast))))
     yield f"clocks run at rate {rates}, and timeouts are on time"
     for delay in clocks.delays:
@@ -109,6 +109,8 @@ def list_time_assumptions(spec: core.Spec) -> Iterator[str]:
 def _list_readers(
     spec: core.Spec, claims: Sequence[core.Property], limits: tuple[core.Expr, ...], is_unit_rate: bool
 ) -> Iterator[str]:
+    from pyspec.check.realtime.reads import Detail, TimeReads
+
     reads = TimeReads(spec)
     for detail, span in (reads.of_actions(), reads.find_most(limits)):
         if detail > Detail.RUNNING:

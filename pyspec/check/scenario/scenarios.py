@@ -7,7 +7,6 @@ gets stuck, the whole product is searched, and only that search can show that th
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -71,6 +70,8 @@ def find_scenario(spec: core.Spec, name: str) -> core.Scenario:
     """The scenario of this name. Raises SpecError."""
     known = {scenario.name: scenario for scenario in spec.scenarios}
     if name not in known:
+        import difflib
+
         close = difflib.get_close_matches(name, known, 1)
         hint = f"did you mean {close[0]}?" if close else f"scenarios of {spec.name}: {', '.join(known) or 'none'}"
         raise error("E0760", f"{spec.name} has no scenario {name}", hint=hint)

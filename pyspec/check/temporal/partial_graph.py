@@ -14,7 +14,6 @@ from dataclasses import dataclass
 
 from pyspec.base.deadline import GRACE, OutOfTime
 from pyspec.check.options import SearchOptions
-from pyspec.check.temporal.graph import Explored, Undefined
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.interpreter.machine import Machine
@@ -78,6 +77,8 @@ def find_violations(decide: Decide, distinct: int, seconds: float | None) -> Vio
 
 def interpret(machine: Machine, props: Sequence[core.Property], size: int) -> list[PropertyResult] | None:
     """A `Decide` that uses the interpreter. Evaluation errors are left to the search, which reports them in order."""
+    from pyspec.check.temporal.graph import Explored, Undefined
+
     try:
         explored = Explored(machine, size)
         return [explored.verdict(prop, "") for prop in props]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -15,7 +15,6 @@ from pyspec.cli.running.calling import call, usage_errors
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.schema import FlawGroup, ModelReport
 from pyspec.run.reports.summary import (
     COLUMNS,
     in_short,
@@ -32,6 +31,9 @@ from pyspec.run.search.files import check_flaws, check_flaws_first, check_models
 from pyspec.run.search.request import Request
 from pyspec.run.verbs.arguments import spec_files
 from pyspec.run.verbs.check import gathered, known_properties, one_search, snapshot_drift, to_json
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import FlawGroup, ModelReport
 
 # Earlier releases defined the imported names here.
 __all__ = [

@@ -149,7 +149,7 @@ def search_options() -> Decorate:
     threads, positive = click.IntRange(1, 256), click.IntRange(min=1)
     seconds = click.FloatRange(min=0, min_open=True)
     engines = click.Choice(["auto", "native", "python"])
-    engine_help = "The model checking engine. auto: native if a C compiler is found."
+    engine_help = "The model checking engine. auto: native where compiling pays."
     return _options(
         click.option("--threads", type=threads, help="Threads of the native engine (default: one for each processor)."),
         click.option("--engine", type=engines, default="auto", show_default=True, help=engine_help),

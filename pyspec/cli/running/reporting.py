@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -16,7 +16,9 @@ from pyspec.cli.output.formats import FORMATS, render
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.report import of_errors
-from pyspec.run.reports.schema import ModelReport
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import ModelReport
 
 
 @dataclass(frozen=True)

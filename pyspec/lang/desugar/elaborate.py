@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
@@ -29,8 +30,6 @@ from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
 from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
-from pyspec.lang.desugar.forging_choice import StateObserver
-from pyspec.lang.desugar.imported_models import type_imported_models
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
     MAX_ERRORS,
@@ -44,14 +43,11 @@ from pyspec.lang.desugar.lower import (
     lower_property,
 )
 from pyspec.lang.desugar.module_arguments import check_argument
-from pyspec.lang.desugar.refine import mapped_values, refinement
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
 from pyspec.lang.desugar.settings import choose_properties, flaw_of, model_of
-from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
 from pyspec.lang.desugar.spelling import spell_spec
 from pyspec.lang.desugar.taken import expand_taken
 from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
-from pyspec.lang.desugar.timers import add_timer_steps, lower_timeout
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
@@ -59,6 +55,9 @@ from pyspec.lang.typing.declare import Refined, declare
 from pyspec.lang.typing.forgeries import check_signatures
 from pyspec.lang.typing.functions import constant_calls, idle_primes
 from pyspec.lang.typing.names import Message, Names
+
+if TYPE_CHECKING:
+    from pyspec.lang.desugar.forging_choice import StateObserver
 
 
 def elaborate(linked: Linked) -> c.Spec:
@@ -109,7 +108,11 @@ def _run_phases(linked: Linked, needed: frozenset[ForgingCause] | None = None) -
     out.raise_if_errors()
     # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
     # variable, so it needs both to be final; and refinement uses the result.
-    fairness = lower_byzantine(out, fairness, _list_observers(linked, out), needed)
+    is_byzantine = _has_byzantine_role(out)
+    if is_byzantine:
+        from pyspec.lang.desugar.silence import lower_byzantine, with_silence_in_views
+
+        fairness = lower_byzantine(out, fairness, _list_observers(linked, out), needed)
     conditions = take_conditions(out)
     expand_taken(out)
     for a in linked.abstracts:
@@ -119,13 +122,21 @@ def _run_phases(linked: Linked, needed: frozenset[ForgingCause] | None = None) -
     scenarios = () if out.found or needed is not None else lower_scenarios(linked.decls, out, conditions, models)
     out.found.extend(constant_calls(out.functions, names))
     out.raise_if_errors()
-    spec = with_fairness(_assemble_spec(linked, out, with_silence_in_views(models, out), flaws), fairness)
+    if is_byzantine:
+        models = with_silence_in_views(models, out)
+    spec = with_fairness(_assemble_spec(linked, out, models, flaws), fairness)
     spec = replace(spec, scenarios=scenarios)
     refuse_equal_names(spec)
     check_ghosts(spec)
     if linked.imported_models:
+        from pyspec.lang.desugar.imported_models import type_imported_models
+
         spec = replace(spec, imported_models=type_imported_models(linked.imported_models, names))
     return _attach_text(spell_spec(spec), linked), names
+
+
+def _has_byzantine_role(out: Lowered) -> bool:
+    return any(role.decl.byzantine for role in out.names.roles.values())
 
 
 def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
@@ -150,6 +161,8 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[StateObserver]:
 
     They are typed again afterwards, and that reports their errors.
     """
+    from pyspec.lang.desugar.forging_choice import StateObserver
+
     models: dict[str, c.Model] = {}
     settings: list[c.Setting] = []
     for d in linked.decls:
@@ -167,6 +180,8 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[StateObserver]:
             yield StateObserver(setting.value, f"the {setting.kind} at line {setting.span.line}", setting=setting.span)
     for a in linked.abstracts:
         with suppress(SpecError):
+            from pyspec.lang.desugar.refine import mapped_values
+
             values = mapped_values(a, _lower_abstract(a, linked, out), out)
             out.mapped += values
             yield from (StateObserver(value, f"refines {a.alias}", claim=f"refines_{a.alias}") for value in values)
@@ -191,12 +206,17 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics += below.found + constant_calls(below.functions, names)
     if diagnostics:
         raise SpecError(diagnostics)
-    lower_byzantine(below, ())
+    if _has_byzantine_role(below):
+        from pyspec.lang.desugar.silence import lower_byzantine
+
+        lower_byzantine(below, ())
     return below
 
 
 def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     """Lower the abstract protocol of a `refines`, and add the refinement property."""
+    from pyspec.lang.desugar.refine import refinement
+
     below = _lower_abstract(a, linked, out)
     names = below.names
     out.names.constant_calls |= names.constant_calls
@@ -268,6 +288,8 @@ def _lower_actions(decls: tuple[s.Decl, ...], out: Lowered) -> None:
     for d in decls:
         if isinstance(d, s.RoleDecl):
             role = out.names.roles[d.name]
+            from pyspec.lang.desugar.timers import add_timer_steps, lower_timeout
+
             for item in d.items:
                 if isinstance(item, s.TimeoutDecl):
                     out.attempt(partial(lower_timeout, item, role, out))

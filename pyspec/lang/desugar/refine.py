@@ -19,7 +19,6 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import list_bound, name_apart
-from pyspec.lang.core.slicing import Slice, sliced
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, article, show, value_type
 from pyspec.lang.core.typeops import same as alike
@@ -123,6 +122,8 @@ def _leave_out_ghosts(a: Abstract, below: Lowered, out: Lowered) -> None:
     """
     ghosts = {v.name for v in below.vars if v.ghost and not _is_mapped(a, v.name, out)}
     if ghosts and len(ghosts) < len(below.vars):
+        from pyspec.lang.core.slicing import Slice, sliced
+
         whole = Slice(tuple(below.vars), tuple(below.actions), tuple(below.functions))
         # The crashes are not among the actions yet.
         resets = tuple(tuple(reset_fields(r, below)) for r in below.names.roles.values() if _may_crash(r, a, below))

@@ -17,7 +17,6 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import locals_in
 from pyspec.lang.desugar.lower import Lowered
-from pyspec.lang.desugar.scenario_steps import lower_step
 from pyspec.lang.desugar.settings import element_names, overrides_of
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.messages import closest
@@ -123,6 +122,8 @@ def _naming_elements(d: s.ScenarioDecl, decls: Sequence[s.Decl], names: Names) -
 def _lower_line(line: s.Node, out: Lowered, conditions: dict[str, c.Expr]) -> c.ScenarioLine:
     if isinstance(line, s.ScenarioCondition):
         return c.ScenarioLine("condition", condition=conditions[_name_goal(line)], span=line.span)
+    from pyspec.lang.desugar.scenario_steps import lower_step
+
     if isinstance(line, s.ScenarioStep):
         return c.ScenarioLine("step", lower_step(line, out), span=line.span)
     assert isinstance(line, s.ScenarioGap)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
@@ -29,6 +28,8 @@ _SHOWN = {
 
 def nearest(name: str, known: Iterable[str]) -> str | None:
     """The known word that `name` is probably a typo of, or None. Longer words tolerate more edits."""
+    import difflib
+
     others = [one for one in known if one != name and not _opposite(name.lower(), one.lower())]
     for found in difflib.get_close_matches(name, others, n=3, cutoff=0.6):
         if _apart(name.lower(), found.lower()) <= max(1, len(name) // 3) or found.startswith(name) or name in found:

@@ -9,7 +9,6 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.typeops import BOOL, INT, article
-from pyspec.lang.text.habits import TYPES
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.infer import check
 from pyspec.lang.typing.names import Env, Names, dotted_name
@@ -64,6 +63,8 @@ def _named_type(e: s.Name, names: Names) -> t.Type:
     if e.name in names.pending:
         return names.pending[e.name](e.span)
     known = [*names.types, *names.messages, *names.pending, "bool", "int", "set", "seq", "bag", "map"]
+    from pyspec.lang.text.habits import TYPES
+
     raise error("E0203", f"unknown type `{e.name}`", e.span, TYPES.get(e.name.lower()) or closest(e.name, known))
 
 
@@ -75,6 +76,8 @@ def _container(e: s.Index, name: str, names: Names) -> t.Type:
         check_key(key, e.keys[0].span)
         return t.Map(key, resolve_type(e.keys[1], names))
     if name not in _CONTAINERS:
+        from pyspec.lang.text.habits import TYPES
+
         hint = TYPES.get(name.lower()) or closest(name, [*_CONTAINERS, "map"])
         raise error("E0203", f"unknown type `{name}[...]`", e.span, hint)
     item = resolve_type(e.keys[0], names)

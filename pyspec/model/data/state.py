@@ -87,7 +87,7 @@ def _make_frozen_class(names: tuple[str, ...]) -> Any:
         "MutableState",
         names,
         bases=(State,),
-        namespace={"__doc__": "A state."},
+        namespace={"__doc__": "A state.", "__module__": "builtins"},
         slots=True,
         repr=False,
         unsafe_hash=True,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Mapping
 from typing import Protocol
 
@@ -172,6 +171,8 @@ def all_settings(spec: core.Spec) -> list[core.Setting]:
 
 
 def _unknown(kind: str, name: str, known: set[str], span: Span) -> SpecError:
+    import difflib
+
     close = difflib.get_close_matches(name, known, 1) or [other for other in known if other.lower() == name.lower()]
     hint = f"did you mean {close[0]}?" if close else None
     what = {"size": "sort or role", "const": "const", "budget": "budget", "capacity": "variable"}.get(kind, kind)

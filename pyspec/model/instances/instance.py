@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import difflib
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -143,6 +142,8 @@ def choose_model(spec: core.Spec, model: core.Model | str | None) -> core.Model:
     if model is None or (model == NO_MODEL and not named):
         return core.find_default_model(spec.models) or core.Model(NO_MODEL, ())
     if model not in named:
+        import difflib
+
         close = difflib.get_close_matches(model, named, 1)
         known = ", ".join(named) or "none"
         hint = f"did you mean {close[0]}?" if close else f"models of {spec.name}: {known}"
@@ -174,6 +175,8 @@ def check_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> None:
     known = [flaw.name for flaw in spec.flaws]
     for flaw in flaws:
         if flaw not in known:
+            import difflib
+
             close = difflib.get_close_matches(flaw, known, 1)
             hint = f"did you mean {close[0]}?" if close else f"flaws of {spec.name}: {', '.join(known) or 'none'}"
             raise error("E0710", f"{spec.name} has no flaw {flaw}", hint=hint)

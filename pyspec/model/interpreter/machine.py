@@ -67,7 +67,9 @@ class Machine:
         self.find_function = cache(partial(_load_function, self._module))
         names = self._module.names
         self.State: type[State] = state_class or make_state_class(tuple(names.attributes().values()))
-        self._module.space["State"] = self.State
+        #: The global names of the generated code.
+        self.namespace = self._module.space
+        self.namespace["State"] = self.State
         self.State.NAMES = {attribute: name for name, attribute in names.attributes().items()}
         self.State.TYPES = {var.name: var.type for var in instance.spec.vars}
         self.State.ORIGIN = instance.spec.origin

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
+from typing import TYPE_CHECKING
 
 from pyspec.base.origin import Origin
 from pyspec.lang import core
@@ -12,13 +13,11 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.safety import safety_part
 from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.explain import because, explain
-from pyspec.model.traces.printing import with_values
-from pyspec.model.traces.starved import advice
 from pyspec.model.traces.steps import Failing, Step, TraceData
-from pyspec.model.traces.temporal import Explanation, Run
+
+if TYPE_CHECKING:
+    from pyspec.model.traces.temporal import Run
 
 LONG = 60  # characters of an old and a new value side by side
 
@@ -105,7 +104,11 @@ def explanation(trace: TraceData) -> list[str]:
     if prop.kind == "temporal":
         return _temporal_lines(trace, trace.instance, prop, trace.failing)
     if prop.kind in LIVENESS:
+        from pyspec.model.traces.starved import advice
+
         return [*_liveness_lines(prop, trace.failing), *advice(trace, prop)]
+    from pyspec.model.traces.explain import explain
+
     return explain(prop, trace.states(), trace.instance)
 
 
@@ -123,6 +126,8 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
     functions = {function.name: function for function in instance.spec.functions}
     values = [f"    {name} = {show(value, kind)}" for (name, value), (_, kind) in zip(failing.params, prop.params)]
     try:
+        from pyspec.model.traces.explain import because
+
         why = because(prop.body, Scope({}, None, functions, dict(failing.params)))
     except EvaluationError as problem:
         why = [f"its evaluation fails: {problem.message}"]
@@ -131,6 +136,8 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
 
 def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, failing: Failing) -> list[str]:
     """The part of a temporal formula that a lasso violates, and the assumptions that it satisfies."""
+    from pyspec.model.traces.temporal import Explanation, Run
+
     machine, found = Machine(instance, only=()), Explanation()
     states = [machine.state(state.values()) for state in trace.states()]
     if failing.params:
@@ -142,11 +149,16 @@ def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, f
         return []
     run.why(prop.body, dict(failing.params), 0, found)
     assumed = [f"the run satisfies the assumptions: {', '.join(prop.premises)}"] * bool(prop.premises)
+    from pyspec.model.traces.starved import advice
+
     return [*found.lines, *assumed, *advice(trace, prop, found.goal, machine)]
 
 
 def _prefix_lines(run: Run, prop: core.Property, failing: Failing) -> list[str]:
     """Why every run that begins like this one violates a temporal formula."""
+    from pyspec.model.instances.safety import safety_part
+    from pyspec.model.traces.temporal import Explanation
+
     refuted = safety_part(prop.body)
     explanation = Explanation()
     if not run.values(refuted, dict(failing.params))[0]:
@@ -157,6 +169,8 @@ def _prefix_lines(run: Run, prop: core.Property, failing: Failing) -> list[str]:
 
 def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:
     """What a lasso violates, in words."""
+    from pyspec.model.traces.printing import with_values
+
     bindings = f"with {', '.join(f'{n} = {show(v)}' for n, v in failing.params)}: " if failing.params else ""
     parts = [prop.body] + ([prop.second] if prop.second is not None else [])
     return [bindings + LIVENESS[prop.kind].format(*(with_values(part, {}) for part in parts))]

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import html
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import cache
 from typing import TYPE_CHECKING, NotRequired, TypedDict
 
 from pyspec.model.data.state import State
@@ -59,6 +60,7 @@ class Trace(TraceData):
 
         steps: list[StepFields] = []
         before: State | None = None
+        convert = cache(lambda name, value: to_json(value))  # most variables keep their value in a step
         for number, step in enumerate(self.steps):
             steps.append(
                 {
@@ -66,7 +68,7 @@ class Trace(TraceData):
                     "action": step.action,
                     "args": {name: to_json(value) for name, value in step.args},
                     "label": label(self, step),
-                    "state": _state_json(step.state),
+                    "state": _state_json(step.state, convert),
                     "changes": []
                     if before is None or step.state is None
                     else changes(before, step.state, self.instance),
@@ -103,6 +105,8 @@ class Trace(TraceData):
         return self.text()
 
     def _repr_html_(self) -> str:
+        import html
+
         return f"<pre>{html.escape(self.text())}</pre>"
 
 
@@ -114,5 +118,5 @@ def show_original(instance: Instance, state: State) -> dict[str, str]:
     return {origin.name(variable): origin.show_variable(variable, values[variable]) for variable in origin.variables}
 
 
-def _state_json(state: State | None) -> dict[str, object] | None:
-    return None if state is None else {name: to_json(value) for name, value in state.values().items()}
+def _state_json(state: State | None, convert: Callable[[str, object], object]) -> dict[str, object] | None:
+    return None if state is None else {name: convert(name, value) for name, value in state.values().items()}

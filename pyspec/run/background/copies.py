@@ -18,7 +18,7 @@ from typing import Any
 from pyspec import run as verbs
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.processes import start_worker
-from pyspec.base.program import identity
+from pyspec.base.program import SEARCHING, identity
 from pyspec.editor.session import Session
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import to_json
@@ -41,6 +41,7 @@ def load_all() -> None:
     import pyspec.native.search.engine  # noqa: F401
 
     identity()  # of the code that is loaded now, not of what an upgrade puts in its place
+    identity(*SEARCHING)
 
 
 @dataclass

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.base.text import lines_in
 from pyspec.base.text import lines_of as split_lines
-from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.text import Line, Printer, display_width, plain
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import DiagnosticReport
 
 MARGIN = 60  # characters shown either side of the place in a very long line
 MOST_SHOWN = 20  # diagnostics printed as text

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from pyspec.base.words import count, plural
-from pyspec.run.reports.schema import GrowthReport
 from pyspec.run.reports.text import WIDTH, Line, Printer, plain, wrap
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import GrowthReport
 
 MAX_NAMES = 3
 _VERBS = {

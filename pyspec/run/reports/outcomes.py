@@ -9,25 +9,27 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
-from pyspec.run.reports.schema import (
-    DiagnosticReport,
-    ErrorReport,
-    ExpectationReport,
-    FailureReport,
-    FlawFindings,
-    FlawGroup,
-    FlawReport,
-    ModelReport,
-    OutcomeFields,
-    PropertyReport,
-    Report,
-    TraceReport,
-)
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import (
+        DiagnosticReport,
+        ErrorReport,
+        ExpectationReport,
+        FailureReport,
+        FlawFindings,
+        FlawGroup,
+        FlawReport,
+        ModelReport,
+        OutcomeFields,
+        PropertyReport,
+        Report,
+        TraceReport,
+    )
 
 #: A report of any command, or a part of one. The functions that take it read only what all commands have in common,
 #: or a report whose type is not in `schema.py`.

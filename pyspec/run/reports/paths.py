@@ -65,6 +65,6 @@ def renamed(report: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, An
             return value
         if key in ("file", "files", "spec"):
             return names.get(value, value)
-        return place.sub(lambda match: names[match[1]], value)
+        return place.sub(lambda match: names[match[1]], value) if ":" in value else value
 
     return {key: change(key, value) for key, value in report.items()}

@@ -15,21 +15,21 @@ from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import RunResult, of_search
 from pyspec.run.reports.outcomes import never_fired as never_fired
-from pyspec.run.reports.schema import (
-    EngineReport,
-    ErrorReport,
-    ExpectationReport,
-    ModelReport,
-    PlaceFields,
-    PropertyReport,
-    TraceReport,
-)
-from pyspec.run.reports.schema import Report as Report
 
 if TYPE_CHECKING:  # a cached report is shown without loading any of these
     from pyspec.lang.core import Expect
     from pyspec.model.traces.result import CheckResult, PropertyResult
     from pyspec.model.traces.trace import Trace
+    from pyspec.run.reports.schema import (
+        EngineReport,
+        ErrorReport,
+        ExpectationReport,
+        ModelReport,
+        PlaceFields,
+        PropertyReport,
+        Report,
+        TraceReport,
+    )
 
 MOST_ERRORS = 200  # errors listed in one report
 
@@ -71,7 +71,6 @@ def of_property(result: PropertyResult) -> PropertyReport:
 
 def of_result(result: CheckResult, file: str) -> EngineReport:
     """Returns a search result as plain data."""
-    from pyspec.check.sizing.growth import bounded
     from pyspec.model.traces.result import by_weight
 
     report: EngineReport = {
@@ -89,7 +88,7 @@ def of_result(result: CheckResult, file: str) -> EngineReport:
         "actions": [{"name": a.name, "fired": a.fired, **place(a.span)} for a in result.actions],
         "told": [p.name for p in by_weight(result.properties) if p.verdict == "violated" and p.trace],
         "warnings": [diagnostics.to_json(w) for w in result.warnings],
-        "errors": [diagnostics.to_json(bounded(result.error, result.error_trace))] if result.error else [],
+        "errors": [],
         "error_trace": of_trace(result.error_trace),
         "stopped_by": result.stopped_by,
         "limited": result.limited,
@@ -104,6 +103,10 @@ def of_result(result: CheckResult, file: str) -> EngineReport:
         "flaws": list(result.flaws),
         "expectations": [],
     }
+    if result.error:
+        from pyspec.check.sizing.growth import bounded
+
+        report["errors"] = [diagnostics.to_json(bounded(result.error, result.error_trace))]
     return {**report, "widened": dict(result.widened)} if result.widened else report
 
 
@@ -199,3 +202,12 @@ def only_searched(reports: Iterable[ModelReport]) -> list[Report]:
 def exit_code(report: ModelReport | ErrorReport, *, strict: bool = False) -> int:
     """The exit code of one search. A violation that the model expects is no failure."""
     return RunResult(tuple(of_search(report, strict=strict))).exit_code
+
+
+def __getattr__(name: str) -> object:
+    """`Report`, which an earlier release defined here. A cached verdict does not load the types of reports."""
+    if name != "Report":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from pyspec.run.reports import schema
+
+    return schema.Report

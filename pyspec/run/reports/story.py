@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from pyspec.base.scope import NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.growth import write_growth
 from pyspec.run.reports.outcomes import RunResult, of_omissions, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
-from pyspec.run.reports.schema import PlaceFields, PropertyReport, Report
 from pyspec.run.reports.scope import MAX_NAMED, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
 from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import PlaceFields, PropertyReport, Report
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
 KIND_WORDS = {
@@ -71,7 +74,7 @@ def reductions(report: Report) -> list[str]:
     if report["limited"]:
         out.append("states beyond the model's limit were checked but not expanded")
     if report.get("viewed"):
-        from pyspec.check.temporal.graph import LIVENESS
+        from pyspec.lang.core import LIVENESS
 
         out.append("states with the same view count as one: behaviours may be missed")
         if any(p["kind"] in LIVENESS for p in report["properties"]):
@@ -306,5 +309,7 @@ def write(out: Printer, report: Report, *, strict: bool = False) -> None:
         out.print(Line(f"{plain(known['property'])} allows this run with a declared flaw (a hint, not a proof):"))
         out.print(wrap(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))
     if "growth" in report:
+        from pyspec.run.reports.growth import write_growth
+
         write_growth(out, report["growth"])
     out.print(conclusion(report, strict=strict))

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, only_searched
-from pyspec.run.reports.schema import FlawGroup, ModelReport, Report
 from pyspec.run.reports.scope import join_reports, write_summary
 from pyspec.run.reports.text import Line, Printer, Transcript, plain
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import FlawGroup, ModelReport, Report
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 

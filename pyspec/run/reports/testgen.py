@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from pyspec.base.words import count, plural
-from pyspec.check.testgen.report import CoveredCount, CoverReport
-from pyspec.run.reports.schema import Report
 from pyspec.run.reports.text import Line, Printer, plain
+
+if TYPE_CHECKING:
+    from pyspec.check.testgen.report import CoveredCount, CoverReport
+    from pyspec.run.reports.schema import Report
 
 MAX_MISSED = 10
 

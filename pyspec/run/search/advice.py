@@ -27,9 +27,9 @@ from pyspec.check.sizing.shrinking_lines import (
     write_view,
 )
 from pyspec.check.sizing.unbounded import Climb, find_growing
-from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.widening import Widening
 from pyspec.lang import core
+from pyspec.lang.core import LIVENESS
 from pyspec.lang.queries.phrases import load_vocabulary, phrase
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.symmetry import symmetric_sorts

@@ -7,16 +7,17 @@ use them. Threads, budgets and output format do not affect a complete search and
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from pyspec.base.cache import added, cache_dir, used
+from pyspec.base.files import write_whole
 from pyspec.base.origin import ForeignPath
-from pyspec.base.program import digest, identity
+from pyspec.base.program import SEARCHING, digest, digest_text, identity
 from pyspec.run.reports.paths import renamed
 from pyspec.run.search.sources import Sources, resolve
 
@@ -40,15 +41,16 @@ class Key:
         return {file: f"\0{number}" for number, file in enumerate(self.sources.files)}
 
 
-def key(path: str, request: dict[str, object]) -> Key:
-    """The key of the record for a specification file and a request about it."""
+def key(path: str, request: dict[str, object], packages: tuple[str, ...] = ()) -> Key:
+    """The key of the record for a specification file and a request about it. It covers `packages`, or all."""
     sources = resolve(path)
-    text = json.dumps([identity(), Path(path).name, sources.fingerprint, request], sort_keys=True)
-    return Key(_checksum(text), sources)
+    text = json.dumps([identity(*packages), Path(path).name, sources.fingerprint, request], sort_keys=True)
+    return Key(digest_text(text), sources)
 
 
-def _checksum(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()
+def key_of_search(path: str, request: dict[str, object]) -> Key:
+    """The key for the report of a search, which half of pyspec's files cannot affect."""
+    return key(path, request, SEARCHING)
 
 
 def _folder() -> Path:
@@ -60,7 +62,7 @@ def load(name: Key) -> dict[str, object] | None:
     try:
         record = _folder() / f"{name}.json"
         checksum, _, text = record.read_text(encoding="utf-8").partition("\n")
-        if checksum == _checksum(text):
+        if checksum == digest_text(text):
             used(record)
             report = renamed(json.loads(text), {mark: file for file, mark in name.placeholders().items()})
             return report if _reads_the_same(report) else None
@@ -84,8 +86,6 @@ def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None
 
     If the cache cannot be written, nothing is stored and no error is raised.
     """
-    import tempfile  # not at the top: a cached verdict does not need it
-
     main = name.sources.files[0]
     if isinstance(main, ForeignPath) and "inputs" not in report and main.reads_input():
         return
@@ -94,16 +94,7 @@ def store(name: Key, report: Mapping[str, object], files: Iterable[str]) -> None
         return
     marks = name.placeholders()
     marks.setdefault(str(Path(main)), marks[main])  # places in the text name `./a.pspec` as `a.pspec`
-    temporary = None
-    try:
-        folder = _folder()
-        folder.mkdir(parents=True, exist_ok=True)
-        handle, temporary = tempfile.mkstemp(dir=folder, suffix=".part")
-        with os.fdopen(handle, "w", encoding="utf-8") as stream:
-            text = json.dumps(renamed(report, marks))
-            stream.write(f"{_checksum(text)}\n{text}")
-        os.replace(temporary, folder / f"{name}.json")
+    with suppress(OSError, RuntimeError):
+        text = json.dumps(renamed(report, marks), check_circular=False)
+        write_whole(_folder() / f"{name}.json", f"{digest_text(text)}\n{text}")
         added(len(text))
-    except (OSError, RuntimeError):
-        if temporary:
-            Path(temporary).unlink(missing_ok=True)

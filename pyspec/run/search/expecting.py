@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.scope import SkippedClaim
 from pyspec.run.reports.report import needs_symmetry
-from pyspec.run.reports.schema import EngineReport
 from pyspec.run.search.request import Request
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Expect
     from pyspec.model.traces.result import CheckResult
+    from pyspec.run.reports.schema import EngineReport
 
 
 def list_uncompared(expects: Sequence[Expect], report: EngineReport, request: Request) -> list[SkippedClaim]:

@@ -7,16 +7,18 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_errors, of_spec_error, only_searched
-from pyspec.run.reports.schema import ErrorReport, FlawGroup, ModelReport, UnsearchedReport
 from pyspec.run.search import parallel
-from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.runner import Request, models, run
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import ErrorReport, FlawGroup, ModelReport, UnsearchedReport
 
 
 def searched(
@@ -99,4 +101,6 @@ def _of_unsearched(errors: ErrorReport, path: str, problems: tuple[Diagnostic, .
 
 def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] = ()) -> list[FlawGroup]:
     """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
+    from pyspec.run.search.flaws import run_flaws
+
     return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]

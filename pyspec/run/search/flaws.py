@@ -13,21 +13,21 @@ from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_spec_error, place
-from pyspec.run.reports.schema import (
-    FlawDecision,
-    FlawFindings,
-    FlawGroup,
-    FlawReport,
-    FlawsReport,
-    Report,
-    UnsearchedFlawsReport,
-)
 from pyspec.run.search import cache, runner
 from pyspec.run.search.idle import same_behaviour
 from pyspec.run.search.runner import Request
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Flaw, Spec
+    from pyspec.run.reports.schema import (
+        FlawDecision,
+        FlawFindings,
+        FlawGroup,
+        FlawReport,
+        FlawsReport,
+        Report,
+        UnsearchedFlawsReport,
+    )
     from pyspec.run.search.together import Together
 
 
@@ -36,7 +36,7 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
 
     The searches of `models` share the compiled code and are cached too.
     """
-    name = cache.key(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
+    name = cache.key_of_search(path, {"campaign": "flaws", **base.decides()}) if base.use_cache else None
     if name and (stored := cast("FlawsReport | None", cache.load(name))):
         return {**stored, "cached": True}
     try:
@@ -108,7 +108,7 @@ class Campaign:
         also leaves out liveness, unless the flaw names it: liveness rules out symmetry reduction.
         """
         from pyspec.check.claims import claims_of
-        from pyspec.check.temporal.graph import LIVENESS
+        from pyspec.lang.core import LIVENESS
         from pyspec.model.instances.instance import choose_model
 
         model = self.base.model or flaw.model

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.run.reports.diagnostics import to_json
-from pyspec.run.reports.schema import Report
 
 if TYPE_CHECKING:
     from pyspec.lang.core import Flaw, Spec
+    from pyspec.run.reports.schema import Report
 
 
 def same_behaviour(flawed: Report, plain: Report) -> bool:

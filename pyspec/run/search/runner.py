@@ -20,20 +20,19 @@ from pyspec.base.source import Span
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import expectations, is_complete, needs_symmetry, of_expectation, of_result
-from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
 from pyspec.run.search import cache, sources, tla
 from pyspec.run.search.expecting import list_uncompared, list_unvisited
 from pyspec.run.search.request import Prepared
 from pyspec.run.search.request import Request as Request
-from pyspec.run.search.tla_general import search_either_way
 
 if TYPE_CHECKING:
     from pyspec.check.driver import EngineChoice
-    from pyspec.check.options import Progress
+    from pyspec.check.options import Progress, SearchOptions
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult, Verdict
     from pyspec.native.search.engine import Compiled
+    from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
     from pyspec.run.search.together import Together
 
 
@@ -103,7 +102,7 @@ def models(path: str, request: Request) -> list[str | None]:
     if "*" not in (request.model or ""):
         return [request.model]
     pattern = str(request.model)
-    name = cache.key(path, {"models": pattern}) if request.use_cache else None
+    name = cache.key_of_search(path, {"models": pattern}) if request.use_cache else None
     known = (cache.load(name) or {}).get("models") if name else None
     if isinstance(known, list):
         return [*known]
@@ -123,18 +122,23 @@ def models(path: str, request: Request) -> list[str | None]:
 
 def run(request: Request, progress: ProgressLine | None = None, spec: core.Spec | None = None) -> Report:
     """The report of a request, from the cache or from a search. A flaw that changes nothing is an error in it."""
+    whole = _name_with_scenarios(request)
+    if whole and (stored := load_cached(whole)) and not _warns_of_compiler_in_vain(stored):
+        return {**stored, "cached": True}
     report = without_idle_flaws(request, cached_or_search(replace(request, explain=True), progress, spec), spec)
     return with_scenarios(request, report, progress, spec)
+
+
+def _name_with_scenarios(request: Request) -> cache.Key | None:
+    is_cacheable = request.use_cache and not request.folder and not request.guided
+    return cache.key_of_search(request.path, {"with": "scenarios", **request.decides()}) if is_cacheable else None
 
 
 def with_scenarios(request: Request, report: Report, progress: ProgressLine | None, spec: core.Spec | None) -> Report:
     """Adds the scenarios to a report. The whole has its own record in the cache, since flaws need only the search."""
     if not report.get("scenarios"):
         return report
-    is_cacheable = request.use_cache and is_complete(report) and not request.folder and not request.guided
-    name = cache.key(request.path, {"with": "scenarios", **request.decides()}) if is_cacheable else None
-    if name and report["cached"] and (stored := load_cached(name)):
-        return {**stored, "cached": True}
+    name = _name_with_scenarios(request) if is_complete(report) else None
     from pyspec.run.search.scenarios import add_scenarios, make_goal_search
 
     spec = spec or load(request.path)
@@ -162,12 +166,14 @@ def cached_or_search(
 ) -> Report:
     """The report of a request, without the check for flaws that change nothing. `together` shares compiled code."""
     is_cacheable = request.use_cache and not request.folder and not request.guided
-    name = cache.key(request.path, request.decides()) if is_cacheable else None
+    name = cache.key_of_search(request.path, request.decides()) if is_cacheable else None
     if name and (stored := load_cached(name)) and not _warns_of_compiler_in_vain(stored):
         return {**stored, "cached": True}
     with refusing_after(request.max_seconds):
         if isinstance(request.path, ForeignPath):
             typed = partial(search_and_report, request, spec, progress=progress, together=together)
+            from pyspec.run.search.tla_general import search_either_way
+
             report = search_either_way(request, typed, progress)
         else:
             spec = spec or load(request.path)
@@ -219,7 +225,6 @@ def search_and_report(
     from pyspec.check.safety_first import search_safety_first
     from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.widening import Widening
-    from pyspec.lang.queries.forging_notes import list_forging_notes, warn_of_forging
     from pyspec.lang.queries.lints import lint
     from pyspec.model.instances.instance import describe_constants
 
@@ -233,10 +238,12 @@ def search_and_report(
     request = apply_without(request, instance.spec)
     full_only = request.symmetry and not first.symmetry
     if done is None or (full_only and done.symmetry):  # a reduced search has other counts
-        searched = search_safety_first(instance, replace(first, progress=progress), choose_engines(first, together))
+        engines = replace(choose_engines(first, together), interprets_small=first.engine == "auto" and not together)
+        searched = search_safety_first(instance, replace(first, progress=progress), engines)
     else:
         searched = SearchedInstance(done, Widening.of(instance).widen(dict(done.widened)))
-    searched = driver.search_beyond(searched, first, choose_engines(first), _list_expected(expects))
+    engines = replace(choose_engines(first), interprets_small=searched.result.engine == "python")
+    searched = driver.search_beyond(searched, first, engines, _list_expected(expects))
     result = confirm_search(searched, replace(first, symmetry=request.symmetry), choose_engines(first))
     instance = searched.instance
     if spec.origin is not None:
@@ -269,6 +276,8 @@ def search_and_report(
         context["guided"] = True
     warnings = [*map(to_json, (*lints, *warn_of_no_traitor(instance))), *compared["warnings"]]
     if any(count_traitors(instance).values()):
+        from pyspec.lang.queries.forging_notes import list_forging_notes, warn_of_forging
+
         if result.stopped_by:
             warnings += map(to_json, warn_of_forging(spec))
         else:
@@ -283,8 +292,6 @@ def _list_expected(expects: Sequence[core.Expect]) -> set[str]:
 def _list_notes(
     request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
 ) -> list[str]:
-    from pyspec.check.sizing.unbounded import endless
-
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
     notes += result.notes
     notes += instance.notes if request.symmetry else []
@@ -294,6 +301,8 @@ def _list_notes(
             notes += [f"flaw {flaw.name} declares other settings: `pyspec flaws --flaw {flaw.name}` uses them"]
     if result.stopped_by and not (result.sample and result.sample.level):  # a sample gives better advice
         with uninterrupted():  # the time limit may be what ended the search
+            from pyspec.check.sizing.unbounded import endless
+
             notes += endless(spec, instance)
     if (
         request.symmetry
@@ -421,7 +430,7 @@ def apply_without(request: Request, spec: core.Spec) -> Request:
 
 def asks_liveness(spec: core.Spec, request: Request) -> bool:
     """Whether a liveness property is among those to check."""
-    from pyspec.check.temporal.graph import LIVENESS
+    from pyspec.lang.core import LIVENESS
 
     return any(p.kind in LIVENESS and (request.only is None or p.name in request.only) for p in spec.properties)
 
@@ -443,14 +452,18 @@ def choose_engines(request: Request, together: Together | None = None) -> Engine
 
     if request.engine == "python":
         return INTERPRETER
-    from pyspec.native.search import engine
-
-    native = together.check if together else partial(engine.check, fallback=False)
+    native = together.check if together else _check_natively
     if request.engine == "native":
         return EngineChoice(native, is_required=True)
     if request.soon:
         return EngineChoice(native, head_states=SOON_STATES, head_seconds=SOON_SECONDS)
     return EngineChoice(native, head_states=request.head_states)
+
+
+def _check_natively(instance: Instance, options: SearchOptions) -> CheckResult:
+    from pyspec.native.search import engine
+
+    return engine.check(instance, options, fallback=False)
 
 
 def execute(

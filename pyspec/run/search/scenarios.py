@@ -20,11 +20,11 @@ from pyspec.model.traces.replay import violates
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.model.traces.trace import Trace
 from pyspec.run.reports.report import of_trace, place
-from pyspec.run.reports.schema import PropertyReport, Report
 from pyspec.run.search.request import Request
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
+    from pyspec.run.reports.schema import PropertyReport, Report
 
 #: Runs a search with the engine that a request asks for.
 Execute = Callable[[Request, Instance, "Progress | None"], CheckResult]

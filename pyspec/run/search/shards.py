@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pyspec.base.program import identity
 from pyspec.run.reports.paths import name_portably, renamed
-from pyspec.run.reports.schema import JsonObject
 from pyspec.run.search.sources import resolve
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import JsonObject
 
 FORM = 1  #: the format version of a shard's report
 
@@ -36,6 +38,8 @@ class Shard:
 
         Like the key of a cached verdict, it differs between versions of pyspec, which may not check the same.
         """
+        import hashlib
+
         texts = [resolve(path).fingerprint for path in _in_order(paths)]
         job = hashlib.sha256(repr((identity(), texts, asked)).encode()).hexdigest()[:16]
         return {"form": FORM, "number": self.number, "of": self.of, "job": job}

@@ -7,17 +7,17 @@ read what a refined or imported protocol refines in turn.
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 
 from pyspec.base.library import list_module_files
 from pyspec.base.origin import ForeignPath
-from pyspec.base.program import digest
+from pyspec.base.program import digest, digest_text
 from pyspec.base.text import Undecodable, read_text
 
 _MAX_BYTES = 4_000_000  # the linker refuses larger files
@@ -40,20 +40,20 @@ def resolve(path: str) -> Sources:
     """Finds the sources of a specification. Missing and unreadable files are part of the fingerprint, not errors."""
     if isinstance(path, ForeignPath):
         read = path.files()
-        return Sources(read, (), hashlib.sha256(json.dumps(list(map(digest, read))).encode()).hexdigest())
+        return Sources(read, (), digest_text(json.dumps(list(map(digest, read)))))
     files, absent = [path], []
     graph: list[tuple[str | None, list[int | None]]] = []
     for file in files:  # grows while it is read
         text = _text(file)
         targets: list[int | None] = []
-        for keyword, dotted in _REFERENCE.findall(_code(text)):
+        for keyword, dotted in _list_references(text):
             found, missed = _first_file(_candidates(keyword, dotted, file))
             absent += missed
             if found is not None and found not in files[1:]:
                 files.append(found)
             targets.append(None if found is None else files.index(found, 1))
         graph.append((text, targets))
-    fingerprint = hashlib.sha256(json.dumps(graph).encode()).hexdigest()
+    fingerprint = digest_text(json.dumps(graph))
     return Sources(tuple(files), tuple(dict.fromkeys(absent)), fingerprint)
 
 
@@ -75,6 +75,11 @@ def _text(path: str | Path) -> str | None:
         return read_text(path) if os.path.isfile(path) and os.path.getsize(path) <= _MAX_BYTES else None
     except (OSError, Undecodable):
         return None
+
+
+@lru_cache(maxsize=64)  # one check resolves its sources several times, to notice an edit in between
+def _list_references(text: str | None) -> tuple[tuple[str, str], ...]:
+    return tuple(_REFERENCE.findall(_code(text)))
 
 
 def _code(text: str | None) -> str:

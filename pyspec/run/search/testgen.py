@@ -13,10 +13,10 @@ from pyspec.base.words import plural
 from pyspec.check import driver
 from pyspec.check.claims import scope_of_cover, scope_of_walks
 from pyspec.check.simulate import result_of
-from pyspec.check.temporal.graph import LIVENESS
 from pyspec.check.testgen.folder import replace_runs
 from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.check.testgen.specification import SpecificationSystem
+from pyspec.lang.core import LIVENESS
 from pyspec.model.instances.chosen import keep_chosen
 from pyspec.model.instances.instance import Instance, describe_constants, instantiate
 from pyspec.model.traces.result import CheckResult

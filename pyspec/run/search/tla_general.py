@@ -20,16 +20,15 @@ from pyspec.base.origin import ForeignPath
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
 from pyspec.run.reports.report import of_result
-from pyspec.run.reports.schema import ContextFields, DiagnosticReport, EngineReport, Report
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
-from pyspec.run.search.tla_handover import HandOver, HandoverWatch, has_time_to_translate, is_translated_whole
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
     from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
+    from pyspec.run.reports.schema import ContextFields, DiagnosticReport, EngineReport, Report
     from pyspec.tla.general.checking import Checked
     from pyspec.tla.general.presenting import Outline
 
@@ -219,6 +218,8 @@ def search_either_way(request: Request, typed: TypedSearch, progress: Progress |
     request = replace(request, progress=progress)
     if not isinstance(request, TlcRequest):
         return _begin_with_types(request, typed)
+    from pyspec.run.search.tla_handover import HandOver
+
     try:
         return _begin_without_types(request) or _add_printed(request, _begin_with_types(request, typed))
     except HandOver as handover:
@@ -240,6 +241,8 @@ def _begin_without_types(request: Request) -> Report | None:
         return None
     if _has_view_and_liveness(request.path):  # the translation would search without the view
         return try_without_types(request.path, partial(report_search, request, ""))
+    from pyspec.run.search.tla_handover import HandoverWatch, has_time_to_translate
+
     if not has_time_to_translate(request.max_seconds):
         report = try_without_types(request.path, partial(report_search, request, ""))
         return None if report and report["symmetry"] and report["verdict"] == "holds" else report
@@ -261,6 +264,8 @@ def _has_view_and_liveness(path: str) -> bool:
 
 def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:
     """A report of the general representation; None if that meets a limit that the translation may not have."""
+    from pyspec.run.search.tla_handover import is_translated_whole
+
     try:
         report = make_report()
     except SpecError as refusal:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.check.options import SearchOptions
-from pyspec.check.temporal.graph import LIVENESS
+from pyspec.lang.core import LIVENESS
 from pyspec.model.instances.variants import aligned, may_align
 
 if TYPE_CHECKING:

@@ -13,7 +13,6 @@ from pyspec.run.reports import outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import only_searched
-from pyspec.run.reports.schema import FlawGroup, JsonObject, ModelReport
 from pyspec.run.reports.scope import join_reports, write_scope
 from pyspec.run.reports.text import Line, OnLine, Transcript, wrap
 from pyspec.run.search import discovery, sources, tla
@@ -39,6 +38,7 @@ from pyspec.run.verbs.results import FlawVerdict, Result, Search, failing_as
 
 if TYPE_CHECKING:
     from pyspec.check.options import Ranks
+    from pyspec.run.reports.schema import FlawGroup, JsonObject, ModelReport
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)

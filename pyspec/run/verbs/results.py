@@ -16,18 +16,18 @@ from pyspec.base.source import Span
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome, RunResult, of_search
 from pyspec.run.reports.report import expectations_in, of_errors
-from pyspec.run.reports.schema import (
-    ClaimReport,
-    ClaimVerdict,
-    FlawDecision,
-    FlawGroup,
-    ModelReport,
-    PropertyReport,
-    TraceReport,
-)
 
 if TYPE_CHECKING:
     from pyspec.model.traces.result import Verdict
+    from pyspec.run.reports.schema import (
+        ClaimReport,
+        ClaimVerdict,
+        FlawDecision,
+        FlawGroup,
+        ModelReport,
+        PropertyReport,
+        TraceReport,
+    )
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
@@ -159,6 +158,8 @@ class ConfiguredLines:
         if name in known or self._may_be_built_in(name):
             return None
         hint = None
+        import difflib
+
         if homes := [other.name for other in self.in_reach if name in _defined_names(other)]:
             hint = f"for the definition in {homes[0]}, write `{_line_text(line, homes[0])}`"
         elif close := difflib.get_close_matches(name, sorted(known), 1):

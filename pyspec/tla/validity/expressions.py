@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 from abc import ABC, abstractmethod
 from collections import ChainMap
 from collections.abc import Iterable, Sequence
@@ -144,6 +143,8 @@ class ExpressionValidator(ABC):
         if node.name in table or ANY_NAME in table:
             return table.get(node.name)
         hint = "a name must be declared or defined before it is used"
+        import difflib
+
         if module := find_exporter(node.name):
             hint = f"add {module} to EXTENDS"
         elif close := difflib.get_close_matches(node.name, [name for name in table if name[0] != "\\"], 1):

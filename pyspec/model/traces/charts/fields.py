@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -81,6 +80,8 @@ def fields_of(spec: core.Spec, names: str | Iterable[str] | None) -> Fields:
             message, part = payloads[name]
             messages[message] = messages.get(message, frozenset()) | {part}
         else:
+            import difflib
+
             close = difflib.get_close_matches(name, [*variables, *payloads], 1)
             known = ", ".join(one for one in variables if "." not in one) or "none"
             hint = f"did you mean {close[0]}?" if close else f"its variables: {known}"

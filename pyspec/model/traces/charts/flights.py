@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Container, Mapping
 from dataclasses import dataclass
 
 from pyspec.lang import core
@@ -46,9 +47,12 @@ class Flights:
 
     def content(self, state: State) -> Counter[Message]:
         """The messages in the network."""
+        return self._count(state.values(), self._consumed)
+
+    def _count(self, values: Mapping[str, Value], variables: Container[str]) -> Counter[Message]:
         found: Counter[Message] = Counter()
-        for var, value in state.values().items():
-            if var in self._consumed:
+        for var, value in values.items():
+            if var in variables:
                 found.update(_messages(var, value))
         return found
 
@@ -91,9 +95,13 @@ class Flights:
         self, number: int, lane: str, before: State, after: State, arrived: list[tuple[Message, Sent | None, str]]
     ) -> None:
         """Records the messages that a step sends: those that are new in the network after removing what it consumed."""
-        old = self.content(before)
+        earlier = before.values()
+        later = after.values()
+        touched = {var for var in self._consumed if earlier.get(var) != later.get(var)}
+        touched.update(message.var for message, _, _ in arrived if self._consumed[message.var])
+        old = self._count(earlier, touched)
         old.subtract(m for m, _, kind in arrived if self._consumed[m.var] and kind in ("received", "lost"))
-        for message, count in (self.content(after) - Counter({m: n for m, n in old.items() if n > 0})).items():
+        for message, count in (self._count(later, touched) - Counter({m: n for m, n in old.items() if n > 0})).items():
             for _ in range(count):
                 self._open.setdefault(message, []).append((number, lane))
                 self._sent.setdefault(number, []).append(message)

@@ -1,0 +1,132 @@
+"""Searches a model in the interpreter if that takes less work than compiling it.
+
+Work is counted and not timed, so the same engine answers on every machine. A unit is about a microsecond: one round of
+a loop, or one evaluation of a property. A large model shows itself in its first levels, and is given up there.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sized
+from functools import partial
+from types import SimpleNamespace
+from typing import Any
+
+from pyspec.check.canonical import affordable_sorts
+from pyspec.check.options import SearchOptions
+from pyspec.check.search import Search, check_with
+from pyspec.lang.core.walk import bodies, descendants
+from pyspec.model.data import operators
+from pyspec.model.data.domains import cardinality
+from pyspec.model.data.state import State
+from pyspec.model.data.values import Atom
+from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Args, Runner
+from pyspec.model.traces.result import CheckResult
+
+#: About what it takes to load the native engine and compile a small model.
+MOST_WORK = 150_000
+#: With more nodes, generating Python is too high a stake.
+MOST_NODES = 2_500
+#: The work of making a successor and looking it up.
+STEP_WORK = 10
+#: The operators that list values, each with their number. It is charged before they run.
+_LISTING: dict[str, Callable[..., float]] = {
+    "elements": len,
+    "each": lambda low, high: max(high - low, 0),
+    "interval": lambda low, high: max(high - low, 0),
+    "subsets": lambda items: 2 ** min(len(items), 32),
+    "domain": cardinality,
+}
+
+
+class _TooMuchWork(Exception):
+    """The model is not small."""
+
+
+def check_if_small(instance: Instance, options: SearchOptions) -> CheckResult | None:
+    """The result of the search; None if the native engine should do it."""
+    if not _may_be_small(instance, options):
+        return None
+    try:
+        result = check_with(_MeteredSearch, instance, options)
+    except _TooMuchWork:
+        return None
+    return None if result.stopped_by == "states" else result  # the engines stop at different counts
+
+
+def _may_be_small(instance: Instance, options: SearchOptions) -> bool:
+    is_native_method = options.guided or options.bitstate or options.partial_order or options.recheck
+    has_native_resources = options.folder or options.ranks or options.memory or (options.threads or 1) > 1
+    # With a view, counts depend on an engine's order. The interpreter does not reduce by very large sorts.
+    may_count_otherwise = instance.view is not None or (
+        options.symmetry and affordable_sorts(instance) != instance.symmetric
+    )
+    has_automaton = any(prop.kind == "temporal" for prop in instance.spec.properties)  # its work is not counted
+    if is_native_method or has_native_resources or may_count_otherwise or has_automaton:
+        return False
+    return sum(map(_count_nodes, bodies(instance.spec))) <= MOST_NODES
+
+
+def _count_nodes(root: object) -> int:
+    return len(list(descendants(root)))
+
+
+class _MeteredSearch(Search):
+    """Raises _TooMuchWork as soon as it has done too much, or expects to."""
+
+    def __init__(self, instance: Instance, options: SearchOptions) -> None:
+        super().__init__(instance, options)
+        self._work = 0.0
+        self._most: float = MOST_WORK / 2 if self.lively else MOST_WORK  # liveness takes all steps again
+        self._last_width = 0
+        self._meter_loops(self.machine.namespace)
+
+    def _spend(self, work: float) -> None:
+        self._work += work
+        if self._work > self._most:
+            raise _TooMuchWork
+
+    def _meter_loops(self, namespace: dict[str, Any]) -> None:
+        spend = self._spend
+
+        def call_metered(function: Callable[..., Any], measure: Callable[..., float], *args: Any) -> Any:
+            spend(1 + measure(*args))
+            return function(*args)
+
+        def meter_recursion(name: str, bound: int) -> Callable[..., Any]:
+            return lambda body: operators.recursive(name, bound)(partial(call_metered, body, lambda *args: 2))
+
+        class MeteredNames(operators.Names):
+            def __iter__(self) -> Iterator[Atom]:
+                spend(len(self))
+                return tuple.__iter__(self)
+
+        metered = {name: partial(call_metered, getattr(operators, name), size) for name, size in _LISTING.items()}
+        namespace["rt"] = SimpleNamespace(**{**vars(operators), **metered, "recursive": meter_recursion})
+        namespace.update(
+            {name: MeteredNames(sort) for name, sort in namespace.items() if type(sort) is operators.Names}
+        )
+
+    def run(self) -> None:
+        super().run()
+        self._most = math.inf  # the interpreter decides laws and explains traces for either engine
+
+    def _expand(self, level: list[State]) -> list[State]:
+        if expanded := self.distinct - len(level):
+            # While the levels grow, at least as many states are likely to come as are known.
+            expected = self.distinct * (2 if len(level) > self._last_width else 1)
+            if self._work / expanded * expected > self._most:
+                raise _TooMuchWork
+        self._last_width = len(level)
+        return super()._expand(level)
+
+    def _admit(self, state: State) -> None:
+        cells = sum(len(value) if isinstance(value, Sized) else 1 for value in state.values().values())
+        tests = len(self.wanted) + len(self.machine.runners) + STEP_WORK * len(self.untested)
+        self._spend(STEP_WORK + tests + cells * self.canonical.orbit_size)
+        super()._admit(state)
+
+    def _step(self, runner: Runner, args: Args, state: State, after: State, following: list[State]) -> None:
+        self._spend(STEP_WORK + len(self.steps))
+        super()._step(runner, args, state, after, following)

@@ -1,0 +1,41 @@
+"""The interpreter takes small models, and soon gives up each kind of large one."""
+
+import pytest
+
+from pyspec.check.options import USUAL, SearchOptions
+from pyspec.check.small_models import check_if_small
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+
+COUNTER = "protocol p\nvar n: 0..9 = 0\naction count: n = (n + 1) % 10\n"
+LARGE = {
+    "states": "var m: int = 0\naction grow: m += 1",
+    "initial states": "var a, b, c, d: 0..999 in 0..999",
+    "ranges": "invariant i: all a in 0..9999, b in 0..9999, c in 0..9999: a + b + c + n >= 0",
+    "sorts": "ordered sort S\ninvariant i: all a, b, c, d, e, f in S: n >= 0\nmodel ci: S = 60",
+    "recursion": "def f(k: int) -> int: 0 if k <= 0 else f(k - 1) + f(k - 1)\ninvariant i: f(n + 60) == 0",
+    "permutations": "sort S\nvar s: set[S] = {}\naction add(x: S): s |= {x}\nmodel ci: S = 7",
+    "view": "model ci: view n % 5",
+}
+
+
+def test_a_small_model_is_decided():
+    result = check_if_small(instantiate(load_text(f"{COUNTER}invariant low: n < 7")), USUAL)
+    assert (result.engine, result.verdict, result.distinct, len(result.properties[0].trace)) == (
+        "python",
+        "violated",
+        8,
+        7,
+    )
+
+
+@pytest.mark.parametrize("kind", LARGE)
+def test_other_models_are_left_to_the_native_engine(kind):
+    assert check_if_small(instantiate(load_text(COUNTER + LARGE[kind])), USUAL) is None
+
+
+@pytest.mark.parametrize(
+    "option", ["recheck", "bitstate", "partial_order", "guided", "threads", "memory", "max_states"]
+)
+def test_so_are_its_options(option):
+    assert check_if_small(instantiate(load_text(COUNTER)), SearchOptions(**{option: 2})) is None
