@@ -28,7 +28,7 @@ _WORK = r"pyspec-[a-z0-9_]{8}"
 _ENTRIES = {
     "": rf"{_COMMON}|grammar-[0-9][\w.+]*-[a-z]+-?[0-9]+\.lark|start-[0-9a-f]{{8}}\.marshal",
     "native": rf"{_COMMON}|[0-9a-f]{{32}}\.(so|sum)",
-    "verdicts": _RECORD,
+    "verdicts": rf"{_RECORD}|[0-9a-f]{{64}}\.pickle",
     "tla": _RECORD,
     "proofs/[0-9a-f]{2}": _RECORD,
     "hypothesis/constants": r"[0-9a-f]{16}",

@@ -41,7 +41,8 @@ class OwnModuleFinder:
         if content[:_HEADER_BYTES] != MAGIC_NUMBER + stamp.to_bytes(12, "little"):
             return None
         code = marshal.loads(content[_HEADER_BYTES:])
-        _imp._fix_co_filename(code, source)  # as importlib does, in case the folder has moved
+        # As importlib does, in case the folder has moved.
+        _imp._fix_co_filename(code, source)  # type: ignore[attr-defined]
         spec = ModuleSpec(name, _CodeLoader(name, source, code), origin=source)
         spec.has_location = True
         spec.cached = compiled

@@ -13,19 +13,30 @@ from pyspec.base.cache import added, cache_dir, folder_for_module, used
 def load_record(name: str) -> dict[Any, Any]:
     """The record of this name; empty if it is missing or damaged."""
     with suppress(OSError, ValueError, EOFError):
-        path = _locate(name)
-        content = path.read_bytes()
-        if content[:4] == _checksum(content[4:]):
-            used(path)
-            return dict(marshal.loads(content[4:]))
+        return dict(marshal.loads(read_checked(_locate(name))))
     return {}
 
 
 def store_record(name: str, record: dict[Any, Any]) -> None:
-    """Stores a record, unless the cache cannot be written. A reader takes a half-written one for damaged."""
-    content = marshal.dumps(record)
+    """Stores a record, unless the cache cannot be written."""
     with suppress(OSError):
-        added(_locate(name).write_bytes(_checksum(content) + content))
+        write_checked(_locate(name), marshal.dumps(record))
+
+
+def read_checked(path: Path) -> bytes:
+    """What `write_checked` has written; empty if it is missing, damaged or half written."""
+    with suppress(OSError), open(path, "rb", buffering=0) as file:
+        checksum = file.read(4)
+        content = file.readall()
+        if checksum == _checksum(content):
+            used(path)
+            return content
+    return b""
+
+
+def write_checked(path: Path, content: bytes) -> None:
+    """Writes an entry of the cache, with a checksum. Raises OSError."""
+    added(path.write_bytes(_checksum(content) + content))
 
 
 def _locate(name: str) -> Path:

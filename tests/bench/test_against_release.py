@@ -91,12 +91,19 @@ def test_commands(publish, compare):
         raft.write_text(f"{text}\ninvariant added: all s in Server: s.term != {next(bounds)}\n")
         return version.time_command(f"check {raft}")
 
+    def time_action_edit(version):
+        guard = "when mode == leader and len(log) < LENGTH"
+        assert guard in text
+        raft.write_text(text.replace(guard, f"{guard} and term != {next(bounds)}"))
+        return version.time_command(f"check {raft}")
+
     commit = "specs/two_phase_commit.pspec"
     machine = f"diagram {raft} --machine -o out.svg"
     compare("Python with click", lambda version: version.time_python("-c", "import click"), trials=9)
     compare("list", repeated("list"))
     compare("check raft, unchanged", repeated(f"check {raft}"))
     compare("check raft, an edited invariant", time_edit)
+    compare("check raft, an edited action", time_action_edit)
     compare("diagram raft --machine", uncached(machine))
     compare("the same, unchanged", repeated(machine), trials=1)
     compare("check two_phase_commit", uncached(f"check {commit}"))

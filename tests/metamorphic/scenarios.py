@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from tests.metamorphic.preludes import cache_earlier_version
 from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session
 from tests.metamorphic.subjects import Claim, Subject
 
@@ -42,7 +43,10 @@ def restate_as_scenarios(session: Session, question: Question) -> None:
     for form in session.random.choice(FORMS):
         text = form.replace("NAME", "restated").replace("A", "\0").replace("P", atom).replace("\0", action)
         options = question.options if text.startswith("scenario") else {}
-        answers.append(session.check(session.write(_add_claim(subject, "restated", text)), **options))
+        path = session.write(_add_claim(subject, "restated", text))
+        if text.startswith("scenario"):  # its searches may then come from another version of the text
+            options = {**options, **cache_earlier_version(session, path, dict(options))}
+        answers.append(session.check(path, **options))
     if answers[1].refused and not answers[0].refused:
         raise Disagreement(f"only the scenario is refused: {answers[1].errors}")
     passes = [_PASSES.get(answer.verdicts.get("restated", "")) for answer in answers]

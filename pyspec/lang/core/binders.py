@@ -139,6 +139,9 @@ class _BinderRenamer:
         if kind is core.Local:
             name = scope.get(node.name) or self._keep_free(node.name)
             return core.Local(node.type, name, span=node.span, written=node.written), scope
+        if kind is core.Op:
+            args = tuple([self._visit(arg, scope)[0] for arg in node.args])
+            return core.Op(node.type, node.op, args, span=node.span, written=node.written), scope
         if kind is tuple:
             parts = []
             for part in node:

@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from pathlib import Path
+from typing import Any
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
@@ -219,7 +221,14 @@ def list_nodes(tree: object) -> Iterator[s.Node]:
             left += node
         elif isinstance(node, s.Node):
             yield node
-            left += [getattr(node, name) for name in node.__dataclass_fields__]
+            kind: Any = type(node)
+            for name in _list_tree_fields(kind):
+                left.append(getattr(node, name))
+
+
+@cache
+def _list_tree_fields(kind: Any) -> list[str]:
+    return [field.name for field in dataclasses.fields(kind) if field.type not in ("Span", "str", "bool")]
 
 
 def _declared(decls: Decls) -> set[str]:

@@ -250,13 +250,13 @@ class Map(Mapping[Value, Value]):
         self._fill({key: pairs[key] for key in _sort(pairs)})
 
     def _fill(self, ordered: dict[Value, Value]) -> None:
-        object.__setattr__(self, "_items", ordered)
-        object.__setattr__(self, "_hash", hash(tuple(ordered.values())))
+        _store_map_items(self, ordered)
+        _store_map_hash(self, hash(tuple(ordered.values())))
 
     def put(self, key: Value, value: Value) -> Map:
-        """A copy of this map with the value of an existing key replaced."""
-        if key not in self._items:
-            raise KeyError(key)
+        """This map with the value of an existing key replaced."""
+        if self._items[key] is value:
+            return self
         made = object.__new__(Map)
         made._fill({**self._items, key: value})
         return made
@@ -272,6 +272,9 @@ class Map(Mapping[Value, Value]):
 
     def __len__(self) -> int:
         return len(self._items)
+
+    def __contains__(self, key: Value) -> bool:
+        return key in self._items
 
     def values(self) -> ValuesView[Value]:
         return self._items.values()
@@ -290,6 +293,9 @@ class Map(Mapping[Value, Value]):
 
     def __repr__(self) -> str:
         return show(self)
+
+
+_store_map_hash, _store_map_items = (vars(Map)[slot].__set__ for slot in Map.__slots__)
 
 
 # ------------------------------------------------------------------------------------------ canonical order

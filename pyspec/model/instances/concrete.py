@@ -206,6 +206,8 @@ class Concretizer:
 
     def type(self, of: ty.Type, stored: bool = True) -> ty.Type:
         """A type with numbers for bounds. For a `stored` value, `int` becomes a range and containers get capacities."""
+        if type(of) is ty.Bool:
+            return of
         known = self._same_types.get((id(of), stored))
         if known is None:
             if (made := self._types.get((of, stored))) is None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import builtins
 import keyword
+import re
 from collections.abc import Sequence
 
 from pyspec.lang import core
@@ -18,13 +19,14 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import Instance
 
+_NOT_IN_NAMES = re.compile("[^A-Za-z0-9_]")
 #: The names that every generated module defines or imports.
 TAKEN = {"rt", "ty", "Rec", "Map", "Bag", "State", "state", "after", "dataclass", "initial", "Atom", "annotations"}
 
 
 def plain(name: str) -> str:
     """A name of the specification as a Python identifier."""
-    text = "".join(letter if (letter.isalnum() and letter.isascii()) or letter == "_" else "_" for letter in name)
+    text = _NOT_IN_NAMES.sub("_", name)
     return f"n{text}" if text[:1].isdigit() else text
 
 

@@ -26,8 +26,9 @@ _SPECIAL = re.compile(
 
 def escaped(text: str) -> str:
     """Escape text so that Mermaid shows it literally, on one line, in a flowchart or sequence diagram."""
-    line = "".join(sign if sign.isprintable() else " " for sign in text).strip()
-    return _SPECIAL.sub(lambda found: f"#{ord(found[0])};", line) or "#32;"
+    if not text.isprintable():
+        text = "".join(sign if sign.isprintable() else " " for sign in text)
+    return _SPECIAL.sub(lambda found: f"#{ord(found[0])};", text.strip()) or "#32;"
 
 
 def identifier(name: str) -> str:

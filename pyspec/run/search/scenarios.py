@@ -21,6 +21,7 @@ from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.model.traces.trace import Trace
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.search.request import Request
+from pyspec.run.search.stored_goals import StoredGoalSearch
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
@@ -70,7 +71,7 @@ def make_goal_search(request: Request, execute: Execute, progress: Progress | No
     def search(instance: Instance) -> CheckResult:
         return execute(replace(asked.deduct(time.monotonic() - began), only=list_goals(instance)), instance, progress)
 
-    return search
+    return StoredGoalSearch(search, asked.decides()) if request.use_cache and not request.recheck else search
 
 
 @dataclass(frozen=True)
@@ -125,8 +126,13 @@ def _list_violated(trace: Trace) -> Iterator[str]:
 
 
 def _decide(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, search: GoalSearch) -> ScenarioRun:
-    run = run_scenario(spec, scenario, claim.flaws, search)
+    # Only a run without flaws is tested against the properties. For the others, instantiating those is wasted.
+    bare = replace(spec, properties=tuple(prop for prop in spec.properties if prop.kind == "assume"), refines=())
+    run = run_scenario(spec if claim.possible and not claim.flaws else bare, scenario, claim.flaws, search)
     is_counterexample = run.outcome == "possible" and not claim.possible
+    if is_counterexample and not claim.flaws and run.trace and run.trace.instance and run.trace.instance.recipe:
+        whole = replace(run.trace.instance.recipe, spec=spec).make()
+        run = replace(run, trace=replace(run.trace, instance=whole))
     return run if is_counterexample else confirm_run(run, spec, scenario, claim.flaws, search)
 
 
