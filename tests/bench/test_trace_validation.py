@@ -10,6 +10,7 @@ import os
 import sys
 from dataclasses import dataclass
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -20,6 +21,8 @@ pytestmark = pytest.mark.bench
 MAP = ROOT / "tests" / "conform" / "etcd.toml"
 EVENTS_A_SECOND = 240
 """Of simulated time."""
+TRIALS = 5
+"""The two programs take turns, and the median of each counts."""
 PARSE = "import json, sys\nfor line in open(sys.argv[1]): json.loads(line)"
 
 
@@ -39,11 +42,15 @@ def row(path: Path, events: int) -> Row:
     with path.open("w") as file:
         file.writelines(json.dumps(record) + "\n" for record in records)
     command = ["-m", "pyspec", "trace", "validate", "specs/raft.pspec", "--map", str(MAP), "--json", str(path)]
-    out, cpu, _, peak = measured([sys.executable, *command])
-    found = json.loads(out)["traces"][0]
-    assert found["verdict"] == "accepted" and found["events"] == len(records), found
-    _, parsing, _, _ = measured([sys.executable, "-c", PARSE, str(path)])
-    return Row(len(records), cpu, parsing, peak)
+    validating = []
+    parsing = []
+    for _ in range(TRIALS):
+        out, cpu, _, peak = measured([sys.executable, *command])
+        found = json.loads(out)["traces"][0]
+        assert found["verdict"] == "accepted" and found["events"] == len(records), found
+        validating.append(cpu)
+        parsing.append(measured([sys.executable, "-c", PARSE, str(path)])[1])
+    return Row(len(records), median(validating), median(parsing), peak)
 
 
 def test_trace_validation(tmp_path: Path, publish) -> None:

@@ -1,11 +1,14 @@
-"""The generated matchers choose and read what the rules do one by one."""
+"""The generated matchers, and the loop for a single file, do what the plain code does."""
 
 import json
 from pathlib import Path
 from random import Random
 
+import pytest
+
 from pyspec.base.diagnostics import SpecError
-from pyspec.conform import load_mapping
+from pyspec.conform import Limits, load_mapping
+from pyspec.conform.following.search import Search
 from pyspec.conform.log.lines import ABSENT, Line
 from tests.conform.foreign import etcd_log
 
@@ -59,3 +62,22 @@ def test_damaged_lines_get_the_same_rule_values_and_errors():
         if lines:
             assert plan.find_absent(all) == set.intersection(*lines)
             assert plan.find_absent(any) == set.union(*lines)
+
+
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_a_file_longer_than_the_window_ends_like_single_steps(is_damaged, tmp_path, monkeypatch):
+    records = etcd_log(1, 2)
+    records[-3]["event"]["state"]["commit"] += 7 * is_damaged
+    log = tmp_path / "log.jsonl"
+    log.write_text("".join(json.dumps(record) + "\n" for record in records))
+    mapping = load_mapping("raft", Path(__file__).with_name("etcd.toml"))
+
+    def validate():
+        session = mapping.session(seen=mapping.scan([str(log)]), limits=Limits(window=20))
+        result = session.run([str(log)])
+        assert result.accepted != is_damaged
+        return result.events, result.scope, str(result.rejection), [step.line for step in session.course()]
+
+    quick = validate()
+    monkeypatch.setattr(Search, "_take_plain_events", lambda _: None)
+    assert validate() == quick

@@ -79,19 +79,29 @@ class Search(Explorer):
 
     def run(self) -> bool:
         """Takes every event, as repeated calls of `step` do. Returns False if one has no explanation."""
-        if not self._single:
-            while went := self.step():
-                pass
-            return went is None
+        if self._single:
+            try:
+                self._take_plain_events()
+            finally:
+                for moment in self.history:
+                    moment.event.line.restore_record()
+        while went := self.step():
+            pass
+        return went is None
+
+    def _take_plain_events(self) -> None:
+        """Takes the events of a single chain, up to the first that needs backtracking.
+
+        In a long log it drops each record at once: those of a whole window do not fit the processor's cache.
+        """
         while (line := self.feed.line(0, self.events)) is not None:
             event = self.event_of(line)
-            if after := self.advance(self.states, event):
-                self._take(0, Moment(self.cut, self.states, event, self._aside), after)
-            else:
-                self.failed = [event]
-                if not self._go_back():
-                    return False
-        return True
+            after = self.advance(self.states, event)
+            if not after:
+                return
+            self._take(0, Moment(self.cut, self.states, event, self._aside), after)
+            if self.events > self.limits.window:
+                line.drop_record()
 
     def list_states(self) -> list[State]:
         """Returns the states after the last event, with those beyond the width."""

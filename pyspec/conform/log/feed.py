@@ -6,7 +6,6 @@ import heapq
 import itertools
 import math
 from array import array
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -27,7 +26,7 @@ class Feed:
 
     def __init__(self, chains: Iterable[Iterator[Line]], before: Before | None = None) -> None:
         self._chains = list(chains)
-        self._kept: list[deque[Line]] = [deque() for _ in self._chains]
+        self._kept: list[list[Line]] = [[] for _ in self._chains]
         self._start = [0] * len(self._chains)
         self._before = before
         self.single = len(self._chains) == 1
@@ -63,9 +62,10 @@ class Feed:
     def forget(self, cut: Cut) -> None:
         """Drops the lines before a cut."""
         for chain, at in enumerate(cut):
-            while self._start[chain] < at and self._kept[chain]:
-                self._kept[chain].popleft()
-                self._start[chain] += 1
+            kept = self._kept[chain]
+            count = max(0, min(at - self._start[chain], len(kept)))
+            del kept[:count]
+            self._start[chain] += count
 
 
 def number(value: Any) -> float | None:

@@ -76,10 +76,12 @@ def _at(path: str) -> Get:
     if any(part.lstrip("-").isdigit() for part in parts):
         return lambda record: _walk(record, parts, path)
 
+    first, second, *deeper = parts
+
     def nested(record: Record) -> Any:
-        here: Any = record
         try:
-            for part in parts:
+            here = record[first][second]
+            for part in deeper:
                 here = here[part]
         except (KeyError, TypeError):
             return record.get(path, ABSENT)
@@ -169,6 +171,18 @@ class Line:
     file: str
     number: int
     clock: dict[str, int] | None = None  # its vector clock, once it was read
+    is_tallied: bool = False  # whether it was counted as ignored; backtracking comes to a line again
+    source: str | None = field(default=None, compare=False, repr=False)  # its JSON, if the record follows from it alone
+
+    def drop_record(self) -> None:
+        """Frees the record, if `restore_record` can make it again."""
+        if self.source is not None:
+            del self.record
+
+    def restore_record(self) -> None:
+        """Undoes `drop_record`."""
+        if self.source is not None and not hasattr(self, "record"):
+            self.record = json.loads(self.source) | {"@file": Path(self.file).stem, "@line": self.number}
 
     @property
     def span(self) -> Span:
@@ -289,6 +303,7 @@ def lines_of(path: str, form: LogForm, tally: LineTally | None = None) -> Iterat
     memory = Memory(form)
     skip = form.unmatched == "skip"
     tally = tally or LineTally()
+    is_restorable = form.format == "json" and not form.looks_back
     is_understood = False
     for number, text in enumerate(_texts(path, form), 1):
         if text.isspace():
@@ -314,7 +329,7 @@ def lines_of(path: str, form: LogForm, tally: LineTally | None = None) -> Iterat
             record["@line"] = number
             if form.looks_back:
                 memory.note(record)
-            yield Line(record, path, number)
+            yield Line(record, path, number, None, False, text if is_restorable else None)
         else:
             tally.unselected[path] += 1
     if is_understood:

@@ -55,7 +55,7 @@ class Scanner:
         for rule in typed.rules:
             own = []
             for slot in rule.slots:
-                if not slot.constant and _tells(slot):
+                if not slot.constant and _tells(slot, typed):
                     key = (slot.path, slot.type, slot.declared)
                     own.append(notes.setdefault(key, _Note(slot.path, slot.type, slot.declared, seen)))
             for name in rule.rule.names:
@@ -123,9 +123,12 @@ class _Note:
                 self.known.add(value)
 
 
-def _tells(slot: Slot) -> bool:
+def _tells(slot: Slot, typed: TypedMapping) -> bool:
+    """Whether the values of a slot can change a size."""
     if isinstance(slot.type, ty.Int | ty.Range):
-        return slot.declared is not None
+        constants = (decl.name for decl in typed.followed.consts)
+        bounding = [name for name in constants if slot.declared and _bound_by(slot.declared, name) is not None]
+        return not all(_is_lifted(name, typed) for name in bounding)
     return not isinstance(slot.type, ty.Bool | ty.Enum)
 
 
@@ -273,9 +276,7 @@ class _Sizer:
         for decl in bounds:
             if decl.name in self.given or decl.name.startswith("budget.") or decl.quorum is not None:
                 continue
-            if decl.name not in self.typed.horizons:
-                self.typed.horizons[decl.name] = is_horizon(decl.name, self.spec)
-            if self.typed.horizons[decl.name]:
+            if _is_lifted(decl.name, self.typed):
                 self.values[decl.name] = FAR
                 self.guessed.add(decl.name)
                 self.notes.append(f"{decl.name} without limit")
@@ -323,6 +324,12 @@ def natural_order(word: str) -> tuple[object, ...]:
     """`n2` before `n10`."""
     parts = filter(None, re.split(r"(\d{1,100})", word))
     return tuple((0, int(part), "") if part.isdecimal() else (1, 0, part) for part in parts)
+
+
+def _is_lifted(const: str, typed: TypedMapping) -> bool:
+    if const not in typed.horizons:
+        typed.horizons[const] = is_horizon(const, typed.followed)
+    return typed.horizons[const]
 
 
 def is_horizon(const: str, spec: core.Spec) -> bool:

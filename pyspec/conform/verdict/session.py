@@ -34,7 +34,7 @@ from pyspec.base.source import Span
 from pyspec.base.text import ends_whole
 from pyspec.conform.following.course import Taken, course
 from pyspec.conform.following.matching import Matcher, compile_matcher
-from pyspec.conform.following.plan import Check, Problems, RulePlan, Slots
+from pyspec.conform.following.plan import Check, Problems, RulePlan
 from pyspec.conform.following.pools import Covering, find_monotonic, growing
 from pyspec.conform.following.search import Event, Limits, Search
 from pyspec.conform.log.decode import Naming, Undecodable
@@ -236,25 +236,25 @@ class Session:
         record = line.record
         kind = self._kind(record)
         name = kind if type(kind) is str else "" if kind is ABSENT else str(kind)
-        if found := self._match(name, line):
+        rules = name if name in self._by_name else "*"
+        if rules not in self._matchers:
+            self._matchers[rules] = compile_matcher(self._by_name.get(rules, ()), rules)
+        try:
+            found = self._matchers[rules](record)
+        except Undecodable:
+            for plan in self._by_name[rules]:
+                plan.match(line)  # raises the error that names the field
+            raise
+        if found:
             plan, values, absent = found
             plan.absences.add(absent)
             return Event(line, plan, values)
         if name in self.text.log.ignore or "*" in self.text.log.ignore:
+            if not line.is_tallied:
+                line.is_tallied = True
+                self._tally.ignored[str(kind)] += 1
             return Event(line, None, [])
-        raise self._no_rule(name, name in self._by_name or "*" in self._by_name, line)
-
-    def _match(self, name: str, line: Line) -> tuple[RulePlan, Slots, int] | None:
-        if name not in self._by_name:
-            name = "*"
-        if name not in self._matchers:
-            self._matchers[name] = compile_matcher(self._by_name.get(name, ()), name)
-        try:
-            return self._matchers[name](line.record)
-        except Undecodable:
-            for plan in self._by_name[name]:
-                plan.match(line)  # raises the error that names the field
-            raise
+        raise self._no_rule(name, rules in self._by_name, line)
 
     def _no_rule(self, name: str, known: bool, line: Line) -> SpecError:
         log = self.text.log
@@ -284,17 +284,7 @@ class Session:
         self._files = files
         with few_collections():
             chains = [lines_of(file, self.text.log, self._tally) for file in files]
-            if self.text.log.ignore:
-                chains = [map(self._count_ignored, chain) for chain in chains]
             return self._run(self._open(feed(files, self.text.log, chains)), max_seconds, coverage)
-
-    def _count_ignored(self, line: Line) -> Line:
-        """Counts a line if it is ignored. `event_of` cannot, because backtracking calls it again for the same line."""
-        name = str(self._kind(line.record))
-        ignore = self.text.log.ignore
-        if (name in ignore or "*" in ignore) and self._match(name, line) is None:
-            self._tally.ignored[name] += 1
-        return line
 
     def reach(self, files: list[str], max_seconds: float | None = None) -> Reached | None:
         """Returns how far a trace is explained, without explaining a rejection; None if there is no verdict."""
@@ -350,10 +340,12 @@ class Session:
         if self._rejection is not None:
             return self._rejection
         self._fed += 1
-        line = record if isinstance(record, Line) else Line(dict(record), "<events>", self._fed)
+        line = (
+            replace(record, is_tallied=False) if isinstance(record, Line) else Line(dict(record), "<events>", self._fed)
+        )
         if self._wanted is None or self._wanted(line.record):
             self._memory.note(line.record)
-            self._queue.append(self._count_ignored(line))
+            self._queue.append(line)
             assert self._search is not None
             if self._search.step() is False:
                 self._reject(self._search)
