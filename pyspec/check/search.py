@@ -14,7 +14,8 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
@@ -50,6 +51,8 @@ SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "
 PROGRESS_EVERY = 1000
 #: The number of states at which the search first looks for a fair cycle.
 FIRST_PAUSE = 100_000
+#: After this many steps, the left sides of implications that were never true are compiled.
+EVALUATED_STEPS = 10
 
 
 @tree_node
@@ -127,6 +130,7 @@ class Search:
         self.error: Finding | None = None
         self.fired = {action.name: 0 for action in instance.spec.actions}
         self.untested = [antecedent for p in (*self.invariants, *self.steps) for antecedent in antecedents(p)]
+        self._antecedent_tests: dict[int, Callable[..., bool]] = {}  # by the id of one of those
         self.functions = {function.name: function for function in instance.spec.functions}
         self.distinct = self.generated = self.depth = 0
         self.stopped: Literal["states", "time", "interrupt"] | None = None
@@ -268,13 +272,25 @@ class Search:
     def _test_antecedents(self, state: State, after: State | None) -> None:
         """Mark as non-vacuous the implications whose left sides are true here."""
         kind = "invariant" if after is None else "step"
-        if self.untested and any(antecedent.prop.kind == kind for antecedent in self.untested):
-            scope = Scope(state.values(), None if after is None else after.values(), self.functions)
-            self.untested = [
-                antecedent
-                for antecedent in self.untested
-                if antecedent.prop.kind != kind or not _is_true(antecedent, scope)
-            ]
+        for antecedent in self.untested:
+            if antecedent.prop.kind == kind and self._is_true(antecedent, state, after):
+                self.untested = [other for other in self.untested if other is not antecedent]
+
+    def _is_true(self, antecedent: Antecedent, state: State, after: State | None) -> bool:
+        # Most are true in one of the first states, and are not worth compiling.
+        if self.generated > EVALUATED_STEPS:
+            if id(antecedent) not in self._antecedent_tests:
+                name = f"antecedent {len(self._antecedent_tests)}"
+                prop = core.Property(antecedent.prop.kind, name, antecedent.tested)
+                self._antecedent_tests[id(antecedent)] = self.machine.compile_property(prop)
+            test = self._antecedent_tests[id(antecedent)]
+            with suppress(EvaluationError):  # with symmetry, generated code may fail where evaluation does not
+                return test(state) if after is None else test(state, after)
+        scope = Scope(state.values(), None if after is None else after.values(), self.functions)
+        try:
+            return evaluate(antecedent.tested, scope) is True
+        except EvaluationError:
+            return False  # the property itself reports it
 
     # ------------------------------------------------------------------------------------------- expansion
 
@@ -327,13 +343,6 @@ class Search:
             self.stopped = self.budget.spent(self.distinct)
         if self.progress is not None:
             self.progress(self.distinct, self.generated, self.depth, queue)
-
-
-def _is_true(antecedent: Antecedent, scope: Scope) -> bool:
-    try:
-        return evaluate(antecedent.tested, scope) is True
-    except EvaluationError:
-        return False  # the property itself reports it
 
 
 # ------------------------------------------------------------------------------------------------ results

@@ -1,7 +1,7 @@
 """Searches a model in the interpreter if that takes less work than compiling it.
 
-Work is counted and not timed, so the same engine answers on every machine. A unit is about a microsecond: one round of
-a loop, or one evaluation of a property. A large model shows itself in its first levels, and is given up there.
+Work is counted and not timed, so the same engine answers on every machine. A unit is about two microseconds: one round
+of a loop, or one evaluation of a property. A large model shows itself in its first levels, and is given up there.
 """
 
 from __future__ import annotations
@@ -25,9 +25,11 @@ from pyspec.model.interpreter.machine import Args, Runner
 from pyspec.model.traces.result import CheckResult
 
 #: About what it takes to load the native engine and compile a small model.
-MOST_WORK = 150_000
-#: With more nodes, generating Python is too high a stake.
-MOST_NODES = 2_500
+MOST_WORK = 100_000
+#: A longer specification hardly ever has a small model, and trying it costs more.
+MOST_NODES = 600
+#: A model that expects more states is not tried.
+MOST_STATES = 1_000
 #: The work of making a successor and looking it up.
 STEP_WORK = 10
 #: The operators that list values, each with their number. It is charged before they run.
@@ -64,6 +66,11 @@ def _may_be_small(instance: Instance, options: SearchOptions) -> bool:
     )
     has_automaton = any(prop.kind == "temporal" for prop in instance.spec.properties)  # its work is not counted
     if is_native_method or has_native_resources or may_count_otherwise or has_automaton:
+        return False
+    if any(
+        expect.kind in ("states", "symmetric states") and expect.number > MOST_STATES
+        for expect in instance.model.expects
+    ):
         return False
     return sum(map(_count_nodes, bodies(instance.spec))) <= MOST_NODES
 
@@ -113,17 +120,18 @@ class _MeteredSearch(Search):
         self._most = math.inf  # the interpreter decides laws and explains traces for either engine
 
     def _expand(self, level: list[State]) -> list[State]:
-        if expanded := self.distinct - len(level):
-            # While the levels grow, at least as many states are likely to come as are known.
-            expected = self.distinct * (2 if len(level) > self._last_width else 1)
-            if self._work / expanded * expected > self._most:
+        expanded = self.distinct - len(level)
+        if expanded and self._work > self._most / 20:  # the very first levels say little
+            growth = min(len(level) / self._last_width, 3)
+            next_three_levels = len(level) * (1 + growth + growth**2)
+            if self._work / expanded * next_three_levels > self._most:
                 raise _TooMuchWork
         self._last_width = len(level)
         return super()._expand(level)
 
     def _admit(self, state: State) -> None:
         cells = sum(len(value) if isinstance(value, Sized) else 1 for value in state.values().values())
-        tests = len(self.wanted) + len(self.machine.runners) + STEP_WORK * len(self.untested)
+        tests = len(self.wanted) + len(self.machine.runners) + len(self.untested)
         self._spend(STEP_WORK + tests + cells * self.canonical.orbit_size)
         super()._admit(state)
 

@@ -253,17 +253,17 @@ def permutations(sort: ty.Sort) -> list[Permutation]:
 
 def permute(value: Value, by: Permutation) -> Value:
     """A value with atoms exchanged."""
-    return _PERMUTE[type(value)](value, by)
+    if type(value) is Atom:
+        return by.get(value, value)
+    return value if type(value) is int else _PERMUTE[type(value)](value, by)
 
 
 _PERMUTE: dict[type, Callable[..., Value]] = {
     type(None): lambda value, by: None,
     bool: lambda value, by: value,
-    int: lambda value, by: value,
-    Atom: lambda value, by: by.get(value, value),
-    Rec: lambda value, by: Rec(value._name, value._names, (permute(part, by) for part in value._values), value._index),
-    tuple: lambda value, by: tuple(permute(item, by) for item in value),
-    frozenset: lambda value, by: frozenset(permute(item, by) for item in value),
+    Rec: lambda value, by: Rec(value._name, value._names, [permute(part, by) for part in value._values], value._index),
+    tuple: lambda value, by: tuple([permute(item, by) for item in value]),
+    frozenset: lambda value, by: value and frozenset([permute(item, by) for item in value]),
     Bag: lambda value, by: Bag({permute(item, by): count for item, count in value.counts()}),
-    Map: lambda value, by: Map((permute(key, by), permute(item, by)) for key, item in value.items()),
+    Map: lambda value, by: Map({permute(key, by): permute(item, by) for key, item in value.items()}),
 }

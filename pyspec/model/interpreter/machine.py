@@ -137,6 +137,11 @@ class Machine:
         states = (state,) if self._properties[name].kind not in core.OF_STEPS else (state, after)
         return bool(self.located(lambda: test(*states, *args)))
 
+    def compile_property(self, prop: core.Property) -> Callable[..., bool]:
+        """The predicate of a property that the instance does not have. It needs a name of its own."""
+        self._module.add_property(prop)
+        return self.find_function("property", prop.name)
+
     def law(self, name: str, args: Args) -> bool:
         """Whether a law holds for these values of its parameters; it reads no state."""
         test = self.find_function("property", name)

@@ -16,6 +16,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
+from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data import operators
 from pyspec.model.data.values import Atom, Bag, Map, Rec
@@ -43,13 +44,17 @@ class OnDemandModule(ModuleWriter):
             self._unwritten["action", action.name] = partial(self.action, action)
         for prop in self.spec.properties:
             if prop.kind in PREDICATES:
-                self._unwritten["property", prop.name] = partial(self.predicate, prop)
+                self.add_property(prop)
         for function in self.spec.functions:
             self._defer(self.names.of("function", function.name), partial(self._function, function))
         self._records()
         for kind in self.spec.types.values():
             if isinstance(kind, ty.Enum | ty.Sort):
                 self.space[self.names.of("type", kind.name)] = operators.names(kind)
+
+    def add_property(self, prop: core.Property) -> None:
+        """Makes a property known to `define`."""
+        self._unwritten["property", prop.name] = partial(self.predicate, prop)
 
     def doc(self, indent: int, *parts: str | None) -> None:
         """Nobody reads this source."""
