@@ -138,8 +138,7 @@ class Rec:
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Rec):
             return NotImplemented
-        if self._hash != other._hash:
-            return False
+        # Not by the hashes: a late one reads every item of a long sequence.
         return self._names == other._names and self._name == other._name and self._values == other._values
 
     def __hash__(self) -> int:

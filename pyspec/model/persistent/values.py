@@ -8,7 +8,10 @@ states can be compared without reading them.
 from __future__ import annotations
 
 import functools
+import weakref
 from collections.abc import Callable, Iterable, Iterator
+from itertools import filterfalse, starmap
+from operator import xor
 from typing import Any
 
 from pyspec.base import maps
@@ -33,6 +36,8 @@ class Cells(dict[Value, Value], Persistent):
             return self
         made = Cells(self)
         made[key] = value
+        if len(self) > SHORT and hasattr(self, "_digest"):  # or each change would make the next hash read every cell
+            made._digest = self._digest ^ _mix_cell(key, self[key]) ^ _mix_cell(key, value)
         return made
 
     def as_plain(self) -> Value:
@@ -42,8 +47,15 @@ class Cells(dict[Value, Value], Persistent):
         try:
             return self._digest
         except AttributeError:
-            self._digest = hash(tuple([digest(item) for item in self.values()]))
+            if len(self) > SHORT:
+                self._digest = functools.reduce(xor, starmap(_mix_cell, self.items()))
+            else:
+                self._digest = hash(tuple(map(digest, self.values())))
             return self._digest
+
+
+def _mix_cell(key: Value, value: Value) -> int:
+    return _mixed((key, digest(value)), 1)
 
 
 #: The type that the first items of a sequence are known to fit, and how many.
@@ -158,7 +170,19 @@ class Pool(Persistent):
     on first use and inherited by derived pools.
     """
 
-    __slots__ = ("_digest", "again", "bag", "counts", "forgotten", "indexes", "keep", "old", "size")
+    __slots__ = (
+        "__weakref__",
+        "_digest",
+        "_latest",
+        "again",
+        "bag",
+        "counts",
+        "forgotten",
+        "indexes",
+        "keep",
+        "old",
+        "size",
+    )
 
     def __init__(self, bag: bool, keep: int = 0) -> None:
         self.bag, self.keep = bag, 0 if bag else keep
@@ -168,16 +192,21 @@ class Pool(Persistent):
         self.old: Pool | None = None
         self.forgotten = self.again = 0
         self._digest = 0
+        self._latest: tuple[Iterable[Value], weakref.ref[Pool]] | None = None
 
     def _copy(self) -> Pool:
         made = object.__new__(Pool)
         made.bag, made.counts, made.size, made.indexes = self.bag, self.counts, self.size, self.indexes
         made._digest, made.keep, made.old, made.forgotten = self._digest, self.keep, self.old, self.forgotten
         made.again = self.again
+        made._latest = None
         return made
 
     def plus(self, items: Iterable[Value]) -> Pool:
         """With these messages added."""
+        # States that are followed side by side send the same messages. With one pool, they are compared at once.
+        if self._latest is not None and self._latest[0] == items and (known := self._latest[1]()) is not None:
+            return known
         made = self
         for item in items:
             had = made.counts.get(item, 0)
@@ -187,7 +216,9 @@ class Pool(Persistent):
                 made = self._copy()
             made._set(item, had, had + 1)
         if made is not self and made.keep and made.size >= made.keep:
-            return made._aged()
+            made = made._aged()
+        if type(items) is tuple:
+            self._latest = (items, weakref.ref(made))
         return made
 
     def _aged(self) -> Pool:
@@ -223,7 +254,7 @@ class Pool(Persistent):
         """The messages with these values of the fields at these positions, the newest first where they are indexed."""
         yield from self._young(positions, values)
         if self.old is not None:
-            yield from (item for item in self.old._young(positions, values) if item not in self.counts)
+            yield from filterfalse(self.counts.__contains__, self.old._young(positions, values))
 
     def _young(self, positions: tuple[int, ...], values: tuple[Value, ...]) -> Iterator[Value]:
         for at, index in self.indexes:
@@ -313,7 +344,11 @@ class Pool(Persistent):
         return all(item in other for item in self)
 
     def __ge__(self, other: Any) -> bool:
-        return len(self) >= len(other) and all(item in self for item in other)
+        if len(self) < len(other):
+            return False
+        if isinstance(other, Pool) and other.old is self.old:
+            other = other.counts
+        return all(item in self for item in filterfalse(self.counts.__contains__, other))
 
 
 def _copies(items: Iterable[Value]) -> Iterable[Value]:

@@ -51,7 +51,12 @@ class Vector:
 
     def same(self, other: Vector, count: int) -> bool:
         """Whether the first `count` items equal those of another vector. Shared leaves are skipped."""
-        at = min(self._before_tail(), other._before_tail()) if self._root is other._root else 0
+        at = 0
+        if self._shift == other._shift:
+            leaves = min(self._before_tail(), other._before_tail(), count) >> _BITS
+            if not _same_leaves(self._root, other._root, self._shift, leaves):
+                return False
+            at = leaves << _BITS
         while at < count:
             mine, theirs = self._holding(at)[0], other._holding(at)[0]
             end = min(_WIDTH, count - at) + 1
@@ -98,6 +103,13 @@ class Vector:
             node = node[(index >> shift) & _MASK]
         leaf: Leaf = node
         return leaf
+
+
+def _same_leaves(mine: Any, theirs: Any, shift: int, count: int) -> bool:
+    """Whether the first `count` leaves below two nodes are equal. Comparing tuples skips the parts that they share."""
+    shift -= _BITS
+    whole, rest = divmod(count, 1 << shift)
+    return mine[:whole] == theirs[:whole] and (not rest or _same_leaves(mine[whole], theirs[whole], shift, rest))
 
 
 def _put(node: Any, shift: int, index: int, leaf: Leaf) -> Any:
