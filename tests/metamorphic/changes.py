@@ -118,6 +118,7 @@ CHANGES = (
     _search("bitstate", _NATIVE | {"bitstate": True, "memory": 2**26}, 0.2, same_counts=False, may_refuse=True),
     _search("guided", _GUIDED, 0.4, same_counts=False, may_refuse=True),
     _search("symmetry", {"symmetry": True}, 2.0),
+    _search("native_orbits", _NATIVE | {"symmetry": True, "recheck": True}, 0.3, may_refuse=True),
     _search("one_property", {"only": _choose_property}, 2.0, same_counts=False),
     _search("first_violation", {"keep_going": False}),
     _search("few_states", {"max_states": lambda session: session.random.randint(1, 30)}, 0.5),

@@ -48,3 +48,26 @@ def test_nor_does_a_guard_of_an_action(domain, guard, fails):
     text = f"protocol p\nvar x: 0..1 = 0\nvar empty: set[0..1] = {{}}\naction a(b in {domain}):\n"
     result = check(instantiate(load_text(f"{text}    when {guard}\n    x = b\n")), fallback=False)
     assert (result.error is not None) == fails
+
+
+def test_a_step_that_changes_nothing_that_a_property_reads_can_violate_it():
+    text = """protocol p
+var x, y: 0..3 = 0
+action count:
+    when x < 3
+    x += 1
+action idle:
+    when y < 3
+    y += 1
+step hurries: x == 2 implies x' == 3
+"""
+    (result,) = check(instantiate(load_text(text)), fallback=False).properties
+    assert result.verdict == "violated"
+    assert len(result.trace.steps) == 4
+
+
+def test_properties_that_share_a_memo_keep_their_own_verdicts():
+    claims = "".join(f"invariant not_{n}: x != {2 * n}\n" for n in range(70))
+    text = f"protocol p\nvar x: 0..140 = 0\naction count:\n    when x < 135\n    x += 3\n{claims}"
+    result = check(instantiate(load_text(text)), fallback=False, keep_going=True, draft=True)
+    assert [one.name for one in result.properties if one.verdict == "violated"] == [f"not_{n}" for n in range(0, 67, 3)]

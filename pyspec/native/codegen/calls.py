@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
+import re
 
 from pyspec.lang import core
 from pyspec.native.codegen.emitter import Em, V, VarCell, emit
@@ -16,6 +17,7 @@ from pyspec.native.data.domains import Dom, held
 MOST_CASES = 512  # the most argument combinations whose results are cached
 MOST_BITS = 1 << 16  # of all these results
 MOST_MEMO_BITS = 512  # of a result in a memo
+_CALLED = re.compile(r"(f\d+)\(cx, s")
 
 
 def call(em: Em, e: core.Call) -> V:
@@ -58,7 +60,8 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
         em.erring.add(name)
     loops, calls = (sum(word in line for line in lines) for word in ("for (", "(cx, s"))
     costly = not args and (loops > 1 or calls)
-    if em.once and (loops or costly or f.cycle) and (cases := _cases(doms, value.dom)):
+    is_looping = loops or (em.is_tuned and not em.looping.isdisjoint(_CALLED.findall("".join(lines))))
+    if em.once and (is_looping or costly or f.cycle) and (cases := _cases(em, doms, value.dom)):
         em.calls[name] = (em.types.of(value.dom), cases, read_mask(em, f.body))
         first, last = _memo(em, f, value.dom) if costly else ([], [])
         lines = [
@@ -68,13 +71,20 @@ def _function(em: Em, f: core.Function, doms: list[Dom]) -> V:
             f"known->value = {value.text}; known->stamp = stamp;",
             *last,
         ]
+    elif is_looping:
+        em.looping.add(name)
     em.globals += [head, *("    " + line for line in lines), f"    return {value.text};", "}"]
     return V(name, value.dom)
 
 
-def _cases(args: list[Dom], result: Dom) -> int:
+def _count_codes(em: Em, dom: Dom) -> int:
+    """The length of an array that the codes of a domain index; 0 if there is none."""
+    return (dom.card or 0) if em.is_tuned or (dom.dense and dom.rep != "struct") else 0
+
+
+def _cases(em: Em, args: list[Dom], result: Dom) -> int:
     """The number of results to cache; 0 if there are too many or they live on the heap."""
-    cases = math.prod((dom.card or 0) if dom.dense and dom.rep != "struct" else 0 for dom in args)
+    cases = math.prod(_count_codes(em, dom) for dom in args)
     return cases if cases <= MOST_CASES and held(result) == result and cases * stream_bits(result) <= MOST_BITS else 0
 
 
@@ -82,7 +92,8 @@ def _look_up(em: Em, name: str, args: list[V]) -> list[str]:
     """The cache lookup at the start of a function. A successor shares the cache if nothing that is read has changed."""
     index = "0"
     for a in args:
-        index = f"({index}) * {a.dom.card} + (U)({em.types.store(a.dom, a.text)})"
+        code = em.types.code(a.dom, a.text) if a.dom.rep == "struct" else em.types.store(a.dom, a.text)
+        index = f"({index}) * {a.dom.card} + (U)({code})"
     return [
         f"register U primed = PRIMED({em.calls[name][2]}ULL), stamp = STAMP({name});",
         f"register struct {name}_result *known = &cx->calls.{name}[primed][{index}];",

@@ -45,16 +45,20 @@ class Checks:
         head = len(em.out)
         errors = em.errors
         em.line(f"if (changed & {read_mask(em, prop.body)}ULL && undecided(cx, {number})) {{")
-        if part is not None:
-            declared, known = look_up(em, part.key("packed"))
-            em.line(f"{declared} if (!{known}) {{")
+        remember = self.open_memo(part) if part is not None else None
         em.line(f"if ({'' if goal else '!'}({truth(em, prop.body)})) found_here(cx, {number}, s);")
         if goal and em.errors != errors:
             # It is evaluated in the whole level that reaches it, or the order of the states could hide an error.
             em.out[head] = em.out[head].replace("undecided(", "undecided_before_this_level(")
-        if part is not None:
-            em.line("else if (entry) memcpy(entry, key, sizeof key); }")
+        if remember:
+            em.line(f"else {remember} }}")
         em.line("}")
+
+    def open_memo(self, part: Part) -> str:
+        """Opens a block that is skipped for known bits. Returns the statement that makes them known."""
+        declared, known = look_up(self.em, part.key("packed"))
+        self.em.line(f"{declared} if (!{known}) {{")
+        return "if (entry) memcpy(entry, key, sizeof key);"
 
     # ----------------------------------------------------------------------------------------- steps
 
@@ -76,12 +80,17 @@ class Checks:
             for position, (number, prop) in enumerate(numbered):
                 em.line(f"case {position}: cx->item = {position};")
                 em.line(f"if (undecided(cx, {number})) {{")
-                body = mapping_as_calls(em, prop.body) if em.once and prop.kind == "refines" else prop.body
-                em.line(f"if (!({truth(em, body)})) found_step(cx, {number});")
+                self.write_step(number, prop)
                 em.line("}")
             em.line("default: break; }")
         head = f"static void {name}(Cx *cx UNUSED, const S *s UNUSED, const S *n UNUSED) {{"
         return [head, *("    " + line for line in em.kept(lines)), "}"]
+
+    def write_step(self, number: int, prop: core.Property) -> None:
+        """Emits the evaluation of a step property, which ends in an `if` for its violation."""
+        em = self.em
+        body = mapping_as_calls(em, prop.body) if em.once and prop.kind == "refines" else prop.body
+        em.line(f"if (!({truth(em, body)})) found_step(cx, {number});")
 
     def _take(self, part: Part | None, small: bool, rest: bool) -> list[str]:
         lines = ["static void take_steps(Cx *cx) {"]

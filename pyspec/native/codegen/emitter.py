@@ -90,6 +90,8 @@ class Em:
         self._counter = 0
         self.once = not os.environ.get("PYSPEC_NO_REUSE")  # see runtime/once.h
         self.calls: dict[str, tuple[str, int, int]] = {}  # cached functions: C type, cache size, variables read
+        self.is_tuned = False  # see tuned.py
+        self.looping: set[str] = set()  # the C functions that run a loop at every call, if only in another function
         self.fallible = 0  # how many places that can fail have been emitted
         self.can_fail: set[object] = set()  # expressions with such a place, by identity, and C functions, by name
         self.errors = 0  # like `fallible`, without the places that can only run out of room

@@ -55,6 +55,7 @@ class Generated:
     foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
     drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
     key: int = 0
+    is_unpermuted: bool = False  # the log has states as they were found, not representatives
 
     def seen_by(self, variant: Instance) -> Generated:
         """This model restricted to the properties of one of the variants that were compiled together."""
@@ -68,6 +69,7 @@ class Model:
     """Writes the C of one instance."""
 
     HOISTS = True
+    CHECKS = Checks
 
     def __init__(self, instance: Instance, symmetry: bool, classes: tuple[core.Expr, ...] = ()) -> None:
         self.instance, self.spec, self.classes = instance, instance.spec, classes
@@ -98,7 +100,8 @@ class Model:
         em = self.em
         members = " ".join(f"{em.types.cell(v.dom)} {v.member};" for v in em.vars.values()) or "int nothing;"
         self.packing()
-        self.functions += [*self.symmetry.write(), '#include "successor.h"']
+        self.write_symmetry()
+        self.functions.append('#include "successor.h"')
         self.initial()
         for number, action in enumerate(self.spec.actions):
             with d.placed(action.span):
@@ -121,6 +124,10 @@ class Model:
         return Generated(source, em, self.layout, tuple(em.spans), tuple(em.cover),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,
                          self.lively, key=key)  # fmt: skip
+
+    def write_symmetry(self) -> None:
+        """Adds the functions that permute a state."""
+        self.functions += self.symmetry.write()
 
     def defines(self) -> list[str]:
         """The macros that base.h requires."""
@@ -286,7 +293,7 @@ class Model:
         invariants, goals, steps = self.by_kind["invariant"], self.by_kind["reachable"], self.by_kind["step"]
         first_goal = len(invariants) + len(steps)
         numbered = [*enumerate(invariants), *((first_goal + i, g) for i, g in enumerate(goals))]
-        checks = Checks(self.em)
+        checks = self.CHECKS(self.em)
         self.function("static void model_check(Cx *cx, const S *s UNUSED)", checks.states(numbered))
         numbered = [(len(invariants) + i, s) for i, s in enumerate(steps)]
         self.functions += checks.steps([(n, p) for n, p in numbered if p.kind != "initially"])

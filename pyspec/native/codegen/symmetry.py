@@ -18,7 +18,7 @@ from typing import Any
 
 from pyspec.lang.core import types as t
 from pyspec.native.codegen.convert import add_to_set, code_item, each, empty_set, get_part, make_prod
-from pyspec.native.codegen.emitter import Em, V
+from pyspec.native.codegen.emitter import Em, V, VarCell
 from pyspec.native.codegen.layout import Layout
 from pyspec.native.codegen.structures import is_case
 from pyspec.native.data import domains as d
@@ -38,20 +38,35 @@ class Symmetry:
         self.names = tuple(s.name for s in self.sorts)
         self.functions: list[str] = []
         self.tables: list[str] = []  # statements that fill tables of signatures when the library is loaded
-        count = math.prod(math.factorial(len(s.elements or ())) for s in self.sorts)
-        self.perms = count if count <= MOST_PERMS else 0
+        self.count = math.prod(math.factorial(len(s.elements or ())) for s in self.sorts)
+        self.perms = self.count if self.count <= MOST_PERMS else 0
         self._made: dict[tuple[str, Dom], str] = {}
         self._tabled: set[str] = set()  # functions whose results are looked up; tables are filled in their order
         self._holds: dict[Dom, bool] = {}
 
-    def write(self) -> list[str]:
-        """The C functions."""
+    def write(self, has_signatures: bool = True) -> list[str]:
+        """The C functions. Without signatures `canonical` tries every permutation."""
         if not self.sorts:
             return []
         em = self.em
         mine = [v for v in em.vars.values() if self.holds(v.dom)]
         permute = [f"out.{var.member} = {self.call('perm', var.dom, f's->{var.member}')};" for var in mine]
         permute = ["S out = *s;", *permute, "return model_pack(&out, w);"]
+        signatures = self._write_signatures(mine) if has_signatures else []
+        sizes = ", ".join(str(len(s.elements or ())) for s in self.sorts)
+        return [
+            f"#define N_SORTS {len(self.sorts)}",
+            f"#define N_PERMS {self.perms}",
+            '#include "symmetry.h"',
+            *self.functions,
+            *_function("static unsigned pack_permuted(const S *s, const Perm *p, U *w)", permute),
+            *signatures,
+            f"static const Symmetry SYMMETRY = {{N_SORTS, N_PERMS, W_MAX, {{{sizes}}},",
+            "    pack_permuted, own_signatures, signature};" if signatures else "    pack_permuted};",
+            *_function("__attribute__((constructor)) static void make_tables(void)", self.tables),
+        ]
+
+    def _write_signatures(self, mine: list[VarCell]) -> list[str]:
         held: list[list[str]] = [[] for _ in self.sorts]
         sign = ["register U h = 0;"]
         for var in mine:
@@ -66,16 +81,8 @@ class Symmetry:
             own += [f"for (register U e = 0; e < {size}; e++) {{", f"enum {{ c, k = {number} }}; register U h = 0;"]
             own += [*held[number], "to->of[k][e] = h; }"]
         return [
-            f"#define N_SORTS {len(self.sorts)}",
-            f"#define N_PERMS {self.perms}",
-            '#include "symmetry.h"',
-            *self.functions,
-            *_function("static unsigned pack_permuted(const S *s, const Perm *p, U *w)", permute),
             *_function("static void own_signatures(register const S *s, Classes *to)", own),
             *_function("static U signature(const S *s, int k, U e, const Classes *c)", [*sign, "return h;"]),
-            f"static const Symmetry SYMMETRY = {{N_SORTS, N_PERMS, W_MAX, {{{', '.join(sizes)}}},",
-            "    pack_permuted, own_signatures, signature};",
-            *_function("__attribute__((constructor)) static void make_tables(void)", self.tables),
         ]
 
     # ------------------------------------------------------------------------------------- domains

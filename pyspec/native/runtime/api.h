@@ -4,8 +4,11 @@
 #include "checkpoint.h"
 
 API void search_free(Search *g) {
-    for (int i = 0; g && i < g->o.threads; i++)
+    for (int i = 0; g && i < g->o.threads; i++) {
         for (int m = 0; m < N_MEMOS; m++) free(g->cx[i].memo[m].entry);
+        free(g->cx[i].orbits);
+        free(g->cx[i].handed);
+    }
     search_close(g);
 }
 
@@ -26,6 +29,10 @@ API Search *search_new(const Options *o) {
     for (int i = 0; i < o->threads; i++) {
         g->cx[i].g = g;
         for (int m = 0; m < N_MEMOS; m++) memo_open(&g->cx[i].memo[m], MEMO_WORDS[m]);
+        if (!(g->cx[i].handed = calloc((W_MAX + 2) << HANDED_LOG2, sizeof(U)))) { search_free(g); return NULL; }
+#ifdef HAS_ORBITS
+        if (!(g->cx[i].orbits = orbits_open(&ORBITS))) { search_free(g); return NULL; }
+#endif
     }
     return g;
 }
@@ -54,6 +61,15 @@ static void classes_tapped(Cx *cx);
 static unsigned pack_representative(const Cx *cx, const S *s, U *w) {
     return representative(cx, s, w, model_pack(s, w));
 }
+
+#ifdef UNPERMUTED
+/* Replaces a packed state, padded to W_MAX + 1 words, by its representative, and returns the length of that. */
+API unsigned search_represent(Search *g, U *w) {
+    S s;
+    model_unpack(w, &s);
+    return pack_representative(g->cx, &s, w);
+}
+#endif
 
 static void tapped(Cx *cx) {
     Tap *t = cx->tap;

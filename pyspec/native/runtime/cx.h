@@ -117,13 +117,14 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor a 
     U chunks[2][OUT_WORDS];
     int broken; /* a step property failed on this step */
     Memo memo[AT_LEAST_1(N_MEMOS)];
+    struct Orbits *orbits;
     Tap *tap; /* if set, receives each successor instead of the search */
     struct Live *live; /* ... to build the liveness graph */
     struct Classes *classes; /* ... or the classes */
     U label[MOST_LABELS]; /* the fairness labels of the current step */
     uint8_t strong[MOST_LABELS];
     int labels;
-    U handed[(W_MAX + 2) << HANDED_LOG2];
+    U *handed; /* once.h; only in the threads of a search */
     U changed[2]; /* variables in which cur differs from last, and nxt from cur */
     S last;       /* the state that this thread checked before cur */
     U last_words[W_MAX];
@@ -189,16 +190,19 @@ static COLD void found(Cx *cx, int property, unsigned n, const U *w);
 static COLD void found_here(Cx *cx, int property, const S *s); /* a property is decided by the state s */
 static COLD void found_step(Cx *cx, int property);             /* ... by the step from cur to nxt */
 
-/* the generated model */
+/* The generated model. APART: inlined into a function that calls setjmp, it would keep no variable in a register. */
+#define APART __attribute__((noinline))
 static void model_unpack(const U *w, S *s);
 static unsigned model_pack(const S *s, U *w);
-static void model_expand(Cx *cx);
-static void model_check(Cx *cx, const S *s);
+static APART void model_expand(Cx *cx);
+static APART void model_check(Cx *cx, const S *s);
 static int model_terminal(Cx *cx, const S *s);
-static int model_limit(Cx *cx, const S *s);
+static APART int model_limit(Cx *cx, const S *s);
 static void model_live_steps(Cx *cx, const S *s, const S *n, uint8_t *broken) UNUSED;
 static void model_live_atoms(Cx *cx, const S *s, const S *n, uint8_t *bits) UNUSED;
-static void model_live(Cx *cx, const S *s, uint8_t *first, uint8_t *second) UNUSED;
+static APART void model_live(Cx *cx, const S *s, uint8_t *first, uint8_t *second) UNUSED;
+static APART void model_steps_read(Cx *cx, const S *s, const S *n);
+static APART void model_steps_all(Cx *cx, const S *s, const S *n);
 static void model_start(Cx *cx, const S *s);
 static U model_view(Cx *cx, const S *s);
 static U model_changed(const S *a, const U *x, const S *b, const U *y) UNUSED;

@@ -13,6 +13,7 @@ enum { L_MEMORY = -1, L_ERROR = -2, L_UNKNOWN_STATE = -3, L_LABELS = -4, L_SPILL
 
 typedef uint32_t N;
 typedef struct { N *state, n; } Pending;
+typedef struct { U fp, from, to; } Unresolved; /* the edges from .. to - 1 lead to the state with this fingerprint */
 
 typedef struct Live {
     Search *g;
@@ -25,6 +26,8 @@ typedef struct Live {
     U *key, mask; /* a partial graph has a table of its own: the fingerprints by slot */
     U *edge, edges, room; /* edge[s] .. edge[s + 1] - 1 are the edges of s */
     N *target;
+    Unresolved unresolved[BATCH];
+    unsigned unresolveds;
     uint16_t *label;
     uint8_t *payload, *next_payload; /* `stride` bytes for each edge, and those for the next edge that is added */
     size_t stride;
@@ -45,6 +48,7 @@ typedef struct Live {
 
 uint16_t live_label(Live *l, U hash, int strong);
 void live_add(Live *l, N to, uint16_t label);
+void live_resolve(Live *l);
 N live_breaking(Live *l, U formula);
 int live_prepare(Live *l);
 

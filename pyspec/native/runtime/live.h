@@ -68,15 +68,9 @@ static void live_atoms(Cx *cx) {
     cx->back = back;
 }
 
-/* Adds the edges to a successor of the current state. */
-static void live_edge(Cx *cx) {
+/* Adds the edges of the current step. */
+static void live_add_edges(Cx *cx, N to) {
     Live *l = cx->live;
-    const U *w = cx->b[cx->bn].w;
-    unsigned n = cx->b[cx->bn].n;
-    if (l->fault || (n == cx->cn && !memcmp(w, cx->cw, n * sizeof(U)))) return;
-    N to = live_find(l, fingerprint(w, n));
-    if (REDUCED) { live_add(l, to, FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR); return; }
-    if (to == BLOCKED && !l->key && (!HAS_LIMIT || within(cx))) { l->fault = L_UNKNOWN_STATE; return; }
     if (N_STEP_ATOMS) live_atoms(cx);
     if (LIVE_STEPS && to != BLOCKED) live_step(cx, to);
     if (!FAIR[cx->item]) {
@@ -85,6 +79,23 @@ static void live_edge(Cx *cx) {
     }
     for (int i = 0; i < cx->labels; i++) /* one edge for each fairness condition */
         live_add(l, to, live_label(l, cx->label[i], cx->strong[i]));
+}
+
+/* Adds the edges to a successor of the current state. */
+static void live_edge(Cx *cx) {
+    Live *l = cx->live;
+    const U *w = cx->b[cx->bn].w;
+    unsigned n = cx->b[cx->bn].n;
+    if (l->fault || (n == cx->cn && same_words(w, cx->cw, n))) return;
+    U fp = fingerprint(w, n), first = l->edges;
+    if (REDUCED) live_add(l, live_find(l, fp), FAIR[cx->item] ? live_label(l, 1, WEAK) : UNFAIR);
+    else if (l->key || (HAS_LIMIT && !within(cx))) live_add_edges(cx, live_find(l, fp));
+    else { /* the target must be there, so its number can wait */
+        table_prefetch(&l->g->table, fp);
+        live_add_edges(cx, 0);
+        l->unresolved[l->unresolveds++] = (Unresolved){fp, first, l->edges};
+        if (l->unresolveds == BATCH) live_resolve(l);
+    }
 }
 
 static void live_expand(Live *l, N i, const U *w, unsigned n) {
@@ -192,6 +203,7 @@ static I live_build(Live *l, N most) {
         }
         live_expand(l, l->built, in + (at - from) + 1, (unsigned)(in[at - from] & 0xffff));
     }
+    live_resolve(l);
     if (l->fault) return l->fault;
     if (l->built == l->n && !l->part && !live_prepare(l)) return l->fault = L_MEMORY;
     return l->n - l->built;

@@ -3,13 +3,15 @@
  * Keys are compared in full, so there are no false hits. A table starts small, and is paused for a while if it rarely hits. */
 #ifndef PYSPEC_MEMO_H
 #define PYSPEC_MEMO_H
+#include "once.h"
 
-#define MEMO_BYTES ((size_t)1 << 19)
+#define MEMO_BYTES ((size_t)1 << 15) /* a larger table misses the processor's caches, which costs more than it saves */
 #define MEMO_TRIAL 8192 /* lookups between two checks of the hit rate */
 #define MEMO_PAUSE (8 * MEMO_TRIAL)
 
 typedef struct {
     U *entry, tries, hits, stride; /* stride: words of a key and of its value */
+    U spare;                       /* the value of every key while the table is off */
     int log2, off;
 } Memo;
 
@@ -28,10 +30,19 @@ SMALL int memo_has(Memo *m, const U *key, int words, U **entry) {
     for (int i = 0; i < words; i++) h = ((h << 23 | h >> 41) ^ key[i]) * 0xbf58476d1ce4e5b9ULL;
     U *at = *entry = m->entry + (h >> (64 - m->log2)) * m->stride;
     m->tries++;
-    for (int i = 0; i < words; i++)
-        if (at[i] != key[i]) return 0;
+    if (!same_words(at, key, (U)words)) return 0;
     m->hits++;
     return 1;
+}
+
+/* The word that is kept for a key. It is 0 at first, and again after the key was displaced. */
+SMALL U *memo_word(Memo *m, const U *key, int words) {
+    U *entry = NULL;
+    if (memo_has(m, key, words, &entry)) return entry + words;
+    for (int i = 0; entry && i < words; i++) entry[i] = key[i];
+    U *word = entry ? entry + words : &m->spare;
+    *word = 0;
+    return word;
 }
 
 #endif

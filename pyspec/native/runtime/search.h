@@ -218,6 +218,9 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     cx->phase = EXPANDING;
     cx->item = 0;
     cx->successors = 0;
+#ifdef HAS_ORBITS
+    if (cx->g->o.symmetry) orbits_move(&ORBITS, cx->orbits, cx->cw);
+#endif
     choose_transitions(cx);
     expand_state(cx);
 }
@@ -256,12 +259,16 @@ void discard_steps(Search *g) {
 }
 
 U model_fingerprint(Cx *cx, const U *w, unsigned n) {
-#if HAS_VIEW
+#if HAS_VIEW || defined(UNPERMUTED)
     S s;
     U padded[W_MAX + 1] = {0};
     memcpy(padded, w, n * sizeof(U));
     model_unpack(padded, &s);
+#endif
+#if HAS_VIEW
     return view_key(cx, &s);
+#elif defined(UNPERMUTED)
+    return orbit_key(cx, &s, padded, n);
 #else
     (void)cx;
     return fingerprint(w, n);

@@ -3,7 +3,8 @@
  * The successor is packed into the thread's batch, and its table slot is prefetched. A full batch is drained, by which time
  * the slots are in the cache. This hides the cache misses that dominate a naive search.
  *
- * Step properties and limits see the real successor. Only what is stored is replaced by its representative. */
+ * Step properties and limits see the real successor. What is stored is its representative, unless the model is
+ * UNPERMUTED (codegen/tuned.py). */
 #ifndef PYSPEC_SUCCESSOR_H
 #define PYSPEC_SUCCESSOR_H
 
@@ -40,6 +41,19 @@ static U view_key(Cx *cx, const S *s) {
     return model_view(cx, s);
 }
 
+#ifdef UNPERMUTED
+/* The fingerprint of the orbit of s, which is packed into the n words of w. */
+FN U orbit_key(Cx *cx, const S *s, const U *w, unsigned n) {
+    if (!cx->g->o.symmetry) return fingerprint(w, n);
+#ifdef HAS_ORBITS
+    return orbit_fingerprint(&ORBITS, cx->orbits, s, w, n);
+#else
+    U image[W_MAX];
+    return fingerprint(image, canonical(&SYMMETRY, s, memcpy(image, w, n * sizeof(U)), n));
+#endif
+}
+#endif
+
 /* Properties are about to read nxt, which stays as it is until stamp[1] is 0 again (once.h). */
 FN void look_at_successor(Cx *cx) {
 #if KEEPS_RESULTS
@@ -67,8 +81,12 @@ HOT void admit(register Cx *cx, register Entry *e, unsigned n) {
     }
     if (KEEPS_RESULTS) cx->stamp[1] = 0;
     if (!inside) return;
+#ifdef UNPERMUTED
+    push(cx, e, n, orbit_key(cx, &cx->nxt, e->w, n));
+#else
     n = representative(cx, &cx->nxt, e->w, n);
     push(cx, e, n, HAS_VIEW ? view_key(cx, &cx->nxt) : fingerprint(e->w, n));
+#endif
 }
 
 /* Checks `initially` and refinements in an initial state, stopping at an evaluation error. */
@@ -90,6 +108,9 @@ static void start(Cx *cx) {
 /* Adds the successor from a completed run of an action. */
 HOT void completed(register Cx *cx, int action, unsigned n) {
     register Entry *e = &cx->b[cx->bn];
+#ifdef FIXED_LENGTH
+    n = W_MAX; /* a constant unrolls the loops over words */
+#endif
     if (UNLIKELY(cx->tap != NULL)) {
         e->n = n;
         tapped(cx);
@@ -99,11 +120,12 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
     cx->generated++;
     cx->successors++;
     cx->nw = e->w;
+    register int seen = REUSE ? recall(cx->handed, HANDED_LOG2, W_MAX, cx->stamp[0], e->w, n) : UNSEEN;
     /* A step property is a predicate of the two states alone, so another action with the same successor adds nothing. */
-    if (REUSE && (N_STEPS || HAS_SYMMETRY) && repeated(cx->handed, W_MAX, cx->stamp[0], e->w, n)) return;
+    if (seen == SEEN_HERE) return;
     if (N_STEPS) take_steps(cx);
-    /* A successor that equals cur is stored already, and needs no representative. */
-    if (REUSE && HAS_SYMMETRY && e->w[0] == cx->cw[0] && n == cx->cn && !memcmp(e->w, cx->cw, n * sizeof(U))) cx->stamp[1] = 0;
+    /* A successor that was seen has been admitted, and so has cur. */
+    if (seen || (REUSE && n == cx->cn && same_words(e->w, cx->cw, n))) cx->stamp[1] = 0;
     else admit(cx, e, n);
 }
 

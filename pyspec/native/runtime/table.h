@@ -24,7 +24,8 @@ typedef struct {
 SMALL U table_slots(const Table *t) { return ((U)7 << (t->log2 - 3)) + SLACK; }
 
 #define table_home(t, fp) ((t)->slot + (((fp) - ((fp) >> 3)) >> (64 - (t)->log2)))
-#define table_prefetch(t, fp) __builtin_prefetch(table_home(t, fp), 1, 1)
+/* In a full table many probes run into the next cache line. */
+#define table_prefetch(t, fp) (__builtin_prefetch(table_home(t, fp), 1), __builtin_prefetch(table_home(t, fp) + 7, 1))
 
 /* 1 if fp was not there. `shared` is 0 when one thread runs: then no locked instruction. */
 SMALL int table_insert(const Table *t, U fp, int shared) {

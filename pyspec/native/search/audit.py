@@ -33,7 +33,7 @@ def audit_search(instance: Instance, options: SearchOptions, search: Search, res
     """The result of a search that saw every state, with the number of audited ones. Raises EngineDisagreement."""
     # By a hash of the state, since the order of the log depends on the threads.
     stored = (words for _, _, words in search.log())
-    sample = heapq.nsmallest(SAMPLE_SIZE, stored, key=lambda words: hash((options.seed, *words)))
+    sample = heapq.nsmallest(SAMPLE_SIZE, stored, key=lambda words: hash((options.seed, *search.represent(words))))
     auditor = _Auditor(instance, search, result)
     try:
         for words in (None, *sample):
@@ -84,7 +84,7 @@ class _Auditor:
 
     def require_stored(self) -> None:
         """The search must have reached each successor of the audited states."""
-        self._needed.difference_update(words for _, _, words in self._search.log())
+        self._needed.difference_update(self._search.represent(words) for _, _, words in self._search.log())
         for words in self._needed:
             raise EngineDisagreement(f"the search missed the state {self._decode(words)!r}")
 

@@ -33,7 +33,14 @@ from pyspec.check.options import NativeUnavailable
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 #: No search includes these files, so a change in them restarts no saved one.
-NOT_IN_SEARCHES = ("steps.h",)
+NOT_IN_SEARCHES = ("steps.h", "classes.h")
+#: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
+#: only if fingerprints, representatives and the saved files stay as they are.
+SAME_SEARCHES = {
+    "bf764fdb2c81db69ed69cbcd5dc8e56e25cd98cb8974c42f69a4e4611bb377e0": (
+        "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
+    )
+}
 COMMON = '#include "common/all.c"\n'
 #: `-fno-sanitize=all` turns off Zig's default checks for undefined behaviour.
 FLAGS = (
@@ -41,7 +48,7 @@ FLAGS = (
     *("-fno-strict-aliasing", "-fno-sanitize=all", "-fno-asynchronous-unwind-tables"),
 )
 #: With gcc this compiles faster than -O2 and runs about as fast. clang inlines too little below -O2.
-FAST = ("-O1", "-finline-small-functions", "-fno-tree-loop-optimize")
+FAST = ("-O1", "-finline-small-functions", "-fpeel-loops")
 CAREFUL = ("-O2",)
 #: For a short search: compiles in a third of the time, and runs two or three times slower.
 DRAFT = ("-O0",)
@@ -96,7 +103,8 @@ def runtime_digest() -> str:
     """A digest of the code that a saved search depends on. It ignores comments, indentation and blank lines."""
     paths = (path for path in sorted(RUNTIME.rglob("*.[ch]")) if path.name not in NOT_IN_SEARCHES)
     files = (path.name + without_comments(path.read_text("utf-8")) for path in paths)
-    return hashlib.sha256("\0".join(files).encode()).hexdigest()
+    digest = hashlib.sha256("\0".join(files).encode()).hexdigest()
+    return SAME_SEARCHES.get(digest, digest)
 
 
 def without_comments(source: str) -> str:

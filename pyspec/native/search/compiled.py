@@ -11,10 +11,12 @@ from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.model import Generated, generate
+from pyspec.native.codegen.tuned import TunedModel
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import Code, code_of
 from pyspec.native.search.library import S_FAULT, S_ROOM, Options, Progress
+from pyspec.native.search.saved import is_saved
 
 
 @dataclass(frozen=True)
@@ -33,17 +35,20 @@ class Compiled:
 
 @phase("translating the model to C")
 def compile_model(
-    instance: Instance, symmetry: bool = True, draft: bool | None = False, kind: SearchOptions = USUAL, suffix: str = ""
+    instance: Instance,
+    symmetry: bool = True,
+    draft: bool | None = False,
+    kind: SearchOptions = USUAL,
+    suffix: str = "",
+    is_tuned: bool = False,
 ) -> Compiled:
-    """Generate, compile and load, for a `kind` of search. `suffix` is further C. Raises CannotEmit and CannotBuild."""
+    """Generate, compile and load, for a `kind` of search. Raises CannotEmit and CannotBuild.
+
+    `suffix` is further C. A caller that needs no representatives in the log can ask for codegen/tuned.py.
+    """
     began = time.perf_counter()
     try:
-        if kind.partial_order:
-            from pyspec.native.codegen.stubborn import ReducedModel
-
-            made = ReducedModel(instance, symmetry).write()
-        else:
-            made = generate(instance, symmetry)
+        made = _generate(instance, symmetry, kind, is_tuned)
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
     parts = {
@@ -54,6 +59,19 @@ def compile_model(
     switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
     code = code_of(switch + made.source + suffix, instance, draft)
     return Compiled(made, code, time.perf_counter() - began)
+
+
+def _generate(instance: Instance, symmetry: bool, kind: SearchOptions, is_tuned: bool) -> Generated:
+    if kind.partial_order:
+        from pyspec.native.codegen.stubborn import ReducedModel
+
+        return ReducedModel(instance, symmetry).write()
+    if not is_tuned or instance.view is not None or os.environ.get("PYSPEC_NO_REUSE"):
+        return generate(instance, symmetry)
+    # A search that 0.3.0 began goes on with representatives, since its table has their fingerprints.
+    if kind.resume and kind.checkpoint and is_saved(kind.checkpoint, plain := generate(instance, symmetry)):
+        return plain
+    return TunedModel(instance, symmetry).write()
 
 
 def raise_failure(state: Progress) -> None:

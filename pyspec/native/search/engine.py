@@ -67,7 +67,7 @@ def compile_variants(
     if whole is None:
         return None
     symmetry = not liveness.wanted(whole, None) if symmetry is None else symmetry
-    return compile_model(whole, symmetry, draft)
+    return compile_model(whole, symmetry, draft, is_tuned=True)
 
 
 def check(
@@ -130,7 +130,10 @@ def _check(
     try:
         if options.ranks is not None:
             return ranks.check(instance, options, options.ranks)
-        ready, variant = shared or (compile_model(instance, options.symmetry, options.draft, options), 0)
+        ready, variant = shared or (
+            compile_model(instance, options.symmetry, options.draft, options, is_tuned=True),
+            0,
+        )
         question = question_of(options, ready.made)
         restart = set_aside(folder, (ready.made.key,), question) if options.resume and folder else None
         if restart:

@@ -231,6 +231,13 @@ class Search:
         at = 3 + self.most
         return [Successor(row[0], tuple(row[3 : 3 + row[1]]), tuple(row[at : at + row[2]])) for row in rows]
 
+    def represent(self, words: tuple[int, ...]) -> tuple[int, ...]:
+        """The representative of a state of the log."""
+        if not (self.made.is_unpermuted and self.made.symmetry):
+            return words
+        padded = (U64 * (self.most + 1))(*words)
+        return tuple(padded[: self.lib.search_represent(self.handle, padded)])
+
     def list_steps(self, states: list[bytes], first: int, mask: bytes) -> tuple[array[int], array[int], list[bytes]]:
         """The sources, actions and masked targets of all steps from some states: see runtime/steps.h."""
         self.lib.search_steps.restype = I64

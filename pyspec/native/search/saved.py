@@ -169,6 +169,11 @@ def restart_reason(path: Path, keys: Container[int] = (), question: Question | N
 begin_anew, foreign = set_aside, restart_reason  # their names in 0.2.0
 
 
+def is_saved(folder: str, made: Generated) -> bool:
+    """Whether a folder holds a search of this generated code."""
+    return Path(folder, "checkpoint").is_file() and _model_key(Path(folder)) == made.key
+
+
 def _model_key(path: Path) -> int:
     """The second word of the checkpoint: `Header.model` in runtime/checkpoint.h."""
     with (path / "checkpoint").open("rb") as file:

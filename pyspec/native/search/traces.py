@@ -49,7 +49,7 @@ class Traces:
         at least one shows the finding."""
         chain = [] if finding.starting else self.search.chain(finding.at)
         after = list(finding.words)
-        if not self.made.symmetry or not chain:
+        if self.made.is_unpermuted or not self.made.symmetry or not chain:
             yield [*chain, after] if after else chain
             return
         run = self._real(chain)

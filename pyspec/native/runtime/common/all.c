@@ -17,5 +17,6 @@ FN Cx *cx_of(const Search *g, int thread) { return (Cx *)((char *)g->cx + (U)thr
 #include "threads.c"
 #include "api.c"
 #include "symmetry.c"
+#include "orbits.c"
 #include "cycles.c"
 #include "product.c"

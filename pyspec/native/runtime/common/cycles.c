@@ -46,6 +46,17 @@ void live_add(Live *l, N to, uint16_t label) {
     l->label[l->edges++] = label;
 }
 
+/* Fills in the targets of a batch of edges, whose slots in the table have been prefetched. */
+void live_resolve(Live *l) {
+    I slot[BATCH];
+    for (unsigned i = 0; i < l->unresolveds && !l->fault; i++)
+        if ((slot[i] = table_find(&l->g->table, l->unresolved[i].fp)) < 0) l->fault = L_UNKNOWN_STATE;
+        else __builtin_prefetch(l->slot + slot[i]);
+    for (unsigned i = 0; i < l->unresolveds && !l->fault; i++)
+        for (U e = l->unresolved[i].from; e < l->unresolved[i].to; e++) l->target[e] = l->slot[slot[i]];
+    l->unresolveds = 0;
+}
+
 /* Allocates what the search for components needs; returns 0 if there is no memory. */
 int live_prepare(Live *l) {
     return NEW(part, l->n) && NEW(num, l->n) && NEW(low, l->n) && NEW(stack, l->n) && NEW(frame, l->n) && NEW(next, l->n);
@@ -189,7 +200,8 @@ static int live_all_fair(Live *l, N *reached, N m, int must) {
     while (todos && !fault) {
         Pending p = todo[--todos];
         N id = p.n ? l->part[p.state[0]] : 0, count = 0;
-        for (N i = 0; i < p.n && !fault; i++)
+        /* From the last state back: most successors are then done, and memory is read nearly in order. */
+        for (N i = p.n; i-- > 0 && !fault;)
             if (l->part[p.state[i]] == id && !l->num[p.state[i]])
                 fault = live_tarjan(l, p.state[i], must, &count, todo, &todos, MOST_PENDING);
         if (p.state != reached) free(p.state);

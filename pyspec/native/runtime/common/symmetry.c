@@ -168,6 +168,14 @@ static void sort_by_kind(int *run, int n, const int *kind) {
     }
 }
 
+/* The order of packed states: by length, then by words. */
+static int precedes(const U *a, unsigned m, const U *b, unsigned n) {
+    if (m != n) return m < n;
+    for (unsigned i = 0; i < n; i++)
+        if (a[i] != b[i]) return a[i] < b[i];
+    return 0;
+}
+
 #define MOST_ARRANGEMENTS 50000 /* beyond this the best so far is used: less reduction, still sound */
 
 /* Tries every arrangement of the ties, and keeps the least packed state. */
@@ -178,12 +186,7 @@ static unsigned least_packed(const Symmetry *y, const S *s, Order *o, int kinds[
         sort_by_kind(o->order[o->sort[t]] + o->first[t], o->length[t], kinds[o->sort[t]]);
     for (int t = 0; (t < o->ties && ++tried < MOST_ARRANGEMENTS) || !n;) {
         unsigned m = pack_permuted(y, s, o, other);
-        int less = !n;
-        if (n && m != n) less = m < n;
-        else if (n)
-            for (unsigned i = 0; i < n; i++)
-                if (other[i] != w[i]) { less = other[i] < w[i]; break; }
-        if (less) {
+        if (!n || precedes(other, m, w, n)) {
             memcpy(w, other, m * sizeof(U));
             n = m;
         }
@@ -194,12 +197,25 @@ static unsigned least_packed(const Symmetry *y, const S *s, Order *o, int kinds[
     return n;
 }
 
+/* Ties all elements of each sort, each of its own kind. */
+static Order *tie_all(const Symmetry *y, Order *o, int kinds[][64]) {
+    o->ties = y->sorts;
+    for (int k = 0; k < y->sorts; k++) {
+        o->sort[k] = k;
+        o->first[k] = 0;
+        o->length[k] = y->size[k];
+        for (int e = 0; e < y->size[k]; e++) o->order[k][e] = kinds[k][e] = e;
+    }
+    return o;
+}
+
 /* Replaces w, which holds s packed into n words, by its representative. Each stage runs only if the cheaper ones leave a
  * tie. */
 unsigned canonical(const Symmetry *y, const S *s, U *w, unsigned n) {
     Classes c;
     Order o;
     int kinds[MOST_SORTS][64];
+    if (!y->signature) return least_packed(y, s, tie_all(y, &o, kinds), kinds, w);
     y->own_signatures(s, &c);
     if (order_by_class(y, &c, &o) && refine(y, s, NULL, &c, &o) && find_ties(y, s, &c, &o, kinds, w, n) &&
         refine(y, s, &c, &c, &o) && find_ties(y, s, &c, &o, kinds, w, n))
