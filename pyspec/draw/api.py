@@ -136,10 +136,15 @@ def state_graph(
 
 
 def instantiate_projected(
-    path: str, by: str | None, model: str | None, given: Mapping[str, Value], flaws: tuple[str, ...]
+    path: str,
+    by: str | None,
+    model: str | None,
+    given: Mapping[str, Value],
+    flaws: tuple[str, ...],
+    loaded: core.Spec | None = None,
 ) -> tuple[Instance, str, Projection | None]:
     """Like `prepare`, with the instance in place of the specification."""
-    spec, name, projection = prepare(path, by, model, given)
+    spec, name, projection = prepare(path, by, model, given, loaded)
     if projection is None:
         return instantiate(spec, model, given, flaws), name, None
     # The path of a TLA+ model is always read with its current bounds.
@@ -150,11 +155,16 @@ def instantiate_projected(
 
 
 def prepare(
-    path: str, by: str | None, model: str | None, given: Mapping[str, Value] | None = None
+    path: str,
+    by: str | None,
+    model: str | None,
+    given: Mapping[str, Value] | None = None,
+    loaded: core.Spec | None = None,
 ) -> tuple[core.Spec, str, Projection | None]:
     """Returns the specification with the projection as a model's view, the model's name, and the projection. `given`
-    overrides sizes, constants and budgets; the sizes determine which element names exist."""
-    plain = load_spec(find(path, folders=False))
+    overrides sizes, constants and budgets; the sizes determine which element names exist. `loaded` is the
+    specification in the file, if the caller has it."""
+    plain = loaded or load_spec(find(path, folders=False))
     chosen = choose_model(plain, model)
     if by is None:
         return plain, chosen.name, None

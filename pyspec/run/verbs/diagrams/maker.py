@@ -153,7 +153,7 @@ class Maker:
         wanted = self.wanted
         consts = dict(wanted.consts)
         instance, name, projection = api.instantiate_projected(
-            wanted.spec, wanted.by, wanted.model, consts, wanted.flaws
+            wanted.spec, wanted.by, wanted.model, consts, wanted.flaws, None if self.spec.origin else self.spec
         )
         states, seconds = wanted.max_states or api.MOST_STATES, wanted.max_seconds or api.MOST_SECONDS
         graphing = _evaluated(lambda: api.Graphing(instance, name, projection, states, seconds))

@@ -6,13 +6,13 @@ import dataclasses
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
-from pyspec.run.reports.schema import Report
 from pyspec.run.verbs.diagrams.options import Wanted
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.traces.result import Verdict
     from pyspec.model.traces.trace import Trace
+    from pyspec.run.reports.schema import Report
     from pyspec.run.search.runner import Request
 
 
