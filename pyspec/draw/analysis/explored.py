@@ -14,9 +14,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
-from typing import Any, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from pyspec.check import driver
+from pyspec.check.options import NativeUnavailable
 from pyspec.lang.queries.projection import Projection
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -25,11 +26,10 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
-from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search.build import CannotBuild
-from pyspec.native.search.classes import Classes, FailedStep, NoClasses, StoppedEarly, classify, split_view
-from pyspec.native.search.explore import Graph
-from pyspec.native.search.explore import explore as explore_native
+
+if TYPE_CHECKING:  # a small model, or a cached diagram, need not load the native engine
+    from pyspec.native.search.classes import Classes
+    from pyspec.native.search.explore import Graph
 
 #: Above this many states the native engine is used. Below it, compiling takes longer than exploring.
 SMALL = 500
@@ -151,13 +151,16 @@ def _explore_once(instance: Instance, max_states: int, deadline: float, projecti
     found = interpret(instance, min(max_states, SMALL), deadline)
     if found.complete or found.stopped_by == "time" or max_states <= SMALL:
         return found
+    from pyspec.native.data.domains import CannotEmit
+    from pyspec.native.search.classes import NoClasses
+
     try:
         if projection is not None:
             # The whole graph then shows what is wrong with the projection: it is undefined, or has too many values.
             with suppress(NoClasses, CannotEmit):
                 return _group(found.machine, projection, max_states, deadline)
         return _native(found.machine, max_states, deadline)
-    except (CannotBuild, CannotEmit):
+    except NativeUnavailable:
         return interpret(instance, max_states, deadline)
 
 
@@ -186,6 +189,8 @@ def interpret(instance: Instance, max_states: int, deadline: float) -> Explored:
 
 def _group(machine: Machine, projection: Projection, max_states: int, deadline: float) -> Explored:
     """Groups the states with the native engine. One thread finds them in the same order each time."""
+    from pyspec.native.search.classes import FailedStep, StoppedEarly, classify, split_view
+
     expressions = split_view(machine.instance, projection.member is not None)
     seconds = deadline - time.monotonic()
     try:
@@ -211,6 +216,8 @@ def number_records(classes: Classes) -> dict[int, int]:
 
 def _native(machine: Machine, max_states: int, deadline: float) -> Explored:
     """Explores with the native engine. The model's view is dropped, since it would merge states."""
+    from pyspec.native.search.explore import explore as explore_native
+
     instance = dataclasses.replace(machine.instance, view=None)
     found = Explored(machine)
     with explore_native(instance, max_states=max_states + 1) as graph:

@@ -9,16 +9,12 @@ from functools import cache, partial
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check import driver
-from pyspec.check.options import SearchOptions
+from pyspec.check.options import NativeUnavailable, SearchOptions
 from pyspec.draw.analysis.explored import SMALL, interpret
 from pyspec.draw.analysis.loops import Probes, Seen, with_probes
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom, Map
 from pyspec.model.instances.instance import Instance
-from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search import engine
-from pyspec.native.search.build import CannotBuild
-from pyspec.native.search.explore import explore
 
 #: The maximum number of states to expand. It is not a time limit, so the diagram is the same on any machine.
 MOST = 60_000
@@ -54,9 +50,11 @@ def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen
             return found
         try:
             if _native(widened, found, wanted, probes):
+                from pyspec.native.search import engine
+
                 engines = driver.EngineChoice(partial(engine.check, fallback=False))
                 _native(driver.make_room(widened, SearchOptions(max_states=MOST + 1), engines), found, wanted, probes)
-        except (CannotBuild, CannotEmit, SpecError):
+        except (NativeUnavailable, SpecError):
             _interpret(widened, found, probes, MOST_INTERPRETED)
     except EvaluationError:
         pass  # what was observed before the error does occur
@@ -82,6 +80,8 @@ def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], p
 
     Returns whether an evaluation error ended the search too early.
     """
+    from pyspec.native.search.explore import explore
+
     whole = dataclasses.replace(instance, view=None)
     with explore(whole, symmetry=True, max_states=MOST + 1) as graph:
         values = cache(lambda words: [graph.value(name, words) for name in found.met])  # most states recur
