@@ -12,6 +12,7 @@ from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.check.canonical import affordable_sorts
 from pyspec.check.options import SearchOptions
 from pyspec.check.search import Search, check_with
@@ -52,7 +53,7 @@ def check_if_small(instance: Instance, options: SearchOptions) -> CheckResult | 
         return None
     try:
         result = check_with(_MeteredSearch, instance, options)
-    except _TooMuchWork:
+    except (_TooMuchWork, SpecError):  # C allows deeper nesting than Python does
         return None
     return None if result.stopped_by == "states" else result  # the engines stop at different counts
 

@@ -36,9 +36,8 @@ def test_a_damaged_record_is_empty(cache):
 def test_classes_of_one_shape_share_code_but_not_defaults(monkeypatch):
     def make_point(default):
         with class_code.keeping_class_code():
-            return dataclasses.make_dataclass(
-                "Point", [("x", int, default)], frozen=True, namespace={"__module__": class_code.__name__}
-            )()
+            body = {"__annotations__": {"x": int}, "x": default, "__module__": class_code.__name__}
+            return dataclasses.dataclass(frozen=True)(type("Point", (), body))()
 
     assert make_point(1).x == 1
     assert load_record("classes base")

@@ -15,6 +15,7 @@ LARGE = {
     "sorts": "ordered sort S\ninvariant i: all a, b, c, d, e, f in S: n >= 0\nmodel ci: S = 60",
     "recursion": "def f(k: int) -> int: 0 if k <= 0 else f(k - 1) + f(k - 1)\ninvariant i: f(n + 60) == 0",
     "permutations": "sort S\nvar s: set[S] = {}\naction add(x: S): s |= {x}\nmodel ci: S = 7",
+    "too deep for Python": f"action deep({', '.join(f'p{i} in 0..0' for i in range(25))}): n = 0",
     "view": "model ci: view n % 5",
 }
 

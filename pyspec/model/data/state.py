@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterator, Mapping
-from dataclasses import FrozenInstanceError, fields, make_dataclass
+from dataclasses import FrozenInstanceError, dataclass, fields
 from operator import attrgetter
 from typing import Any, ClassVar, Self
 
@@ -83,15 +83,8 @@ def make_state_class(names: tuple[str, ...]) -> type[State]:
 @functools.lru_cache(maxsize=256)
 def _make_frozen_class(names: tuple[str, ...]) -> Any:
     """A frozen dataclass pays a call for each field that it sets. So a state is made mutable, then changes class."""
-    mutable: Any = make_dataclass(
-        "MutableState",
-        names,
-        bases=(State,),
-        namespace={"__doc__": "A state.", "__module__": "builtins"},
-        slots=True,
-        repr=False,
-        unsafe_hash=True,
-    )
+    body = {"__annotations__": dict.fromkeys(names, object), "__doc__": "A state.", "__module__": "builtins"}
+    mutable: Any = dataclass(slots=True, repr=False, unsafe_hash=True)(type("MutableState", (State,), body))
     read_all: Any = attrgetter(*names) if len(names) > 1 else lambda state: tuple([getattr(state, n) for n in names])
 
     class FrozenState(mutable):  # type: ignore[misc]
