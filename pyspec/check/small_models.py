@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sized
+from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -16,6 +17,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.check.canonical import affordable_sorts
 from pyspec.check.options import SearchOptions
 from pyspec.check.search import Search, check_with
+from pyspec.lang.core import LIVENESS
 from pyspec.lang.core.walk import bodies, descendants
 from pyspec.model.data import operators
 from pyspec.model.data.domains import cardinality
@@ -55,7 +57,10 @@ def check_if_small(instance: Instance, options: SearchOptions) -> CheckResult | 
         result = check_with(_MeteredSearch, instance, options)
     except (_TooMuchWork, SpecError):  # C allows deeper nesting than Python does
         return None
-    return None if result.stopped_by == "states" else result  # the engines stop at different counts
+    if result.stopped_by == "states":  # the engines stop at different counts
+        return None
+    in_native_order = sorted(result.properties, key=lambda prop: (prop.kind == "law", prop.kind in LIVENESS))
+    return replace(result, properties=tuple(in_native_order))
 
 
 def _may_be_small(instance: Instance, options: SearchOptions) -> bool:

@@ -30,6 +30,11 @@ def test_a_small_model_is_decided():
     )
 
 
+def test_liveness_is_listed_after_safety_as_by_the_native_engine():
+    text = f"{COUNTER}liveness starts: eventually n == 0\ninvariant low: n < 10"
+    assert [prop.name for prop in check_if_small(instantiate(load_text(text)), USUAL).properties] == ["low", "starts"]
+
+
 @pytest.mark.parametrize("kind", LARGE)
 def test_other_models_are_left_to_the_native_engine(kind):
     assert check_if_small(instantiate(load_text(COUNTER + LARGE[kind])), USUAL) is None
