@@ -71,3 +71,19 @@ def test_properties_that_share_a_memo_keep_their_own_verdicts():
     text = f"protocol p\nvar x: 0..140 = 0\naction count:\n    when x < 135\n    x += 3\n{claims}"
     result = check(instantiate(load_text(text)), fallback=False, keep_going=True, draft=True)
     assert [one.name for one in result.properties if one.verdict == "violated"] == [f"not_{n}" for n in range(0, 67, 3)]
+
+
+@pytest.mark.parametrize(
+    ("body", "fails"),
+    [
+        (["when 1 // (1 - b) > 0", "when a > 5"], True),
+        (["let c = 1 // (1 - b)", "when x > 0"], True),
+        (["any c in 0..1 // (1 - b)", "when a > 5"], True),
+        (["let c = b", "when c == 1", "assert a == 0"], True),
+        (["when b == 1", "when a == 1", "assert x == 1"], True),
+        (["when b == 1", "when a > 0", "when 1 // a > 1"], False),
+    ],
+)
+def test_a_false_guard_skips_only_choices_without_a_step_or_an_error(body, fails):
+    text = "\n    ".join(["protocol p\nvar x: 0..1 = 0\naction step_on(a in 0..1, b in 0..1):", *body, "x = 1\n"])
+    assert (check(instantiate(load_text(text)), fallback=False).error is not None) == fails

@@ -27,7 +27,7 @@ def early_guards(em: Em, outer: core.Quant) -> Iterator[core.Expr]:
         body = body.body
     if not (em.once and inner and isinstance(body, core.Op) and body.op == _GUARDED[outer.kind]):
         return
-    for guard in _conjuncts(body.args[0] if outer.kind == "all" else body):
+    for guard in list_conjuncts(body.args[0] if outer.kind == "all" else body):
         if id(guard) in em.can_fail:
             return
         used = locals_in(guard)
@@ -57,7 +57,7 @@ def hoisted(em: Em, body: core.Block, inner: tuple[core.Param, ...]) -> tuple[co
     opened, names = 0, {p.name for p in inner}
     plain = em.once and all(isinstance(p.domain, core.Domain | core.Lit | core.StateVar) for p in inner)
     while plain and body and isinstance(body[0], core.When):
-        first, *rest = _conjuncts(body[0].cond)
+        first, *rest = list_conjuncts(body[0].cond)
         if names & locals_in(first):
             break
         lines, value = captured(em, first)
@@ -71,7 +71,8 @@ def hoisted(em: Em, body: core.Block, inner: tuple[core.Param, ...]) -> tuple[co
 _GUARDED = {"all": "implies", "exists": "and"}
 
 
-def _conjuncts(expr: core.Expr) -> list[core.Expr]:
+def list_conjuncts(expr: core.Expr) -> list[core.Expr]:
+    """The operands of nested conjunctions, in order."""
     if isinstance(expr, core.Op) and expr.op == "and":
-        return [one for part in expr.args for one in _conjuncts(part)]
+        return [one for part in expr.args for one in list_conjuncts(part)]
     return [expr]

@@ -11,6 +11,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.starting import plan_initial
 from pyspec.model.instances.variants import VARIANT
 from pyspec.model.traces.vacuity import Antecedent
+from pyspec.native.codegen.backjumps import open_choices
 from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.calls import as_call, bookkeeping, results_struct
 from pyspec.native.codegen.check import Checks
@@ -264,7 +265,11 @@ class Model:
 
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
-            params(0, action.body)
+            if em.is_tuned:
+                with open_choices(em, action) as rest:
+                    params(len(action.params), rest)
+            else:
+                params(0, action.body)
         self.function(f"static void action_{number}(Cx *cx)", em.kept(lines))
 
     def around(self, action: int) -> AbstractContextManager[None]:

@@ -118,6 +118,20 @@ def update(em: Em, e: core.Op) -> V:
     return out
 
 
+def equals_updated(em: Em, left: core.Expr, updated: core.Op) -> V:
+    """Compares a map with a `map.update`, as a refinement does for each choice of parameters, without building that."""
+    after = em.named(emit(em, left))
+    before, key, value = args_of(em, updated)
+    assert isinstance(after.dom, d.DMap) and isinstance(before.dom, d.DMap)
+    at = em.types.code(before.dom.key, as_key(em, key, before.dom.key, updated.span).text)
+    out = em.temp(BOOL, equal(em, em.load(after.dom.item, f"{after.text}.e[{at}]"), value))
+    i = em.fresh("i")
+    em.line(f"for (register U {i} = 0; {out.text} && {i} < {before.dom.size}; {i}++) if ({i} != {at}) {{")
+    same = equal(em, em.load(after.dom.item, f"{after.text}.e[{i}]"), em.load(before.dom.item, f"{before.text}.e[{i}]"))
+    em.line(f"{out.text} = {same}; }}")
+    return out
+
+
 def map_at(em: Em, e: core.Op) -> V:
     """The value of a key."""
     many, key = args_of(em, e)

@@ -17,6 +17,8 @@ from pyspec.native.codegen.memos import Part, read_mask
 from pyspec.native.codegen.model import Generated, Model
 from pyspec.native.codegen.orbits import FEW_PERMS, plan_orbits
 
+MOST_UNROLLED = 5
+
 
 class TunedChecks(Checks):
     """Properties that read the same bits share a memo, whose value has a bit for each."""
@@ -66,6 +68,7 @@ class TunedModel(Model):
     def write(self) -> Generated:
         """Generates the whole model."""
         self.em.is_tuned = True
+        self.em.types.most_unrolled = MOST_UNROLLED
         return replace(super().write(), is_unpermuted=True)
 
     def defines(self) -> list[str]:

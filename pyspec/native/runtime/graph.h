@@ -18,7 +18,9 @@ typedef struct { U fp, from, to; } Unresolved; /* the edges from .. to - 1 lead 
 typedef struct Live {
     Search *g;
     Cx *cx;
-    N n, built;
+    N n, built, until;
+    void (*expand)(struct Live *); /* the states from `built` to before `until` */
+    struct Live *share, *whole;    /* common/edges.c */
     int reduced; /* by partial order */
     int fault; /* one of L_ */
     U *at;     /* by state: position in the log */
@@ -49,6 +51,8 @@ typedef struct Live {
 uint16_t live_label(Live *l, U hash, int strong);
 void live_add(Live *l, N to, uint16_t label);
 void live_resolve(Live *l);
+int live_open_shares(Live *l, Cx *(*open_context)(Search *));
+void live_expand_shared(Live *l, N count);
 N live_breaking(Live *l, U formula);
 int live_prepare(Live *l);
 

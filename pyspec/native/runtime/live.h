@@ -113,12 +113,10 @@ static void live_expand(Live *l, N i, const U *w, unsigned n) {
     cx->phase = EXPANDING;
     cx->item = 0;
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
-    int stop = l->g->stop;
     cx->failed = 0;
     expand_state(cx);
     /* The search may not have expanded this state yet. It reports the error itself; here a step would be missing. */
-    if (l->key && (cx->failed || l->g->stop != stop)) l->fault = L_ERROR;
-    l->g->stop = stop;
+    if (l->key && cx->failed) l->fault = L_ERROR;
     l->edge[i + 1] = l->edges;
     jmp_buf here;
     cx->back = &here;
@@ -166,6 +164,28 @@ static int live_number(Live *l, U most) {
     return most || l->n == g->distinct ? 0 : L_UNKNOWN_STATE;
 }
 
+static void live_expand_range(Live *l) {
+    U *in = l->cx->in, from = 0, to = 0, end = l->g->log.end; /* the part of the log that was read */
+    for (; l->built < l->until && !l->fault; l->built++) {
+        U at = l->at[l->built];
+        if (at + W_MAX >= to && to < end) {
+            from = at;
+            to = end - at < OUT_WORDS ? end : at + OUT_WORDS;
+            if (search_log(l->g, from, to - from, in)) { l->fault = L_LOG; return; }
+        }
+        live_expand(l, l->built, in + (at - from) + 1, (unsigned)(in[at - from] & 0xffff));
+    }
+    live_resolve(l);
+}
+
+static Cx *live_open_context(Search *g) {
+    Cx *cx = cx_new(1);
+    if (!cx) return NULL;
+    cx->g = g;
+    for (int m = 0; m < N_MEMOS; m++) cx->memo[m].off = 1; /* for good, since it has no entries */
+    return cx;
+}
+
 static Live *live_open(Search *g, U most) {
     size_t stride = N_STEP_ATOMS ? (N_STEP_ATOMS + 7) / 8 + sizeof(uint16_t) : 0;
     Live *l = calloc(1, sizeof *l + stride);
@@ -173,37 +193,25 @@ static Live *live_open(Search *g, U most) {
     l->stride = stride;
     l->next_payload = (uint8_t *)(l + 1);
     l->g = g;
+    l->expand = live_expand_range;
     l->reduced = REDUCED;
     U n = most ? most : g->distinct, slots = most ? 2 : table_slots(&g->table);
     if ((g->runs && !most) || n >= BLOCKED) { l->fault = L_SPILLED; return l; }
     while (slots < 2 * most) slots *= 2;
     l->mask = slots - 1;
     l->row = n / 8 + 1;
-    if (!(l->cx = cx_new(1)) || !NEW(at, n) || !NEW(slot, slots) || (most && !NEW(key, slots)) || !NEW(edge, n + 1) ||
+    if (!(l->cx = live_open_context(g)) || !NEW(at, n) || !NEW(slot, slots) || (most && !NEW(key, slots)) || !NEW(edge, n + 1) ||
         !NEW(hash, LABEL_SLOTS) || !NEW(name, LABEL_SLOTS) || !NEW(strong, UNFAIR) || !NEW(mark, n) ||
         !NEW(truth[0], l->row * N_FORMULAS) || !NEW(truth[1], l->row * N_FORMULAS))
         l->fault = L_MEMORY;
-    else {
-        l->cx->g = g;
-        for (int m = 0; m < N_MEMOS; m++) l->cx->memo[m].off = 1; /* for good, since it has no entries */
-        l->fault = live_number(l, most);
-    }
+    else l->fault = live_number(l, most);
+    if (!l->fault && !live_open_shares(l, live_open_context)) l->fault = L_MEMORY;
     return l;
 }
 
 /* Expand some more states; returns how many are left, or a fault. */
 static I live_build(Live *l, N most) {
-    U *in = l->cx ? l->cx->in : NULL, from = 0, to = 0, end = l->g->log.end; /* the part of the log that was read */
-    for (; most-- && l->built < l->n && !l->fault; l->built++) {
-        U at = l->at[l->built];
-        if (at + W_MAX >= to && to < end) {
-            from = at;
-            to = end - at < OUT_WORDS ? end : at + OUT_WORDS;
-            if (search_log(l->g, from, to - from, in)) return l->fault = L_LOG;
-        }
-        live_expand(l, l->built, in + (at - from) + 1, (unsigned)(in[at - from] & 0xffff));
-    }
-    live_resolve(l);
+    if (!l->fault) live_expand_shared(l, most < l->n - l->built ? most : l->n - l->built);
     if (l->fault) return l->fault;
     if (l->built == l->n && !l->part && !live_prepare(l)) return l->fault = L_MEMORY;
     return l->n - l->built;

@@ -150,8 +150,8 @@ void drain(register Cx *cx) {
 
 /* After an evaluation error: report it. Returns 0 when the search as a whole must fall back. */
 COLD int failed(Cx *cx) {
-    if (cx->error_kind == E_ROOM) { cx->g->stop = S_ROOM; return 0; }
     cx->failed = 1;
+    if (cx->error_kind == E_ROOM && !cx->live) { cx->g->stop = S_ROOM; return 0; }
     found(cx, P_ERROR, 0, NULL);
     return 1;
 }

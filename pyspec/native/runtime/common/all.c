@@ -18,5 +18,6 @@ FN Cx *cx_of(const Search *g, int thread) { return (Cx *)((char *)g->cx + (U)thr
 #include "api.c"
 #include "symmetry.c"
 #include "orbits.c"
+#include "edges.c"
 #include "cycles.c"
 #include "product.c"

@@ -11,50 +11,11 @@
 
 static void live_close(Live *l) {
     if (!l) return;
+    close_shares(l);
     free(l->cx); free(l->at); free(l->slot); free(l->edge); free(l->target); free(l->label); free(l->hash); free(l->name);
     free(l->strong); free(l->truth[0]); free(l->truth[1]); free(l->mark); free(l->part); free(l->num); free(l->low);
     free(l->stack); free(l->frame); free(l->next); free(l->payload); free(l->key);
     free(l);
-}
-
-uint16_t live_label(Live *l, U hash, int strong) {
-    U i = mix(hash) & (LABEL_SLOTS - 1);
-    while (l->hash[i] && l->hash[i] != hash) i = (i + 1) & (LABEL_SLOTS - 1);
-    if (!l->hash[i]) {
-        if (l->labels == UNFAIR) { l->fault = L_LABELS; return UNFAIR; }
-        l->hash[i] = hash;
-        l->name[i] = l->labels;
-        l->strong[l->labels++] = (uint8_t)strong;
-    }
-    return (uint16_t)l->name[i];
-}
-
-void live_add(Live *l, N to, uint16_t label) {
-    if (l->edges == l->room) {
-        U room = l->room ? l->room * 2 : 4096;
-        N *t = realloc(l->target, room * sizeof(N));
-        if (t) l->target = t;
-        uint16_t *b = realloc(l->label, room * sizeof(uint16_t));
-        if (b) l->label = b;
-        uint8_t *p = realloc(l->payload, room * l->stride + 1);
-        if (p) l->payload = p;
-        if (!t || !b || !p) { l->fault = L_MEMORY; return; }
-        l->room = room;
-    }
-    if (l->stride) memcpy(l->payload + l->edges * l->stride, l->next_payload, l->stride);
-    l->target[l->edges] = to;
-    l->label[l->edges++] = label;
-}
-
-/* Fills in the targets of a batch of edges, whose slots in the table have been prefetched. */
-void live_resolve(Live *l) {
-    I slot[BATCH];
-    for (unsigned i = 0; i < l->unresolveds && !l->fault; i++)
-        if ((slot[i] = table_find(&l->g->table, l->unresolved[i].fp)) < 0) l->fault = L_UNKNOWN_STATE;
-        else __builtin_prefetch(l->slot + slot[i]);
-    for (unsigned i = 0; i < l->unresolveds && !l->fault; i++)
-        for (U e = l->unresolved[i].from; e < l->unresolved[i].to; e++) l->target[e] = l->slot[slot[i]];
-    l->unresolveds = 0;
 }
 
 /* Allocates what the search for components needs; returns 0 if there is no memory. */
@@ -200,8 +161,7 @@ static int live_all_fair(Live *l, N *reached, N m, int must) {
     while (todos && !fault) {
         Pending p = todo[--todos];
         N id = p.n ? l->part[p.state[0]] : 0, count = 0;
-        /* From the last state back: most successors are then done, and memory is read nearly in order. */
-        for (N i = p.n; i-- > 0 && !fault;)
+        for (N i = 0; i < p.n && !fault; i++)
             if (l->part[p.state[i]] == id && !l->num[p.state[i]])
                 fault = live_tarjan(l, p.state[i], must, &count, todo, &todos, MOST_PENDING);
         if (p.state != reached) free(p.state);
