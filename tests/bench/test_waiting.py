@@ -1,4 +1,4 @@
-"""`make bench`: the time of the whole library, of one edit, of costly models and of random walks."""
+"""`make bench`: the time of one edit, of reuse and of random walks."""
 
 import shutil
 import sys
@@ -9,14 +9,6 @@ from tests.bench.commands import ran
 from tests.bench.peers import ROOT, measured
 
 pytestmark = pytest.mark.bench
-
-
-def test_library(tmp_path, publish):
-    for cache in ("empty cache", "unchanged"):
-        found, cpu, wall = ran("check --flaws --named-only -m ci* specs", PYSPEC_CACHE=str(tmp_path))
-        flaws = sum(len(group["flaws"]) for group in found["flaws"])
-        print(f"{cache:12} {len(found['results'])} models, {flaws} flaws: {wall:6.1f} s, {cpu:6.1f} CPU s")
-    publish("The library")
 
 
 def test_edit_to_verdict(tmp_path, publish):
@@ -50,7 +42,7 @@ def test_reuse(publish):
         *_, (one, on, _), (other, off, _) = (ran(command, PYSPEC_NO_REUSE=switch) for switch in ("", "1") * 2)
         assert (one["distinct"], one["generated"]) == (other["distinct"], other["generated"])
         print(f"{model:20} {one['distinct']:9,} states {on:6.2f} CPU s, without reuse {off:6.2f}: {on / off:.2f}")
-    publish("Costly models")
+    publish("Reuse")
 
 
 def test_walks(publish):
