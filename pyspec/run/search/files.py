@@ -34,6 +34,10 @@ def searched(
             yield reports, None if misread(reports) else group
         return
     for path in paths:
+        if with_flaws and _is_plain(path, base, budgets):
+            reports, group = _check_with_flaws(path, base, budgets, quiet)
+            yield reports, None if misread(reports) else group
+            continue
         reports = check_models(path, base, budgets, quiet=quiet)
         yield reports, check_flaws(path, base, quiet)[0] if with_flaws and not misread(reports) else None
 
@@ -55,18 +59,26 @@ def _check_file(
     return _check_with_flaws(path, base, budgets) if with_flaws else (check_models(path, base, budgets), None)
 
 
-def _check_with_flaws(path: str, base: Request, budgets: dict[str, float]) -> tuple[list[ModelReport], FlawGroup]:
+def _is_plain(path: str, base: Request, budgets: dict[str, float]) -> bool:
+    """Whether the searches of the models are complete, and then cached."""
+    asked = replace(base, path=path, named_only=False)
+    return asked == Request(path, model=base.model, threads=base.threads) and not budgets
+
+
+def _check_with_flaws(
+    path: str, base: Request, budgets: dict[str, float], quiet: bool = True
+) -> tuple[list[ModelReport], FlawGroup]:
     """The reports of the models of one file, and the report on its flaws, which are searched first.
 
     In this order one compiled library serves all searches, and the model's search is the control for the flaws.
     """
     along: list[Request] = []
     plain = replace(base, path=path, named_only=False)
-    if plain == Request(path, model=base.model, threads=base.threads) and not budgets:  # complete, and then cached
+    if _is_plain(path, base, budgets):
         with suppress(SpecError, OSError):  # check_models reports these
             along = [replace(plain, model=model) for model in models(path, base)]
-    flaws, *_ = check_flaws(path, base, True, along)
-    reports = check_models(path, base, budgets)
+    flaws, *_ = check_flaws(path, base, quiet, along)
+    reports = check_models(path, base, budgets, quiet)
     if not flaws.get("cached"):
         for report in only_searched(reports):
             report["cached"] = False  # it came from the cache, but this run has just put it there
