@@ -3,21 +3,18 @@
 Each figure is the least CPU time of the whole process, with its compiler. The two versions take turns.
 """
 
-import compileall
 import itertools
-import shlex
 import shutil
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.bench.peers import ROOT, measured
+from tests.bench.peers import ROOT
+from tests.bench.versions import RELEASE, Version
 from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 
-RELEASE = "3b0d4e04"
 TRIALS = 3
 PROVED = "fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core"
 PROVED_ALONE = (
@@ -32,28 +29,6 @@ Next == \\E i \\in 1..3 : n' = [n EXCEPT ![i] = (@ + 1) % 5]
 Small == \\A i \\in 1..3 : n[i] < 5
 ====
 """
-
-
-class Version:
-    """A source tree, with a cache that starts with only what all specifications share."""
-
-    def __init__(self, source: Path, cache: Path) -> None:
-        self.cache = cache
-        self.environment = {"PYTHONPATH": str(source), "PYSPEC_CACHE": str(cache)}
-        compileall.compile_dir(source / "pyspec", quiet=2)
-        self.time_python("-c", "from pyspec.native.search.build import prepare; prepare()")
-        self.time_command("check specs/consensus.pspec")
-
-    def time_python(self, *words: str) -> float:
-        return measured([sys.executable, *words], **self.environment)[1]
-
-    def time_command(self, command: str) -> float:
-        return self.time_python("-m", "pyspec", *shlex.split(command))
-
-    def time_uncached(self, *commands: str) -> float:
-        for folder in ("native", "verdicts", "tla", "proofs"):
-            shutil.rmtree(self.cache / folder, ignore_errors=True)
-        return sum(map(self.time_command, commands))
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.bench.peers import ROOT, measured
-from tests.bench.test_against_release import RELEASE, Version
+from tests.bench.versions import RELEASE, Version
 from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench

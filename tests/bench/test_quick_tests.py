@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from tests.bench.peers import ROOT
+from tests.bench.versions import RELEASE
 from tests.stored.releases import run_in
 
 pytestmark = pytest.mark.bench
 
-RELEASE = "3b0d4e04"
 PREPARE = """
 from pyspec.lang import load_text
 from pyspec.native.search.build import prepare
