@@ -137,6 +137,10 @@ class Search:
 
     # ---------------------------------------------------------------------------------------------- levels
 
+    def report(self) -> CheckResult:
+        """Decides liveness and laws after `run`, and returns the result."""
+        return _Report(self).result()
+
     def run(self) -> None:
         """Expand level by level until no states remain, the verdict is known, or a limit is reached."""
         try:
@@ -362,7 +366,7 @@ def check_with(kind: type[Search], instance: Instance, options: SearchOptions) -
 def _check(search: Search, options: SearchOptions) -> CheckResult:
     instance = search.instance
     search.run()
-    result = _Report(search).result()
+    result = search.report()
     if options.explain and result.stopped_by:
         with uninterrupted():  # the time limit may be what ended the search
             result = replace(result, sample=_take_sample(search))

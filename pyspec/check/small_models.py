@@ -121,9 +121,13 @@ class _MeteredSearch(Search):
             {name: MeteredNames(sort) for name, sort in namespace.items() if type(sort) is operators.Names}
         )
 
-    def run(self) -> None:
-        super().run()
-        self._most = math.inf  # the interpreter decides laws and explains traces for either engine
+    def report(self) -> CheckResult:
+        self._most = MOST_WORK if self.lively else math.inf  # the interpreter decides laws for either engine
+        for prop in self.lively:
+            self._spend(self.distinct * math.prod(cardinality(kind) for _, kind in prop.params))
+        result = super().report()
+        self._most = math.inf  # it also explains traces
+        return result
 
     def _expand(self, level: list[State]) -> list[State]:
         expanded = self.distinct - len(level)

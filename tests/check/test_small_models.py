@@ -16,6 +16,8 @@ LARGE = {
     "recursion": "def f(k: int) -> int: 0 if k <= 0 else f(k - 1) + f(k - 1)\ninvariant i: f(n + 60) == 0",
     "permutations": "sort S\nvar s: set[S] = {}\naction add(x: S): s |= {x}\nmodel ci: S = 7",
     "too deep for Python": f"action deep({', '.join(f'p{i} in 0..0' for i in range(25))}): n = 0",
+    "a costly goal of liveness": "liveness l: eventually all p, q in 0..200: p + q + n >= 0",
+    "many cases of liveness": "liveness l(p: 0..99, q: 0..99): eventually p + q + n >= 0",
     "view": "model ci: view n % 5",
 }
 
