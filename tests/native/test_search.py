@@ -363,3 +363,20 @@ def test_a_memory_budget_does_not_count_what_was_given_back() -> None:
     held = b"x" * (300 << 20)
     del held
     assert compiled._slots(asked, 0) == slots == 24
+
+
+@pytest.mark.parametrize("claim", ["invariant low: x < 2", "reachable high: x >= 2"])
+def test_a_state_beyond_the_limit_does_not_hide_a_nearer_one(claim):
+    text = f"""protocol p
+var x: 0..9 = 0
+action pick(v in 1..2):
+    when x == 0
+    x = v
+action leave:
+    when x == 1
+    x = 9
+{claim}
+model ci: limit x < 9
+"""
+    (result,) = engine.check(instantiate(load_text(text)), fallback=False, draft=True).properties
+    assert len(result.trace) == 1

@@ -9,7 +9,7 @@ import re
 
 from pyspec.lang import core
 from pyspec.native.codegen.emitter import Em, V, VarCell, emit
-from pyspec.native.codegen.memos import look_up, part_of, read_mask, reads
+from pyspec.native.codegen.memos import look_up, part_of, read_mask, reads, store_key
 from pyspec.native.codegen.recursion import arguments, enter, parameters
 from pyspec.native.data.ctypes import stream_bits
 from pyspec.native.data.domains import Dom, held
@@ -110,7 +110,7 @@ def _memo(em: Em, f: core.Function, result: Dom) -> tuple[list[str], list[str]]:
     (declared, known), value = look_up(em, key, kind), f"*({kind} *)(entry + {len(key)})"
     hit = f"if (stamp && {known}) {{ known->stamp = stamp; return known->value = {value}; }}"
     first = ["const U *packed = !stamp ? cx->padded : primed ? cx->nw : cx->cw;", declared, hit]
-    return first, [f"if (entry) {{ memcpy(entry, key, sizeof key); {value} = known->value; }}"]
+    return first, [f"if (entry) {{ {store_key(em)} {value} = known->value; }}"]
 
 
 def results_struct(em: Em) -> str:

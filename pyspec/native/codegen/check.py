@@ -12,7 +12,7 @@ from __future__ import annotations
 from pyspec.lang import core
 from pyspec.native.codegen.calls import mapping_as_calls
 from pyspec.native.codegen.emitter import Em, truth
-from pyspec.native.codegen.memos import Part, look_up, part_of, read_mask
+from pyspec.native.codegen.memos import Part, look_up, part_of, read_mask, store_key
 
 Numbered = tuple[int, core.Property]
 
@@ -58,7 +58,7 @@ class Checks:
         """Opens a block that is skipped for known bits. Returns the statement that makes them known."""
         declared, known = look_up(self.em, part.key("packed"))
         self.em.line(f"{declared} if (!{known}) {{")
-        return "if (entry) memcpy(entry, key, sizeof key);"
+        return f"if (entry) {store_key(self.em)}"
 
     # ----------------------------------------------------------------------------------------- steps
 
@@ -97,7 +97,7 @@ class Checks:
         if small:
             assert part is not None
             declared, known = look_up(self.em, part.pair("cx->cw", "cx->nw"))
-            checked = f"    if (!{known} && check_steps(cx, model_steps_read) && entry) memcpy(entry, key, sizeof key);"
+            checked = f"    if (!{known} && check_steps(cx, model_steps_read) && entry) {store_key(self.em)}"
             lines += [f"    {declared}", checked]
         if rest:
             lines.append("    check_steps(cx, model_steps_all);")

@@ -61,6 +61,12 @@ def look_up(em: Em, key: list[str], value: str | None = None) -> tuple[str, str]
     return f"U key[] = {{{', '.join(key)}}}, *entry = NULL;", found
 
 
+def store_key(em: Em) -> str:
+    """The statement that ends a miss in the memo that was added last."""
+    timed = f"memo_done(&cx->memo[{len(em.memos) - 1}]), " if em.is_tuned else ""
+    return f"{timed}memcpy(entry, key, sizeof key);"
+
+
 def read_mask(em: Em, expr: core.Expr) -> int:
     """The variables that an expression reads, as bits of Cx.changed. Never 0, so it is evaluated at least once."""
     names = reads(em, expr)

@@ -32,10 +32,12 @@ class OrbitPlan:
 
 
 def plan_orbits(symmetry: Symmetry) -> OrbitPlan | None:
-    """None if the group is too large, or no piece would tell its permutations apart."""
+    """None if the group is too large, sorting is faster, or no piece would tell the permutations apart."""
     if not 1 < symmetry.count <= MOST_PERMS:
         return None
     variables = symmetry.em.vars
+    if symmetry.count > FEW_PERMS and all(_is_sortable(symmetry, var.dom) for var in variables.values()):
+        return None
     tabled = [name for name in symmetry.layout.cells if _has_few_rows(symmetry, name)]
     pieces: list[tuple[int, int]] = []
     parts = (part for name in tabled for cell in symmetry.layout.cells[name] for part in _split(symmetry, cell))
@@ -49,12 +51,16 @@ def plan_orbits(symmetry: Symmetry) -> OrbitPlan | None:
     return OrbitPlan(tuple(pieces), frozenset(variables).difference(tabled))
 
 
+def _is_sortable(symmetry: Symmetry, dom: d.Dom) -> bool:
+    """Whether a variable has permuted elements only as its keys."""
+    is_by_element = isinstance(dom, d.DMap) and symmetry.sort_number(dom.key) is not None
+    return not symmetry.holds(dom.item if is_by_element and isinstance(dom, d.DMap) else dom)
+
+
 def _has_few_rows(symmetry: Symmetry, name: str) -> bool:
-    """Whether rows pay for a variable. Several cells multiply to the states, so each has far fewer values."""
-    cells = symmetry.layout.cells[name]
-    if len(cells) != 1 or symmetry.count <= FEW_PERMS:
-        return True
-    return all(mask.bit_count() <= WIDE_BITS for _, mask in _split(symmetry, cells[0]))
+    """Whether rows pay for a variable. A new one costs an image for each permutation."""
+    masks = (mask for cell in symmetry.layout.cells[name] for _, mask in _split(symmetry, cell))
+    return symmetry.count <= FEW_PERMS or all(mask.bit_count() <= WIDE_BITS for mask in masks)
 
 
 def _split(symmetry: Symmetry, cell: Cell) -> Iterator[tuple[int, int]]:

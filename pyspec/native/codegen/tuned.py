@@ -45,7 +45,7 @@ class TunedChecks(Checks):
         memo = self._memos[part, group]
         em.line(f"if (!held{memo}) held{memo} = memo_word(&cx->memo[{memo}], (U[]){{{', '.join(key)}}}, {len(key)});")
         em.line(f"if (!(*held{memo} >> {bit} & 1)) {{")
-        return f"*held{memo} |= (U)1 << {bit};"
+        return f"memo_done(&cx->memo[{memo}]), *held{memo} |= (U)1 << {bit};"
 
     def write_step(self, number: int, prop: core.Property) -> None:
         """On steps that change nothing that it reads, a property is a function of one state, and is cached as such."""

@@ -212,7 +212,10 @@ FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transitio
 #endif
 
 #define wanted(cx, property) ((cx)->g->wanted[property])
-#define undecided(cx, property) (wanted(cx, property) && !(cx)->g->found[property].set)
+/* A state of this level is one step nearer than a successor, which is checked at once if it is beyond a limit. */
+#define is_nearer(cx, f) ((f)->phase == EXPANDING && (f)->level == (cx)->g->level && (cx)->phase == CHECKING)
+#define undecided(cx, property) \
+    (wanted(cx, property) && (!(cx)->g->found[property].set || (HAS_LIMIT && is_nearer(cx, &(cx)->g->found[property]))))
 #define undecided_before_this_level(cx, property) \
     (undecided(cx, property) || (wanted(cx, property) && (cx)->g->found[property].level == (cx)->g->level))
 #endif

@@ -5,19 +5,30 @@
 #define PYSPEC_MEMO_H
 #include "once.h"
 
-#define MEMO_BYTES ((size_t)1 << 15) /* a larger table misses the processor's caches, which costs more than it saves */
+#define MEMO_BYTES ((size_t)1 << 20)
+#define MEMO_CACHED_BYTES ((size_t)1 << 15) /* a larger table misses the processor's caches ... */
+#define MEMO_WAIT_NS 150                    /* ... so its misses must cost more than this for each lookup */
+#define MEMO_SAMPLE 128                     /* one in so many misses is timed */
 #define MEMO_TRIAL 8192 /* lookups between two checks of the hit rate */
 #define MEMO_PAUSE (8 * MEMO_TRIAL)
 
 typedef struct {
     U *entry, tries, hits, stride; /* stride: words of a key and of its value */
     U spare;                       /* the value of every key while the table is off */
+    U began, nanoseconds;          /* of the miss that is being timed; the total of those in this trial */
     int log2, off;
 } Memo;
 
 /* common/memo.c */
 void memo_open(Memo *m, int stride);
 COLD void memo_judge(Memo *m);
+COLD U memo_clock(void);
+COLD void memo_stop_clock(Memo *m);
+
+/* Follows the evaluation after a miss. Without it, misses count as costly. */
+SMALL void memo_done(Memo *m) {
+    if (UNLIKELY(m->began)) memo_stop_clock(m);
+}
 
 /* Whether the key is known; *entry is its place, unless the table is off. Keys have a bit set that no empty entry has. */
 SMALL int memo_has(Memo *m, const U *key, int words, U **entry) {
@@ -30,8 +41,12 @@ SMALL int memo_has(Memo *m, const U *key, int words, U **entry) {
     for (int i = 0; i < words; i++) h = ((h << 23 | h >> 41) ^ key[i]) * 0xbf58476d1ce4e5b9ULL;
     U *at = *entry = m->entry + (h >> (64 - m->log2)) * m->stride;
     m->tries++;
-    if (!same_words(at, key, (U)words)) return 0;
+    if (!same_words(at, key, (U)words)) {
+        m->began = LIKELY((m->tries - m->hits) % MEMO_SAMPLE) ? 0 : memo_clock();
+        return 0;
+    }
     m->hits++;
+    m->began = 0;
     return 1;
 }
 

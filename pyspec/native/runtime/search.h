@@ -39,9 +39,7 @@ static COLD void found(Cx *cx, int property, unsigned n, const U *w) {
     if (!wanted(cx, property) || cx->tap) return;
     pthread_mutex_lock(&g->lock);
     Finding *f = &g->found[property];
-    /* An error in a state is one step nearer than one in a step from a state of the same level. */
-    int nearer = property == P_ERROR && f->phase == EXPANDING && f->level == g->level && !n && cx->phase == CHECKING;
-    if (!f->set || nearer) {
+    if (!f->set || (!n && is_nearer(cx, f))) {
         if (!f->set && g->undecided) g->undecided--;
         *f = (Finding){.set = 1, .phase = n ? EXPANDING : cx->phase, .at = cx->pos, .n = n, .level = g->level,
                        .action = cx->phase == EXPANDING ? cx->item : NO_ACTION,
