@@ -114,7 +114,7 @@ def test_a_cache_on_a_noexec_mount_is_used(instance: Instance, folder: Path, mon
 
     monkeypatch.setattr(ctypes, "CDLL", refusing)
     assert states(instance) == 2
-    assert engine.compile_model(instance, draft=True).library.cached
+    assert engine.compile_model(instance, draft=True, is_tuned=True).library.cached
 
 
 @pytest.mark.parametrize(
