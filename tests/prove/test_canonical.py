@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.library, pytest.mark.solver]
 
 ROOT = Path(__file__).parents[2]
 LISTED = " ".join(re.findall(r"^(?:PROVED|LOGS) *:= (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)).split()
-PROVED = [*(ROOT / f"specs/{name}.pspec" for name in LISTED), *sorted(ROOT.glob("specs/proofs/*.pspec"))]
+PROVED = sorted({*(ROOT / f"specs/{name}.pspec" for name in LISTED), *ROOT.glob("specs/proofs/*.pspec")})
 OTHERS = sorted(ROOT.glob("tests/prove/protocols/*.pspec"))
 QUICK_ONES = ("two_phase_commit", "voting", "fenced_lock", "ticket_lock", "toy_consensus", "locks_by_role")
 SELECTIONS = list(dict.fromkeys(attempt.uses for attempt in (*GUIDED, *QUICK, *LIKELY, *SELECTIVE)))
