@@ -65,7 +65,7 @@ def search(instance: Instance, options: SearchOptions = USUAL, engines: EngineCh
                     rounds.record(engines.native(rounds.instance, rounds.options))
                 except NativeUnavailable as problem:
                     _require_fallback(problem, options, engines)
-                    rounds.record(warn_of_fallback(interpreter.check(rounds.instance, rounds.options), problem))
+                    rounds.record(_interpret_instead(rounds.instance, rounds.options, problem))
     return rounds.conclude()
 
 
@@ -165,6 +165,12 @@ def _take_head_start(instance: Instance, options: SearchOptions, engines: Engine
     has_more_states = result.stopped_by == "states" and states != options.max_states
     has_more_time = result.stopped_by == "time" and seconds != options.max_seconds
     return None if has_more_states or has_more_time else result
+
+
+def _interpret_instead(instance: Instance, options: SearchOptions, problem: NativeUnavailable) -> CheckResult:
+    """The interpreter's result, with a warning unless the model is too small to gain from compiling."""
+    small = check_if_small(instance, replace(options, threads=None, memory=None))
+    return small or warn_of_fallback(interpreter.check(instance, options), problem)
 
 
 def _require_fallback(problem: NativeUnavailable, options: SearchOptions, engines: EngineChoice) -> None:

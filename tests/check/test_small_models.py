@@ -2,10 +2,12 @@
 
 import pytest
 
+from pyspec import run
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.small_models import check_if_small
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import build
 
 COUNTER = "protocol p\nvar n: 0..9 = 0\naction count: n = (n + 1) % 10\n"
 LARGE = {
@@ -47,3 +49,12 @@ def test_other_models_are_left_to_the_native_engine(kind):
 )
 def test_so_are_its_options(option):
     assert check_if_small(instantiate(load_text(COUNTER)), SearchOptions(**{option: 2})) is None
+
+
+@pytest.mark.parametrize("options", [{"with_flaws": True}, {"threads": 2}], ids=str)
+def test_a_small_model_does_not_miss_the_compiler(options, tmp_path, monkeypatch):
+    """The warning would be cached, and fail a later plain run under `--strict`."""
+    monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path))
+    monkeypatch.setattr(build, "compilers", lambda: iter(()))
+    assert run.check("two_phase_commit", strict=True, **options).ok
+    assert run.check("two_phase_commit", strict=True).ok

@@ -36,7 +36,8 @@ def check(*arguments: str, path: Path, **environment: str | None) -> subprocess.
 
 
 def test_without_a_compiler_the_python_search_runs_and_says_so(tmp_path: Path) -> None:
-    done = check(path=tmp_path / "s.pspec", PATH="/nonexistent", CC="/bin/false", PYSPEC_CACHE=str(tmp_path / "cache"))
+    environment = {"PATH": "/nonexistent", "CC": "/bin/false", "PYSPEC_CACHE": str(tmp_path / "cache")}
+    done = check("--recheck", path=tmp_path / "s.pspec", **environment)  # otherwise a small model needs no compiler
     found = json.loads(done.stdout)
     if found["engine"] == "python":  # a machine with the ziglang package has a compiler after all
         assert (found["warnings"][0]["code"], found["distinct"], done.returncode) == ("W0902", 4, exits.OK)
