@@ -216,7 +216,10 @@ def _is_proved(spec: core.Spec, flaws: tuple[str, ...], prop: str, action: str |
     writer, actions = Writer(problem.encoder.u), {one.name: one for one in problem.spec.actions}
     several = problem.steps(actions[action]) if action else problem.following()
     own = [one for one in several if one.part and one.part.prop.name == prop and one.kind != "defined"]
-    tasks = (Task(one.name, *writer.text(one), OPTIONS.seconds, GUIDED, problem.near(one)) for one in own)
+    tasks = (
+        Task(one.name, *writer.text(one), OPTIONS.seconds, GUIDED, problem.near(one), optional=one.claimed)
+        for one in own
+    )
     return all(solve(task).status == "proved" for task in tasks)
 
 

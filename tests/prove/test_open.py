@@ -46,7 +46,7 @@ lemma alone: all n in known: after[n] == n
 def task(text, *attempts):
     problem = Obligations(load_text(text))
     one = next(one for one in problem.all() if one.name == "one_leader after lead")
-    return Task(one.name, *Writer(problem.encoder.u).text(one), 20.0, attempts, problem.near(one))
+    return Task(one.name, *Writer(problem.encoder.u).text(one), 20.0, attempts, problem.near(one), optional=one.claimed)
 
 
 def test_the_premises_of_a_clause_trigger_it():
