@@ -48,7 +48,7 @@ ITEMS: Final = (
 )  # fmt: skip
 WORDS: Final = ("all", "choose", "exists", "false", "fold", "if", "let", "none", "not", "true")
 TEMPORAL: Final = ("always", "eventually", "leads to", "strongly_fair", "until", "weakly_fair")
-SETTINGS: Final = ("capacity", "expect", "int in", "limit", "symmetry off", "view")
+SETTINGS: Final = ("capacity", "check", "expect", "int in", "limit", "skip", "symmetry off", "view")
 TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")
 _ROUNDS = 4
 
@@ -114,7 +114,8 @@ def by_grammar(answers: Answers, path: Path, before: str, line: int) -> Iterable
         return behind
     tables = {kind: [d.name for d in _own(answers, path) if type(d) in kinds] for kind, kinds in _NAMED.items()}
     head = _head(answers.session, path, line)
-    if re.search(r"\b(violates (\w+, *)*|expect violated )$", before):
+    is_choice = head == "model" and re.search(r"\b(check|skip) (\w+, *)*$", before)
+    if is_choice or re.search(r"\b(violates (\w+, *)*|expect violated )$", before):
         return [Item(name, "property") for name in [*tables["property"], "deadlock"]]
     if head == "liveness" and re.search(r" assuming (\w+, *)*$", before):
         assumed = (d.name for d in _own(answers, path) if isinstance(d, s.PropertyDecl) and d.kind == "assume")

@@ -195,7 +195,8 @@ class Walk:
         self._apart("properties" if isinstance(value, tuple) else "models")(value, here, x)
 
     def _expected(self, value: tuple[str, ...], here: Scope, x: s.Node) -> None:
-        if value[:1] == ("violated",) and value[1] in self.tables.get("properties", {}):
+        """`expect violated PROPERTY`, `check PROPERTY`, `skip PROPERTY`."""
+        if len(value) == 2 and value[1] in self.tables.get("properties", {}):
             home, kind = self.tables["properties"][value[1]]
             self._note(self.words(self.file).last(value[1], x.span), value[1], kind, home)
 

@@ -38,6 +38,7 @@ GRANT = '        "Gives the lock away."\n'
         ("model ci: ", "¦", ["Client", "Server"]),
         ("flaw greedy violates ", "¦", ["alone", "deadlock"]),
         ("    expect violated ", "¦", ["alone", "deadlock"]),
+        ("    expect violated alone\n", "    skip ¦\n", ["alone", "deadlock"]),
         ("    stable term: ", "¦", ["Client", "Entry", "Mode", "Server"]),
         ("role Client:\n", "    on ¦\n", ["Grant"]),
     ],

@@ -22,7 +22,7 @@ LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 OTHERS = {
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
-    "disconnects", "assuming", "until", "_", "lossy",
+    "disconnects", "assuming", "until", "_", "lossy", "check", "skip",
     "timer", "timeout", "cancel", "tick", "at", "may", "pause", "pauses", "possible", "impossible",
 }  # fmt: skip
 
@@ -90,6 +90,12 @@ def test_a_field_is_renamed_wherever_a_node_has_it(tmp_path: Path) -> None:
         "Entry(term: 0..3, mode: Mode)" in new and "mode = idle)" in new
     )  # the field of the record has its name still
     load_text(new)
+
+
+def test_a_property_is_renamed_where_models_choose_it(tmp_path: Path) -> None:
+    text = f"{LOCK}invariant other: true\nmodel a from ci: check alone, other\nmodel b from ci: skip other, alone\n"
+    answers, paths = opened(tmp_path, lock=text)
+    assert renamed(answers, paths["lock"], "invariant al¦one", "single") == {"lock": text.replace("alone", "single")}
 
 
 def test_a_name_is_renamed_across_modules_aliases_and_refinements(tmp_path: Path) -> None:
