@@ -3,6 +3,7 @@
 import json
 import statistics
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -34,22 +35,25 @@ def run_check(version, *words):
     return json.loads(output), cpu, wall
 
 
+def format_ratios(to_release, of_threads, of_processes):
+    return f"{to_release:8.2f}{of_threads:13.2f}{of_processes:15.2f}"
+
+
 def test_searches(publish, versions):
     old, new = versions
     ratios = []
-    print(f"{'CPU seconds':28}{'states':>12}{'0.3.0':>8}{'now':>8}{'ratio':>8}{'two threads':>13}")
+    print(f"{'CPU seconds':28}{'states':>12}{'0.3.0':>8}{'now':>8}{'ratio':>8}{'two threads':>13}{'two processes':>15}")
     for row in COSTLIEST:
         name, model = row.split()
         words = (f"specs/{name}.pspec", "-m", model, "--no-cache", "--threads")
         runs = [run_check(version, *words, count) for version, count in zip((old, new, new, new), "1112")]
         reports, cpu, wall = zip(*runs)
         assert len({(report["distinct"], report["generated"], report["depth"]) for report in reports}) == 1
-        ratios.append((cpu[1] / cpu[0], wall[2] / wall[3]))
-        print(
-            f"{row:28}{reports[0]['distinct']:12,}{cpu[0]:8.1f}{cpu[1]:8.1f}{ratios[-1][0]:8.2f}{ratios[-1][1]:13.2f}"
-        )
-    ratio, gain = map(statistics.geometric_mean, zip(*ratios))
-    print(f"{'geometric mean':56}{ratio:8.2f}{gain:13.2f}")
+        with ThreadPoolExecutor() as pool:
+            pair = [pool.submit(run_check, new, *words, "1") for _ in range(2)]
+        ratios.append((cpu[1] / cpu[0], wall[2] / wall[3], sum(wall[2] / run.result()[2] for run in pair)))
+        print(f"{row:28}{reports[0]['distinct']:12,}{cpu[0]:8.1f}{cpu[1]:8.1f}{format_ratios(*ratios[-1])}")
+    print(f"{'geometric mean':56}{format_ratios(*map(statistics.geometric_mean, zip(*ratios)))}")
     publish("The costliest models")
 
 
