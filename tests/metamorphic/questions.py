@@ -76,7 +76,8 @@ class Answer:
         # A flaw that changes nothing is an error only if every property holds, so it comes and goes with them.
         errors = tuple(error for error in errors if not error.startswith("E0719"))
         verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
-        finished = not report["stopped_by"]
+        is_cut_between_ticks = any("in the search between ticks" in entry["evidence"] for entry in report["properties"])
+        finished = not (report["stopped_by"] or is_cut_between_ticks)
         whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
         counts = (report["distinct"], report["generated"]) if whole and "holds" in verdicts.values() else None
         forges = any("forge_" in action["name"] for action in report["actions"])

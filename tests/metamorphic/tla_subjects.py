@@ -60,7 +60,8 @@ def move_to_instance(subject: Subject, random: Random) -> Subject:
 
 def add_unknown_line(subject: Subject, random: Random) -> Subject:
     """Adds a line to the configuration about a name that the module does not have."""
-    line = random.choice(["CONSTANT Missing <- Top", "CONSTANT Missing = 1", "INVARIANT Missing", "CONSTRAINT Missing"])
+    # An assignment fails the check only if it looks like a slip, so its name is close to `Top`.
+    line = random.choice(["CONSTANT Missing <- Top", "CONSTANT Topp = 1", "INVARIANT Missing", "CONSTRAINT Missing"])
     return replace(subject, settings=(*subject.settings, line))
 
 
