@@ -15,6 +15,7 @@ from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import GUIDED, Task, solve
+from pyspec.prove.conditions.solve import QUICK as QUICK_ATTEMPTS
 from pyspec.prove.engine import Options, prove
 from tests.library import library_spec
 
@@ -211,13 +212,20 @@ def test_a_proof_states_the_properties_of_its_protocol(name: str) -> None:
 
 
 def _is_proved(spec: core.Spec, flaws: tuple[str, ...], prop: str, action: str | None) -> bool:
-    """Whether the attempts with named premises prove a property's obligations of one action, for any size."""
+    """Whether the prover's short attempts prove a property's obligations of one action, for any size."""
     problem = Obligations(in_canonical_order(without_clamping(spec)), flaws=flaws)
     writer, actions = Writer(problem.encoder.u), {one.name: one for one in problem.spec.actions}
     several = problem.steps(actions[action]) if action else problem.following()
     own = [one for one in several if one.part and one.part.prop.name == prop and one.kind != "defined"]
     tasks = (
-        Task(one.name, *writer.text(one), OPTIONS.seconds, GUIDED, problem.near(one), optional=one.claimed)
+        Task(
+            one.name,
+            *writer.text(one),
+            OPTIONS.seconds,
+            (*GUIDED, *QUICK_ATTEMPTS),
+            problem.near(one),
+            optional=one.claimed,
+        )
         for one in own
     )
     return all(solve(task).status == "proved" for task in tasks)
