@@ -1,12 +1,13 @@
-"""Decides safety with symmetry before a long search for liveness, which must go without it.
+"""Decides safety with symmetry during a long search for liveness, which must go without it.
 
-A short search is not worth a second compilation, so the search of all states begins. Only if that turns out to be long
-are the other properties decided on the reduced states. A violation there is the result. Otherwise the search of all
-states runs, and the reduced one supplies the verdicts that a budget leaves open.
+A short search is not worth a second compilation, so the search of all states begins. If that turns out to be long, it
+pauses while the other properties are decided on the reduced states. A violation there is the result. Otherwise the
+search of all states goes on, and the reduced one supplies the verdicts that a budget leaves open.
 """
 
 from __future__ import annotations
 
+import time
 from dataclasses import replace
 
 from pyspec.base.words import plural
@@ -19,8 +20,6 @@ from pyspec.lang.core import LIVENESS
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, overall
 
-#: A search of more states counts as long. Natively, repeating so many costs a small part of a compilation.
-LONG_SEARCH = 20_000
 #: The most states of the reduced search, unless the user gives a budget.
 MAX_REDUCED = 5_000_000
 
@@ -29,32 +28,69 @@ def search_safety_first(instance: Instance, options: SearchOptions, engines: dri
     """Like `driver.search`."""
     if not _may_gain(instance, options):
         return driver.search(instance, options, engines)
-    is_budget_short = options.max_states is not None and options.max_states <= LONG_SEARCH
-    start = options if is_budget_short else replace(options, max_states=LONG_SEARCH)
-    full, instance = driver.search(instance, start, engines)
-    if full.stopped_by != "states" and (full.stopped_by or full.distinct < LONG_SEARCH):
-        return SearchedInstance(full, instance)
-    if full.verdict == "violated" or not full.stopped_by:  # the answer is near, but the trial's budget may show in it
-        return driver.search(instance, options.deduct(full.seconds), engines)
+    reduced = _ReducedSearch(instance, options, engines)
+    try:
+        full = driver.search(instance, replace(options, interlude=reduced.run_once), engines)
+        if full.result.stopped_by in ("states", "memory") and full.result.verdict != "violated":
+            reduced.run_once()
+    except _FinalResult as final:
+        return final.searched
+    return reduced.complete(full)
 
-    names = tuple(claim.name for claim in claims_of(instance.spec, options.only) if claim.kind not in LIVENESS)
-    for_safety = replace(options.deduct(full.seconds), only=names, whole=False, explain=False)
-    # A fair cycle can be found in a part of an endless model, so the search for it must get its turn.
-    for_safety = replace(for_safety, max_states=options.max_states or MAX_REDUCED)
-    if for_safety.max_seconds is not None:
-        for_safety = replace(for_safety, max_seconds=for_safety.max_seconds / 2)
-    reduced, instance = driver.search(instance, for_safety, engines)
-    spent = full.seconds + reduced.seconds
-    is_refuted = ended_at_violation(reduced) and not options.keep_going
-    if reduced.error or is_refuted or reduced.stopped_by == "interrupt":
-        decided = {prop.name: prop for prop in reduced.properties}
-        properties = tuple(decided.get(prop.name, prop) for prop in full.properties)
-        return SearchedInstance(replace(reduced, properties=properties, seconds=spent), instance)
 
-    if not is_budget_short:
-        full, instance = driver.search(instance, options.deduct(spent), engines)
-        spent += full.seconds
-    return SearchedInstance(_fill_in(replace(full, seconds=spent), reduced), instance)
+class _FinalResult(Exception):
+    """The reduced search has the result, so that of all states need not go on."""
+
+    def __init__(self, searched: SearchedInstance) -> None:
+        self.searched = searched
+
+
+class _ReducedSearch:
+    """The search with symmetry, for all properties but liveness."""
+
+    def __init__(self, instance: Instance, options: SearchOptions, engines: driver.EngineChoice) -> None:
+        self._instance = instance
+        self._options = options
+        self._engines = engines
+        self._began = time.monotonic()
+        self._searched: SearchedInstance | None = None
+
+    def run_once(self) -> None:
+        """Searches, unless an earlier round has. Raises _FinalResult."""
+        if self._searched is not None:
+            return
+        self._searched = driver.search(self._instance, self._choose_options(), self._engines)
+        result, instance = self._searched
+        is_refuted = ended_at_violation(result) and not self._options.keep_going
+        if result.error or is_refuted or result.stopped_by == "interrupt":
+            undecided = [
+                PropertyResult(claim.name, claim.kind, "incomplete", "bounded", None, claim.span)
+                for claim in claims_of(instance.spec, self._options.only)
+                if claim.kind in LIVENESS
+            ]
+            laws_last = sorted((*result.properties, *undecided), key=lambda prop: prop.kind == "law")
+            result = replace(result, properties=tuple(laws_last), seconds=self._measure_seconds())
+            raise _FinalResult(SearchedInstance(result, instance))
+
+    def complete(self, full: SearchedInstance) -> SearchedInstance:
+        """Adds the verdicts that the search of all states left open."""
+        if self._searched is None:
+            return full
+        timed = replace(full.result, seconds=self._measure_seconds())
+        completed = _fill_in(timed, self._searched.result)
+        # A reduced search that finished has made room for all states, and the other one perhaps not yet.
+        return SearchedInstance(completed, full.instance if completed is timed else self._searched.instance)
+
+    def _measure_seconds(self) -> float:
+        return time.monotonic() - self._began
+
+    def _choose_options(self) -> SearchOptions:
+        left = self._options.deduct(self._measure_seconds())
+        names = tuple(claim.name for claim in claims_of(self._instance.spec, left.only) if claim.kind not in LIVENESS)
+        # A fair cycle can be found in a part of an endless model, so the search for it must get its turn again.
+        states = left.max_states or MAX_REDUCED
+        seconds = left.max_seconds and left.max_seconds / 2
+        return replace(left, only=names, whole=False, explain=False, max_states=states, max_seconds=seconds)
 
 
 def _may_gain(instance: Instance, options: SearchOptions) -> bool:

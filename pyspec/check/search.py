@@ -51,6 +51,8 @@ SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "
 PROGRESS_EVERY = 1000
 #: The number of states at which the search first looks for a fair cycle.
 FIRST_PAUSE = 100_000
+#: The same for a search with an interlude.
+LONG_SEARCH = 20_000
 #: After this many steps, the left sides of implications that were never true are compiled.
 EVALUATED_STEPS = 10
 
@@ -112,7 +114,7 @@ class Search:
         # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
         symmetry = options.symmetry and not self.lively
         self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
-        self.pauses = Pauses.of(options, FIRST_PAUSE)
+        self.pauses = Pauses.of(options, LONG_SEARCH if options.interlude else FIRST_PAUSE)
         self.cycles: Violations = {}  # found in a partial graph
         self.canonical = Canonical(self.machine, symmetry)
         self.invariants = [p for p in wanted if p.kind in ("invariant", "lemma")]
@@ -379,7 +381,8 @@ def _check(search: Search, options: SearchOptions) -> CheckResult:
 
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         to_the_end = options.whole or options.keep_going
-        return check(whole, options.deduct(spent), symmetry=False, only=names, keep_going=False, whole=to_the_end)
+        second = replace(options.deduct(spent), interlude=None)
+        return check(whole, second, symmetry=False, only=names, keep_going=False, whole=to_the_end)
 
     if instance.view is None:
         from pyspec.check.temporal.prefixes import with_prefixes

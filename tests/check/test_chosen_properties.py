@@ -1,12 +1,16 @@
 """A model's `check` and `skip` lines, and safety with symmetry before liveness."""
 
+import math
+
 import pytest
 
 import pyspec
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
-from pyspec.check import safety_first
+from pyspec.check import driver, search
+from pyspec.check.temporal import partial_graph
 from pyspec.lang import load_text
+from pyspec.native.search import liveness
 
 KETTLES = """protocol kettles
 role Kettle:
@@ -92,7 +96,7 @@ def test_safety_is_decided_where_liveness_is_too_large(write):
 @pytest.mark.parametrize("keep_going", [False, True])
 @pytest.mark.parametrize("choice", ["", "skip tepid"])
 def test_a_long_search_has_the_verdicts_of_one_without_symmetry(write, monkeypatch, choice, keep_going):
-    monkeypatch.setattr(safety_first, "LONG_SEARCH", 10)
+    monkeypatch.setattr(search, "LONG_SEARCH", 10)
     path = write(f"model ci: Kettle = 4  {choice}")
     reduced, plain = (
         run.check(path, engine="python", cache=False, symmetry=symmetry, keep_going=keep_going).reports[0]
@@ -100,6 +104,63 @@ def test_a_long_search_has_the_verdicts_of_one_without_symmetry(write, monkeypat
     )
     assert [prop["verdict"] for prop in reduced["properties"]] == [prop["verdict"] for prop in plain["properties"]]
     assert reduced["distinct"] == (81 if choice or keep_going else 15)
+
+
+@pytest.fixture
+def searches(monkeypatch):
+    """For each search that has ended, whether it had symmetry, and its number of states."""
+    ended = []
+    search_once = driver.search
+
+    def record(*args):
+        searched = search_once(*args)
+        ended.append((bool(searched.result.symmetry), searched.result.distinct))
+        return searched
+
+    monkeypatch.setattr(driver, "search", record)
+    return ended
+
+
+@pytest.mark.compiler
+def test_a_search_that_never_pauses_is_the_only_one(write, monkeypatch, searches):
+    monkeypatch.setattr(liveness, "FIRST_PAUSE", math.inf)
+    assert run.check(write("model ci: Kettle = 10, skip tepid"), cache=False).ok
+    assert searches == [(False, 3**10)]
+
+
+def test_a_long_search_is_not_repeated(write, monkeypatch, searches):
+    monkeypatch.setattr(search, "LONG_SEARCH", 10)
+    assert run.check(write("model ci: Kettle = 4, skip tepid"), engine="python", cache=False).ok
+    assert searches == [(True, 15), (False, 81)]
+
+
+@pytest.mark.compiler
+def test_a_violation_with_symmetry_ends_a_native_search(write, monkeypatch):
+    monkeypatch.setattr(liveness, "FIRST_PAUSE", 1e-9)
+    result = run.check(write("model ci: Kettle = 20"), cache=False, max_states=50_000_000)
+    report = result.reports[0]
+    assert [prop["verdict"] for prop in report["properties"]] == ["holds", "violated", "incomplete"]
+    assert (result.exit_code, report["distinct"], report["properties"][1]["trace"]["length"]) == (1, 231, 40)
+
+
+def test_a_fair_cycle_ends_an_endless_search_before_the_reduced_one(write, monkeypatch, searches):
+    monkeypatch.setattr(search, "LONG_SEARCH", 100)
+    text = """protocol counters
+role Counter:
+    ticks: 0..1000000 = 0
+    action tick: ticks += 1
+invariant natural: all c in Counter: c.ticks >= 0
+liveness moves: eventually exists c in Counter: c.ticks > 0
+"""
+    result = run.check(write("model ci: Counter = 2", text), engine="python", cache=False, max_states=5_000)
+    assert result.exit_code == 1
+    assert searches[0] == (False, 105)
+
+
+def test_a_part_of_the_time_limit_is_kept_for_safety(write, monkeypatch, searches):
+    monkeypatch.setattr(partial_graph, "INTERLUDE_SHARE", 0)
+    assert run.check(write("model ci: Kettle = 4, skip tepid"), engine="python", cache=False, max_seconds=3600).ok
+    assert searches == [(True, 15), (False, 81)]
 
 
 def test_other_commands_follow_the_choice(write):

@@ -17,6 +17,7 @@ BOTH, PYSPEC, TLA = ("pyspec", "tla"), ("pyspec",), ("tla",)
 _NEEDS = {
     "add_field": r"\$field",
     "assume_fairness": r"\n(strongly )?fair action \w+:",
+    "pause_for_safety": r"\nliveness ",
     "run_flaws": r"\nflaw ",
     "search_laws": r"\nlaw ",
     "search_refinement": r"const N:|quorum Quorum|assume natural",
@@ -159,6 +160,7 @@ CHANGES = (
     _relation(relations.merge_shards, ("text", "search"), 1.0, "check.shard"),
     _relation(relations.run_flaws, ("text", "search"), 1.0, "check.with_flaws", "check.named_only", "check.flaws"),
     _relation(relations.choose_in_model, ("text", "search"), 1.0),
+    _relation(relations.pause_for_safety, ("text", "search"), 1.0),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(scenarios.restate_as_scenarios, ("text", "search"), 1.5),
     _relation(scenarios.replay_counterexample, ("text", "search"), 1.0, "check.save_scenario"),

@@ -7,10 +7,13 @@ import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from click.testing import CliRunner
 
 from pyspec import run
+from pyspec.check import safety_first
+from pyspec.check.temporal import partial_graph
 from pyspec.cli.commands import merge
 from pyspec.run.reports import exits
 from tests.metamorphic.mutants import loosen_constants, mutate_behaviour, weaken_claim
@@ -22,6 +25,7 @@ from tests.metamorphic.questions import (
     NotCompared,
     Question,
     Session,
+    compare_checks,
     require_agreement,
 )
 from tests.metamorphic.renaming import reuse_names
@@ -114,6 +118,19 @@ def choose_in_model(session: Session, question: Question) -> None:
         for kept in answer.verdicts.keys() - answer.counted_as_sent - plain.counted_as_sent:
             if {answer.verdicts[kept], plain.verdicts.get(kept)} == {"holds", "violated"}:
                 raise Disagreement(f"`{word} {name}` changes the verdict of {kept}")
+
+
+def pause_for_safety(session: Session, question: Question) -> None:
+    """A search for liveness that pauses at once for the search with symmetry has the same verdicts."""
+    options = {"symmetry": True, "max_seconds": 3600.0, "keep_going": session.random.random() < 0.5}
+    reduced = safety_first._ReducedSearch
+    with (
+        mock.patch.object(partial_graph, "INTERLUDE_SHARE", 0),
+        mock.patch.object(reduced, "run_once", autospec=True, side_effect=reduced.run_once) as run_reduced,
+    ):
+        compare_checks(session, replace(question, options=options | dict(question.options)))
+    if not run_reduced.called:
+        raise NotCompared("no search with symmetry")
 
 
 def _choose_provable(session: Session) -> Subject:

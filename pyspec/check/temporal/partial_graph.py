@@ -7,6 +7,7 @@ Finding none proves nothing: only violations are reported.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
@@ -23,6 +24,8 @@ SMALLEST = 64  # states of the first partial graph
 GROWTH = 4  # from one partial graph to the next, and from one pause of a search to the next
 PATIENCE = 3.0  # the CPU seconds that a partial graph may always take
 SHARE = 8  # a pause examines one state in this many, so that all pauses cost a small part of the whole graph
+BEFORE_INTERLUDE = 20_000  # an interlude may take long, so the pause before it examines at least this many states
+INTERLUDE_SHARE = 0.25  # an interlude is due after this part of a time limit, so that it has time left
 
 #: The verdicts in the graph of the first so many states; None if that graph cannot be built.
 Decide = Callable[[int], Iterable[PropertyResult] | None]
@@ -31,24 +34,42 @@ Violations = dict[str, PropertyResult]
 
 @dataclass
 class Pauses:
-    """The growing intervals at which a search looks for fair cycles. `due` is in the engine's measure of work."""
+    """The growing intervals at which a search looks for fair cycles. `due` is in the engine's measure of work.
+
+    If the first pause finds none, it calls the `interlude` of the options (`../safety_first.py`).
+    """
 
     due: float | None
+    seeks_cycles: bool = True
+    interlude: Callable[[], None] | None = None
+    latest: float = math.inf  # the time by which the interlude must begin
 
     @classmethod
     def of(cls, options: SearchOptions, first: float) -> Pauses:
-        """The pauses of a search. There are none if it must go on after a violation anyway."""
-        return cls(None if options.keep_going or options.whole or options.partial_order else first)
+        """The pauses of a search. They seek no cycles if it must go on after a violation anyway."""
+        seeks_cycles = not (options.keep_going or options.whole or options.partial_order)
+        if options.interlude is None:
+            return cls(first if seeks_cycles else None)
+        latest = time.monotonic() + options.max_seconds * INTERLUDE_SHARE if options.max_seconds else math.inf
+        return cls(first, seeks_cycles, options.interlude, latest)
 
     def is_due(self, work: float) -> bool:
         """Whether a search that has done this much work should pause."""
+        if self.interlude is not None and time.monotonic() >= self.latest:
+            return True
         return self.due is not None and work >= self.due
 
     def examine(self, decide: Decide, distinct: int) -> Violations:
         """The violations that this pause finds. Schedules the next."""
         assert self.due is not None
-        self.due *= GROWTH
-        return find_violations(decide, max(distinct // SHARE, SMALLEST), None)
+        self.due = self.due * GROWTH if self.seeks_cycles else None
+        interlude = self.interlude
+        self.interlude = None
+        least = SMALLEST if interlude is None else min(distinct, BEFORE_INTERLUDE)
+        violations = find_violations(decide, max(distinct // SHARE, least), None) if self.seeks_cycles else {}
+        if interlude is not None and not violations:
+            interlude()
+        return violations
 
 
 def find_violations(decide: Decide, distinct: int, seconds: float | None) -> Violations:

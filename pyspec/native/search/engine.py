@@ -161,9 +161,8 @@ def _check(
     def again(whole: Instance, names: tuple[str, ...], spent: float) -> CheckResult:
         to_the_end = asked.whole or asked.keep_going
         second = replace(asked.deduct(spent), symmetry=False, only=names, keep_going=False, whole=to_the_end)
-        return check(
-            whole, replace(second, checkpoint=None, resume=None), fallback=fallback or instance.view is not None
-        )
+        second = replace(second, checkpoint=None, resume=None, interlude=None)
+        return check(whole, second, fallback=fallback or instance.view is not None)
 
     if instance.view is None:
         return with_prefixes(instance, result, again)

@@ -21,6 +21,7 @@ NEUTRAL = frozenset(
         "explain",  # it concerns only a search that does not finish
         *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
         *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
+        "interlude",  # it can only end a search at a violation
         *("path", "use_cache", "progress"),  # the key has the texts instead of their place
     }
 )
