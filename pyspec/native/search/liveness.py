@@ -40,7 +40,7 @@ from pyspec.native.search.product import Products
 LARGEST = 300_000
 LARGEST_PART = 20_000  # the most states of a partial graph that the interpreter builds
 FIRST_PAUSE = 2.0  # the CPU seconds after which a search first looks for a fair cycle
-SEARCHES = 4  # building the graph takes about as long as this many searches
+SEARCHES = 1  # building the graph takes about as long as this many searches: 0.4 to 1.8 in most of the library
 
 
 def wanted(instance: Instance, only: tuple[str, ...] | None) -> list[core.Property]:
