@@ -47,6 +47,7 @@ def address(tmp_path):
     (tmp_path / "config.yaml").write_text("bind-addr: 127.0.0.1:0\nauth: none\n")
     env = {**os.environ, "EXTENSIONS_GALLERY": "{}", "HOME": str(tmp_path)}
     command = ["code-server", f"--config={tmp_path}/config.yaml", f"--user-data-dir={tmp_path}/data"]
+    command += [f"--extensions-dir={tmp_path}/extensions"]  # some builds share one folder otherwise
     command += [f"--disable-{what}" for what in ("telemetry", "update-check", "workspace-trust", "proxy")]
     subprocess.run([*command, "--install-extension", VSIX], env=env, check=True)
     with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True, start_new_session=True) as server:
@@ -69,6 +70,8 @@ def test_verdict_counterexample_and_diagnostic_in_the_editor(browser, address, t
 
     page.locator(".codelens-decoration a", has_text="draw").first.click()
     page.locator(".tab", has_text=".svg").first.wait_for()
+    # A picture that took the focus once it has loaded would swallow the keys below.
+    assert page.locator(".editor-group-container.active .tab.active").inner_text().strip() == "lock.pspec"
 
     page.locator(".view-line", has_text=re.compile(r"sort\sWorker")).click()
     page.keyboard.press("Control+End")

@@ -5,6 +5,8 @@ import * as vscode from "vscode";
 import { LanguageClient } from "vscode-languageclient/node";
 
 let client: LanguageClient | undefined;
+/** The focus stays in the text, since the user may be typing again by the time that a result opens. */
+const BESIDE = { viewColumn: vscode.ViewColumn.Beside, preserveFocus: true };
 
 /** The command of the settings, of the folder's own environment, or of the path. */
 function command(): string {
@@ -18,7 +20,7 @@ function command(): string {
 /** A picture in a tab of its own; it runs no scripts. */
 async function picture(uri: vscode.Uri): Promise<void> {
   const text = Buffer.from(await vscode.workspace.fs.readFile(uri)).toString("utf8");
-  const panel = vscode.window.createWebviewPanel("pspec", path.basename(uri.fsPath), vscode.ViewColumn.Beside);
+  const panel = vscode.window.createWebviewPanel("pspec", path.basename(uri.fsPath), BESIDE);
   panel.webview.html = `<!DOCTYPE html><meta http-equiv="Content-Security-Policy"
     content="default-src 'none'; img-src data:; style-src 'unsafe-inline'"><style>img { max-width: 100% }</style>
     <img alt="${encodeURIComponent(path.basename(uri.fsPath))}" src="data:image/svg+xml;base64,${Buffer.from(text).toString("base64")}">`;
@@ -34,7 +36,7 @@ export async function activate(): Promise<void> {
         async showDocument(params) {
           const uri = vscode.Uri.parse(params.uri);
           if (uri.path.endsWith(".svg")) await picture(uri);
-          else await vscode.window.showTextDocument(uri, { viewColumn: vscode.ViewColumn.Beside, preserveFocus: true });
+          else await vscode.window.showTextDocument(uri, BESIDE);
           return { success: true };
         },
       },
