@@ -70,6 +70,11 @@ def affordable_sorts(instance: Instance) -> tuple[str, ...]:
     return tuple(name for name in instance.symmetric if name in chosen)
 
 
+def can_reduce(instance: Instance) -> bool:
+    """Whether symmetry saves the Python search any states."""
+    return any(len(instance.sort(name).elements or ()) > 1 for name in affordable_sorts(instance))
+
+
 def _combined(machine: Machine, sorts: tuple[str, ...]) -> list[Permutation]:
     if not sorts:
         return []

@@ -54,8 +54,9 @@ class SearchOptions:
     explain: bool = False  # take a sample of the states if the search does not finish
     ranks: Ranks | None = field(default=None, compare=False)  # the MPI communicator
     progress: Progress | None = field(default=None, compare=False)
-    #: Called while a long search for liveness pauses for the first time. An exception ends that search.
-    interlude: Callable[[], None] | None = field(default=None, compare=False)
+    #: Called while a long search for liveness first pauses, with the most states that it should search meanwhile.
+    #: An exception ends the paused search.
+    interlude: Callable[[int], None] | None = field(default=None, compare=False)
 
     @property
     def folder(self) -> str | None:

@@ -24,10 +24,10 @@ from pyspec.base.deadline import seconds_left, uninterrupted
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
 from pyspec.check import laws
-from pyspec.check.canonical import Canonical, affordable_sorts
+from pyspec.check.canonical import Canonical, affordable_sorts, can_reduce
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
-from pyspec.check.out_of_time import search_in_time
+from pyspec.check.out_of_time import record_counts, search_in_time
 from pyspec.check.temporal.partial_graph import Pauses, Violations, find_violations, interpret
 from pyspec.lang import core
 from pyspec.lang.core import LIVENESS
@@ -51,8 +51,9 @@ SEARCHED = ("invariant", "initially", "lemma", "step", "refines", "reachable", "
 PROGRESS_EVERY = 1000
 #: The number of states at which the search first looks for a fair cycle.
 FIRST_PAUSE = 100_000
-#: The same for a search with an interlude.
+#: The same for a search with an interlude, and the most states of that interlude.
 LONG_SEARCH = 20_000
+MAX_REDUCED = 50_000
 #: After this many steps, the left sides of implications that were never true are compiled.
 EVALUATED_STEPS = 10
 
@@ -114,7 +115,10 @@ class Search:
         # Liveness needs the real states: fairness is about single nodes, which a permutation exchanges.
         symmetry = options.symmetry and not self.lively
         self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
-        self.pauses = Pauses.of(options, LONG_SEARCH if options.interlude else FIRST_PAUSE)
+        if options.interlude and can_reduce(instance):
+            self.pauses = Pauses.of(options, LONG_SEARCH, MAX_REDUCED)
+        else:
+            self.pauses = Pauses.of(replace(options, interlude=None), FIRST_PAUSE)
         self.cycles: Violations = {}  # found in a partial graph
         self.canonical = Canonical(self.machine, symmetry)
         self.invariants = [p for p in wanted if p.kind in ("invariant", "lemma")]
@@ -172,6 +176,7 @@ class Search:
     def _pause_for_cycles(self) -> bool:
         """Looks for violations of liveness if that is due. Returns whether there is one."""
         if self.lively and self.pauses.is_due(self.distinct):
+            record_counts(self.distinct, self.generated, self.depth)
             self.cycles = self.pauses.examine(partial(interpret, self.machine, self.lively), self.distinct)
         return bool(self.cycles)
 

@@ -1,13 +1,15 @@
 """A model's `check` and `skip` lines, and safety with symmetry before liveness."""
 
 import math
+from unittest import mock
 
 import pytest
 
 import pyspec
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import SpecError
-from pyspec.check import driver, search
+from pyspec.check import driver, safety_first, search
 from pyspec.check.temporal import partial_graph
 from pyspec.lang import load_text
 from pyspec.native.search import liveness
@@ -22,6 +24,19 @@ flaw stuck violates whole
 invariant whole: all k in Kettle: k.heat < 3
 invariant tepid: exists k in Kettle: k.heat < 2
 liveness boils: eventually all k in Kettle: k.heat >= 2
+"""
+#: An endless model, in which the counters may stay at STOP for ever.
+COUNTERS = """protocol counters
+const STOP: int
+const FAR: int = 1000000
+role Counter:
+    ticks: 0..1000000 = 0
+    fair action tick:
+        when not (all c in Counter: c.ticks == STOP)
+        ticks += 1
+invariant near: exists c in Counter: c.ticks < FAR
+invariant natural: all c in Counter: c.ticks >= 0
+liveness passes: eventually exists c in Counter: c.ticks > STOP
 """
 
 
@@ -121,6 +136,10 @@ def searches(monkeypatch):
     return ended
 
 
+def check_counters(write, settings, **options):
+    return run.check(write(f"model ci: Counter = 2, {settings}", COUNTERS), engine="python", cache=False, **options)
+
+
 @pytest.mark.compiler
 def test_a_search_that_never_pauses_is_the_only_one(write, monkeypatch, searches):
     monkeypatch.setattr(liveness, "FIRST_PAUSE", math.inf)
@@ -145,16 +164,52 @@ def test_a_violation_with_symmetry_ends_a_native_search(write, monkeypatch):
 
 def test_a_fair_cycle_ends_an_endless_search_before_the_reduced_one(write, monkeypatch, searches):
     monkeypatch.setattr(search, "LONG_SEARCH", 100)
-    text = """protocol counters
-role Counter:
-    ticks: 0..1000000 = 0
-    action tick: ticks += 1
-invariant natural: all c in Counter: c.ticks >= 0
-liveness moves: eventually exists c in Counter: c.ticks > 0
-"""
-    result = run.check(write("model ci: Counter = 2", text), engine="python", cache=False, max_states=5_000)
+    assert check_counters(write, "STOP = 1", max_states=5_000).exit_code == 1
+    assert [is_reduced for is_reduced, _ in searches][:1] == [False]
+
+
+def test_a_generous_budget_does_not_prolong_the_pause(write, monkeypatch, searches):
+    monkeypatch.setattr(search, "LONG_SEARCH", 100)
+    monkeypatch.setattr(search, "MAX_REDUCED", 200)
+    assert check_counters(write, "STOP = 10", max_states=5_000).exit_code == 1
+    assert searches[0] == (True, 200)
+
+
+def test_the_reduced_search_gets_the_whole_budget_in_the_end(write, monkeypatch, searches):
+    monkeypatch.setattr(search, "LONG_SEARCH", 10)
+    monkeypatch.setattr(search, "MAX_REDUCED", 12)
+    result = run.check(write("model ci: Kettle = 5, skip tepid"), engine="python", cache=False, max_states=60)
+    assert searches[:3] == [(True, 12), (False, 60), (True, 21)]
+    assert [prop["verdict"] for prop in result.reports[0]["properties"]] == ["holds", "incomplete"]
+
+
+@pytest.mark.parametrize("keep_going", [False, True])
+@pytest.mark.parametrize(("stop", "liveness"), [(1, "violated"), (99, "incomplete")])
+def test_no_violation_of_two_unfinished_searches_is_lost(write, keep_going, stop, liveness):
+    result = check_counters(write, f"STOP = {stop}, FAR = 10", max_states=150, keep_going=keep_going)
     assert result.exit_code == 1
-    assert searches[0] == (False, 105)
+    assert [prop["verdict"] for prop in result.reports[0]["properties"]] == ["violated", "incomplete", liveness]
+
+
+@pytest.mark.parametrize("max_states", [None, 100])
+def test_the_interpreter_does_not_repeat_a_search_that_it_cannot_reduce(write, monkeypatch, searches, max_states):
+    monkeypatch.setattr(search, "LONG_SEARCH", 10)
+    run.check(write("model ci: Kettle = 7, skip tepid"), engine="python", cache=False, max_states=max_states)
+    assert searches[0] == (False, max_states or 3**7)
+    assert searches.count(searches[0]) == 1
+
+
+def test_the_counts_remain_if_time_runs_out_in_a_pause(write, monkeypatch):
+    monkeypatch.setattr(search, "LONG_SEARCH", 100)
+    monkeypatch.setattr(partial_graph, "find_violations", mock.Mock(side_effect=OutOfTime))
+    report = check_counters(write, "STOP = 99", max_seconds=3600).reports[0]
+    assert (report["stopped_by"], report["distinct"]) == ("time", 105)
+
+
+def test_ctrl_c_in_the_last_reduced_search_keeps_the_first_result(write, monkeypatch):
+    monkeypatch.setattr(safety_first._ReducedSearch, "_search", mock.Mock(side_effect=KeyboardInterrupt))
+    report = check_counters(write, "STOP = 99", max_states=150).reports[0]
+    assert (report["stopped_by"], report["distinct"]) == ("interrupt", 150)
 
 
 def test_a_part_of_the_time_limit_is_kept_for_safety(write, monkeypatch, searches):

@@ -126,7 +126,7 @@ def pause_for_safety(session: Session, question: Question) -> None:
     reduced = safety_first._ReducedSearch
     with (
         mock.patch.object(partial_graph, "INTERLUDE_SHARE", 0),
-        mock.patch.object(reduced, "run_once", autospec=True, side_effect=reduced.run_once) as run_reduced,
+        mock.patch.object(reduced, "run_in_pause", autospec=True, side_effect=reduced.run_in_pause) as run_reduced,
     ):
         compare_checks(session, replace(question, options=options | dict(question.options)))
     if not run_reduced.called:

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 from pyspec.base.deadline import GRACE, OutOfTime
 from pyspec.check.options import SearchOptions
@@ -25,6 +26,7 @@ GROWTH = 4  # from one partial graph to the next, and from one pause of a search
 PATIENCE = 3.0  # the CPU seconds that a partial graph may always take
 SHARE = 8  # a pause examines one state in this many, so that all pauses cost a small part of the whole graph
 BEFORE_INTERLUDE = 20_000  # an interlude may take long, so the pause before it examines at least this many states
+MAX_REDUCED = 5_000_000  # the most states of an interlude: an endless model may have a fair cycle further on
 INTERLUDE_SHARE = 0.25  # an interlude is due after this part of a time limit, so that it has time left
 
 #: The verdicts in the graph of the first so many states; None if that graph cannot be built.
@@ -43,15 +45,18 @@ class Pauses:
     seeks_cycles: bool = True
     interlude: Callable[[], None] | None = None
     latest: float = math.inf  # the time by which the interlude must begin
+    ends: float | None = None  # the time at which the search must end
 
     @classmethod
-    def of(cls, options: SearchOptions, first: float) -> Pauses:
+    def of(cls, options: SearchOptions, first: float, interlude_states: int = MAX_REDUCED) -> Pauses:
         """The pauses of a search. They seek no cycles if it must go on after a violation anyway."""
         seeks_cycles = not (options.keep_going or options.whole or options.partial_order)
+        now = time.monotonic()
+        ends = options.max_seconds and now + options.max_seconds
         if options.interlude is None:
-            return cls(first if seeks_cycles else None)
-        latest = time.monotonic() + options.max_seconds * INTERLUDE_SHARE if options.max_seconds else math.inf
-        return cls(first, seeks_cycles, options.interlude, latest)
+            return cls(first if seeks_cycles else None, ends=ends)
+        latest = now + options.max_seconds * INTERLUDE_SHARE if options.max_seconds else math.inf
+        return cls(first, seeks_cycles, partial(options.interlude, interlude_states), latest, ends)
 
     def is_due(self, work: float) -> bool:
         """Whether a search that has done this much work should pause."""
@@ -65,8 +70,12 @@ class Pauses:
         self.due = self.due * GROWTH if self.seeks_cycles else None
         interlude = self.interlude
         self.interlude = None
-        least = SMALLEST if interlude is None else min(distinct, BEFORE_INTERLUDE)
-        violations = find_violations(decide, max(distinct // SHARE, least), None) if self.seeks_cycles else {}
+        size = max(distinct // SHARE, SMALLEST)
+        seconds = self.ends - time.monotonic() if self.ends else None
+        if interlude is not None:
+            size = max(size, min(distinct, BEFORE_INTERLUDE))
+            seconds = seconds and seconds * INTERLUDE_SHARE
+        violations = find_violations(decide, size, seconds) if self.seeks_cycles else {}
         if interlude is not None and not violations:
             interlude()
         return violations
