@@ -296,7 +296,8 @@ class Late:
 @pytest.mark.slow
 @pytest.mark.processes
 def test_a_failure_of_the_long_first_run_is_reported_and_replays(tmp_path):
-    (tmp_path / "mine.py").write_text(LATE.replace("FAULTS", "[]").replace("BODY", "1 / 0"))
+    measured = LATE.replace("timescale=1, ", "")  # only the run that measures the time scale is long
+    (tmp_path / "mine.py").write_text(measured.replace("FAULTS", "[]").replace("BODY", "1 / 0"))
     result = run.refine(tmp_path / "mine.py", jobs=1)
     assert result.exit_code == 1 and run.refine(tmp_path / "mine.py", replay=result.checks[0].saved).exit_code == 1
 

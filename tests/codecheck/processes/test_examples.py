@@ -58,4 +58,6 @@ def test_against_the_specification(program: list[str], finding: str, bug: bool, 
     path = tmp_path / f"adapter_{tmp_path.name}.py"
     path.write_text(adapter.replace('"../', f'"{EXAMPLES.parent}/'), encoding="utf-8")
     result = run.refine(path, runs=200 if bug else 10)
-    assert (result.exit_code, finding in result.text) == (int(bug), bug), result.text
+    assert result.exit_code == int(bug), result.text
+    if bug:  # a pass may name the flaw too, as one that its runs would not have exposed
+        assert finding in result.text
