@@ -204,7 +204,8 @@ def stop_nodes(folder: Path, names: list[str], seconds: float = 5.0) -> list[str
     """Like `stop`, for some of the nodes."""
     names = [name for name in names if pid_of(folder, name) is not None]
     for name in names:
-        send_signal(folder, name, signal.SIGTERM)
+        with contextlib.suppress(PlanError, ProcessLookupError):  # it has just ended
+            send_signal(folder, name, signal.SIGTERM)
     limit = time.monotonic() + seconds
     while time.monotonic() < limit and any(pid_of(folder, name) is not None for name in names):
         time.sleep(0.02)
