@@ -115,8 +115,8 @@ class _Shrinker:
 
 
 def _is_alike(found: Failure, wanted: Failure) -> bool:
-    """The fast search says "unknown" where the full one may reject."""
-    if wanted.kind in ("rejected", "unknown"):
+    """The fast search says "unknown" where the full one may reject, or find a violation after an unexplained step."""
+    if wanted.kind in ("rejected", "unknown") or wanted.differing:
         return found.kind == "unknown" and bool(set(found.differing) & set(wanted.differing) or not wanted.differing)
     return (found.kind, found.in_finish) == (wanted.kind, wanted.in_finish)
 

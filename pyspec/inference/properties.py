@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import groupby
@@ -12,7 +13,9 @@ from typing import Any, NamedTuple
 from pyspec.inference.access import Analysis
 from pyspec.inference.cases import CASE, InvariantCases, split_into_cases
 from pyspec.inference.flat import flat_model
+from pyspec.inference.observations import Change
 from pyspec.inference.rewrite import for_inference
+from pyspec.inference.shown_states import list_shown_states
 from pyspec.inference.stepper import Stepper
 from pyspec.inference.targets import Step, Witness
 from pyspec.lang import core
@@ -191,6 +194,22 @@ class Monitor:
                 if goals or not predicate.is_goal:
                     self._decide(predicate, state, witness.steps[-1].observation, results)
         return results
+
+    def check_views(self, changes: Sequence[Change], start: int) -> Violation | None:
+        """Return the first violation, from observation `start` on, of an invariant that reads only what views show."""
+        results = Replay()
+        invariants = [predicate for predicate in self._on_states if not predicate.is_goal]
+        for index, values in list_shown_states(changes, self._model):
+            if index < start:
+                continue
+            state = self._initial[0]._copy()  # type: ignore[attr-defined]
+            for variable, value in values.items():
+                setattr(state, self._model.attributes[variable], value)
+            for predicate in invariants:
+                with suppress(TooSmall):
+                    if predicate.reads <= values.keys() and self._decide(predicate, state, index, results):
+                        return results.violations[0]
+        return None
 
     def _check_steps(
         self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], unchanged: set[str], results: Replay

@@ -1,7 +1,7 @@
 """Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones.
 
 Each search is trusted for one thing. A run from the fast or the exact search proves acceptance. Only an exhaustive
-search that cut nothing off proves rejection. Everything else is "unknown".
+search that cut nothing off proves rejection. Everything else is "unknown", unless the views violate an invariant.
 """
 
 from __future__ import annotations
@@ -132,7 +132,8 @@ class RunCheck:
                     continue
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
-                return self._report_failure(decided, greedy if decided.change is failed else None, before)
+                failure = self._report_failure(decided, greedy if decided.change is failed else None, before)
+                return self._check_views(failure) if failure.verdict == "unknown" and self._budget.effort else failure
             prefix = (decided, until)
             repairs = repairs + 1
 
@@ -296,6 +297,18 @@ class RunCheck:
         if first is None or (failed is not None and failed.index <= first.index):
             return None
         return None if witness.steps and witness.steps[0].observation <= first.index else first.index
+
+    def _check_views(self, undecided: Outcome) -> Outcome:
+        """Return a violation that the views show by themselves, or else the verdict `undecided`.
+
+        Any run of the specification that explains the views has that state, so the program fails either way.
+        """
+        violation = self._models.monitor(self._needs).check_views(self.changes, undecided.index or 0)
+        if violation is None:
+            return undecided
+        name = violation.predicate.name
+        reason = (f"the invariant {name} is false", *violation.lines, "not all steps that led there could be inferred")
+        return replace(undecided, verdict="violated", index=violation.observation, reason=reason, invariant=name)
 
     def _check_properties(self, witness: Witness, failed: Change | None) -> Outcome:
         """Return the verdict on the part of the run that the specification explains: all before `failed`."""
