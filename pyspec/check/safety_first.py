@@ -65,17 +65,26 @@ class _ReducedSearch:
     def complete(self, full: SearchedInstance) -> SearchedInstance:
         """Adds the verdicts that the search of all states left open."""
         if self._deserves_budget(full):
-            try:
-                self._searched = self._search(self._options.max_states or MAX_REDUCED)
-            except KeyboardInterrupt:
-                pass_on_interrupt("interrupt")
-                return SearchedInstance(replace(full.result, stopped_by="interrupt"), full.instance)
-            if self._is_final(self._searched.result):
+            if not self._search_again():
+                full = SearchedInstance(replace(full.result, stopped_by="interrupt"), full.instance)
+            elif self._searched is not None and self._is_final(self._searched.result):
                 return self._add_liveness(self._searched, full.result.properties)
         if self._searched is None:
             return full
         result = _fill_in(replace(full.result, seconds=self._measure_seconds()), self._searched.result)
         return SearchedInstance(result, widen_like(full.instance, self._searched.instance))
+
+    def _search_again(self) -> bool:
+        """Searches with the whole budget. Returns False after Ctrl-C, and keeps the search that got further."""
+        try:
+            searched = self._search(self._options.max_states or MAX_REDUCED)
+        except KeyboardInterrupt:
+            pass_on_interrupt("interrupt")
+            return False
+        is_interrupted = searched.result.stopped_by == "interrupt"
+        if not is_interrupted or self._searched is None or searched.result.distinct > self._searched.result.distinct:
+            self._searched = searched
+        return not is_interrupted
 
     def _deserves_budget(self, full: SearchedInstance) -> bool:
         """Whether a budget of states or memory ended the whole search, and a reduced one can get further within it."""

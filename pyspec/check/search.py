@@ -53,7 +53,7 @@ PROGRESS_EVERY = 1000
 FIRST_PAUSE = 100_000
 #: The same for a search with an interlude, and the most states of that interlude.
 LONG_SEARCH = 20_000
-MAX_REDUCED = 50_000
+INTERLUDE_STATES = 50_000
 #: After this many steps, the left sides of implications that were never true are compiled.
 EVALUATED_STEPS = 10
 
@@ -116,7 +116,7 @@ class Search:
         symmetry = options.symmetry and not self.lively
         self.machine = Machine(instance, permuted=affordable_sorts(instance) if symmetry else ())
         if options.interlude and can_reduce(instance):
-            self.pauses = Pauses.of(options, LONG_SEARCH, MAX_REDUCED)
+            self.pauses = Pauses.of(options, LONG_SEARCH, INTERLUDE_STATES)
         else:
             self.pauses = Pauses.of(replace(options, interlude=None), FIRST_PAUSE)
         self.cycles: Violations = {}  # found in a partial graph

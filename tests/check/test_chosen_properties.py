@@ -170,14 +170,14 @@ def test_a_fair_cycle_ends_an_endless_search_before_the_reduced_one(write, monke
 
 def test_a_generous_budget_does_not_prolong_the_pause(write, monkeypatch, searches):
     monkeypatch.setattr(search, "LONG_SEARCH", 100)
-    monkeypatch.setattr(search, "MAX_REDUCED", 200)
+    monkeypatch.setattr(search, "INTERLUDE_STATES", 200)
     assert check_counters(write, "STOP = 10", max_states=5_000).exit_code == 1
     assert searches[0] == (True, 200)
 
 
 def test_the_reduced_search_gets_the_whole_budget_in_the_end(write, monkeypatch, searches):
     monkeypatch.setattr(search, "LONG_SEARCH", 10)
-    monkeypatch.setattr(search, "MAX_REDUCED", 12)
+    monkeypatch.setattr(search, "INTERLUDE_STATES", 12)
     result = run.check(write("model ci: Kettle = 5, skip tepid"), engine="python", cache=False, max_states=60)
     assert searches[:3] == [(True, 12), (False, 60), (True, 21)]
     assert [prop["verdict"] for prop in result.reports[0]["properties"]] == ["holds", "incomplete"]
@@ -210,6 +210,22 @@ def test_ctrl_c_in_the_last_reduced_search_keeps_the_first_result(write, monkeyp
     monkeypatch.setattr(safety_first._ReducedSearch, "_search", mock.Mock(side_effect=KeyboardInterrupt))
     report = check_counters(write, "STOP = 99", max_states=150).reports[0]
     assert (report["stopped_by"], report["distinct"]) == ("interrupt", 150)
+
+
+@pytest.mark.parametrize("is_caught", [False, True])
+def test_ctrl_c_loses_no_violation_of_an_earlier_search(write, monkeypatch, searches, is_caught):
+    def interrupt_third(real):
+        return lambda *args: (mock.Mock(side_effect=KeyboardInterrupt) if len(searches) == 2 else real)(*args)
+
+    monkeypatch.setattr(search, "LONG_SEARCH", 10)
+    monkeypatch.setattr(search, "INTERLUDE_STATES", 80)
+    owner, name = (search.Search, "_expand") if is_caught else (safety_first._ReducedSearch, "_search")
+    monkeypatch.setattr(owner, name, interrupt_third(getattr(owner, name)))
+    result = check_counters(write, "STOP = 99, FAR = 7", max_states=100, keep_going=True)
+    report = result.reports[0]
+    assert searches[:2] == [(True, 80), (False, 100)]
+    assert (report["stopped_by"], report["distinct"]) == ("interrupt", 100)
+    assert report["properties"][0]["verdict"] == "violated"
 
 
 def test_a_part_of_the_time_limit_is_kept_for_safety(write, monkeypatch, searches):
