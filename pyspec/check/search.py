@@ -172,11 +172,13 @@ class Search:
                 self.cycles = find_violations(partial(interpret, self.machine, self.lively), self.distinct, left)
         except KeyboardInterrupt:
             self.stopped = "interrupt"
+        finally:
+            if self.error is None:
+                record_counts(self.distinct, self.generated, self.depth)
 
     def _pause_for_cycles(self) -> bool:
         """Looks for violations of liveness if that is due. Returns whether there is one."""
         if self.lively and self.pauses.is_due(self.distinct):
-            record_counts(self.distinct, self.generated, self.depth)
             self.cycles = self.pauses.examine(partial(interpret, self.machine, self.lively), self.distinct)
         return bool(self.cycles)
 

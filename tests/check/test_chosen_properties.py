@@ -206,6 +206,12 @@ def test_the_counts_remain_if_time_runs_out_in_a_pause(write, monkeypatch):
     assert (report["stopped_by"], report["distinct"]) == ("time", 105)
 
 
+def test_the_counts_remain_if_time_runs_out_within_a_level(write, monkeypatch):
+    monkeypatch.setattr(search.Search, "_check_state", mock.Mock(side_effect=[*[None] * 6, OutOfTime]))
+    report = check_counters(write, "STOP = 99", max_seconds=3600).reports[0]
+    assert (report["stopped_by"], report["distinct"]) == ("time", 10)
+
+
 def test_ctrl_c_in_the_last_reduced_search_keeps_the_first_result(write, monkeypatch):
     monkeypatch.setattr(safety_first._ReducedSearch, "_search", mock.Mock(side_effect=KeyboardInterrupt))
     report = check_counters(write, "STOP = 99", max_states=150).reports[0]
