@@ -105,8 +105,11 @@ class Greedy:
         self._causal = clocks is not None
         self._targets = Targets(stepper)
         self._views: dict[str, View] = {}
+        #: The nodes that are down, each with its nearest view.
+        self._down: dict[str, View] = {}
         self._steps: list[tuple[tuple[int, int], Step]] = []
         self._coupled = bool(hidden & set(stepper.shared) & stepper.written)
+        self._writes_shared = not stepper.written.isdisjoint(stepper.shared)
         self.owns: dict[str, Values] = {}
         self.shared = Values(())
         self._start: Any = None
@@ -190,6 +193,10 @@ class Greedy:
         Outgoing(self._stepper, self.messages, change).insert_steps(self.position(change.node))
 
     def _record(self, change: Change) -> None:
+        if change.status == "down":
+            self._down[change.node] = change.view
+        else:
+            self._down.pop(change.node, None)
         if self._stepper.has_environment:
             self.messages.record(change.index, (), self.position(ENVIRONMENT), ())
         self.messages.record(change.index, self._passed, self.position(change.node), change.received)
@@ -212,7 +219,7 @@ class Greedy:
             self._cut_steps[change.index] = CutStep(change, self.position(node), waiting, ())
             self._take(change, ending)
         outgoing = Outgoing(self._stepper, self.messages, change)
-        if change.view is not self._views.get(node) or change.crash or self._owes(outgoing, node, (), Depth.LIKELY):
+        if not self._is_shown(change) or change.crash or self._owes(outgoing, node, (), Depth.LIKELY):
             target = self._targets.of(change)
             taken = self._search(change, target)
             if taken and self._coupled:
@@ -245,6 +252,12 @@ class Greedy:
             self._views.pop(node, None)
         self._record(change)
         return not change.messages or outgoing.insert_steps(self.position(node)) is None
+
+    def _is_shown(self, change: Change) -> bool:
+        """Return whether the node has reached the view of a change before, and no other actor has overwritten it."""
+        if change.view is not self._views.get(change.node):
+            return False
+        return not self._writes_shared or not self._targets.of(change).distance(self.owns[change.node], self.shared)
 
     def _list_starts(self, node: str) -> list[Position]:
         return [self.position(actor) for actor in ((node, ENVIRONMENT) if self._stepper.has_environment else (node,))]
@@ -591,8 +604,9 @@ class Greedy:
         """Return whether a step leaves the views of the other nodes as they are."""
         if position.actor in (change.node, ENVIRONMENT):
             return True
-        other = Target(self._stepper, position.actor, self._views.get(position.actor, ()))
-        return not other.distance(move.own, move.shared)
+        view = self._views.get(position.actor) or self._down.get(position.actor, ())
+        other = Target(self._stepper, position.actor, view)
+        return not other.shows_change((position.own, position.shared), (move.own, move.shared))
 
     def _handle_each(
         self, position: Position, sent_messages: Iterator[SentMessage]
