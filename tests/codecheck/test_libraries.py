@@ -32,7 +32,7 @@ def need(library):
         ("raftos", "test_raftos.py", "the code made it none"),
         ("aioraft", "test_aioraft.py", "mode: was follower, the code made it leader"),
         ("vsr", "test_vsr_trio.py", "committed entries differ"),
-        ("pyraft", "test_pyraft.py", "'Exception' object is not subscriptable"),
+        ("pyraft", "test_pyraft.py", "'NoneType' object has no attribute 'index'"),
         ("pyraftlog", "test_pyraftlog.py", "a bytes-like object is required"),
         ("swimprotocol", "test_swim_protocol.py", "SUSPECT"),
         ("simpleleader", "test_simpleleader.py", "the leaders are"),
