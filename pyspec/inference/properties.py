@@ -202,6 +202,7 @@ class Monitor:
         for index, values in list_shown_states(changes, self._model):
             if index < start:
                 continue
+            # States are of a generated class, which the type checker does not see. No initial value left here is read.
             state = self._initial[0]._copy()  # type: ignore[attr-defined]
             for variable, value in values.items():
                 setattr(state, self._model.attributes[variable], value)
