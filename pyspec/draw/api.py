@@ -9,23 +9,21 @@ from typing import Protocol
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import find
-from pyspec.draw.analysis.explored import Explored, explore
-from pyspec.draw.analysis.observed import observe
-from pyspec.draw.diagrams import chain, chart, machine, quotient, snapshot
+from pyspec.draw.analysis.explored import MOST_PROJECTED, MOST_SECONDS, MOST_STATES, Explored, explore
+from pyspec.draw.analysis.projected import explore_view
+from pyspec.draw.diagrams import chain, chart, quotient, snapshot
 from pyspec.draw.diagrams import protocol_map as map_
+from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.output.diagram import Diagram
 from pyspec.lang import core, load_spec
 from pyspec.lang.queries.projection import MODEL, Projection, load_projected, parse_projection
-from pyspec.lang.queries.unedited import is_of_flaw_off
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model, instantiate
 from pyspec.model.traces.charts.fields import fields_of
 from pyspec.model.traces.trace import Step, Trace
 
-#: The default limits for exploring a state graph.
-MOST_STATES, MOST_SECONDS = 200_000, 120.0
 #: Names of variables and message fields, as a list or separated by commas.
 Names = str | Iterable[str] | None
 
@@ -46,8 +44,9 @@ class NotExact(Exception):
 
 
 def state_machines(model: HasInstance | Instance, *, look: bool = True, fields: Names = None) -> list[Diagram]:
-    """The state machine of each enum variable, or of those among `fields`. With `look`, the model is explored to
-    decide which transitions occur."""
+    """The machines that the specification declares, and that of each enum variable; with `fields`, those with these
+    names. A machine's own model replaces the default one. Without `look`, nothing is explored, and the machines of
+    variables are read from the text. Raises SpecError."""
     instance = model if isinstance(model, Instance) else model.instance
     return machines_of(instance.spec, instance, look=look, flaws=instance.flaws, fields=fields)
 
@@ -56,16 +55,11 @@ def machines_of(
     spec: core.Spec, instance: Instance | None, *, look: bool = True, flaws: tuple[str, ...] = (), fields: Names = None
 ) -> list[Diagram]:
     """Like `state_machines`, for a specification that need not have a model."""
-    found = list(filter(fields_of(spec, fields).shows, machine.mode_vars(spec)))
-    found = [var for var in found if not is_of_flaw_off(var.span, spec, flaws)]
-    observed = None
-    if look and instance is not None and found:
-        possible = {var.name: {move.seen for move in machine.moves_in(instance, var)} for var in found}
-        observed = observe(instance, list(possible), possible)
-    return [
-        _named(machine.machine(spec, var, observed, instance, flaws), f"machine-{var.name.replace('.', '-')}", spec)
-        for var in found
-    ]
+    machines = choose_machines(spec, flaws, fields)
+    if instance is None or not look:
+        return MachineDrawer(False).guess(instance.spec if instance else spec, machines, flaws)
+    is_default = instance.recipe is not None and instance.model.name == choose_model(instance.recipe.spec, None).name
+    return MachineDrawer(is_default).draw(instance, machines)
 
 
 def _named(content: Graph, what: str, spec: core.Spec) -> Diagram:
@@ -128,7 +122,7 @@ def state_graph(
     flaws: tuple[str, ...] = (),
     stutter: bool = False,
     max_nodes: int = quotient.MOST_NODES,
-    max_states: int = MOST_STATES,
+    max_states: int | None = None,
     max_seconds: float = MOST_SECONDS,
     **overrides: Value,
 ) -> Diagram:
@@ -182,10 +176,14 @@ class Graphing:
     """An explored instance and its quotient graph. Raises the same exceptions as `state_graph`."""
 
     def __init__(
-        self, instance: Instance, model: str, projection: Projection | None, max_states: int, max_seconds: float
+        self, instance: Instance, model: str, projection: Projection | None, max_states: int | None, max_seconds: float
     ) -> None:
         self.model, self.projection = model, projection
-        self.explored = explore(instance, max_states, max_seconds, projection)
+        if projection is None:
+            self.explored = explore(instance, max_states or MOST_STATES, max_seconds)
+        else:
+            by_member = projection.member is not None
+            self.explored = explore_view(instance, max_states or MOST_PROJECTED, max_seconds, by_member=by_member)
         if not self.explored.complete:
             raise NotExact(self.explored)
         instance = self.explored.instance

@@ -35,7 +35,8 @@ from pyspec.lang.typing.timer_reads import TIME
 MARK: Final = "mark__"
 DECLARATIONS: Final = (
     "action", "assume", "byzantine role", "const", "deadlock free", "def", "enum", "fair action", "flaw", "ghost var",
-    "hint", "import", "init where", "initially", "invariant", "law", "lemma", "liveness", "message", "model", "network",
+    "hint", "import", "init where", "initially", "invariant", "law", "lemma", "liveness", "machine", "message", "model",
+    "network",
     "ordered sort", "procedure", "quorum", "reachable", "record", "refines", "role", "scenario", "signed message",
     "sort", "step", "terminal", "type", "union", "var", "clocks tick", "delay of",
 )  # fmt: skip

@@ -16,6 +16,7 @@ from pyspec.editor.typed import Typed
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.machines import find_enum
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules import scopes
 from pyspec.lang.modules.edit_sites import list_places
@@ -413,6 +414,19 @@ class Walk:
         """A step names its action as `enabled` does."""
         self._enabled(step.action, here)
 
+    def _machine(self, d: s.MachineDecl, here: Scope) -> None:
+        """The states of a variable's machine are the members of its enum. Others are declared by their first line."""
+        self._place(*d.variable)
+        self.parts(d, here)
+        var = self.typed.names.vars.get(d.title) if d.variable else None
+        enum = var and find_enum(var)
+        states = [line.state for line in d.states]
+        first = {state.name: state.span for state in reversed(states)}
+        for state in (*states, *(name for line in d.arrows for name in (*line.sources, *line.targets))):
+            home = TypeParts(self.typed, self.words).member(enum, state.name) if enum else first.get(state.name)
+            if home is not None and self.word(state.name, state.span) == state.span:
+                self._note(state.span, state.name, "member", home)
+
     def _field(self, d: s.FieldDecl, here: Scope) -> None:
         place = self.word(d.name, d.span)
         self._note(place, d.name, "field", place)
@@ -459,6 +473,7 @@ _SPECIAL: Final[Mapping[type, Callable[[Walk, Any, Scope], None]]] = {
     s.DeclareEdit: lambda walk, edit, here: walk._place(edit.role, edit.after),
     s.VolatileEdit: Walk._volatile,
     s.FairDecl: Walk._fair_line,
+    s.MachineDecl: Walk._machine,
     s.ModelDecl: Walk._model,
     s.ScenarioDecl: Walk._model,
     s.ScenarioStep: Walk._scenario_step,

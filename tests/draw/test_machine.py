@@ -1,4 +1,4 @@
-"""State machines read from the text of the actions: never too few transitions, and those that a reader expects."""
+"""The machines of enum variables: exact with a model, and with never too few transitions without one."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.draw.analysis.observed import Observed, observe
+from pyspec.draw.analysis.guessed import mode_vars, moves
 from pyspec.draw.api import machines_of
-from pyspec.draw.diagrams.machine import machine, mode_vars, moves
 from pyspec.draw.measures.graph import Graph
 from pyspec.lang import core, load_text
 from pyspec.model.instances.instance import instantiate
+from tests.draw.projections import list_drawn_steps
 from tests.draw.specs import LIFT, QUEUE
 from tests.library import library_spec
 
@@ -36,15 +36,11 @@ def test_every_specification_with_an_enum_is_listed() -> None:
 @pytest.mark.compiler
 @pytest.mark.parametrize("name", WITH_ENUMS)
 @pytest.mark.sampled(4)
-def test_every_step_that_occurs_is_a_transition(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_step_that_occurs_is_a_transition(name: str) -> None:
     """Sound: what the engines do is among what the text was read to allow."""
-    monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 10_000)
     spec = library_spec(SPECS / f"{name}.pspec")
-    instance = instantiate(spec)
-    found = mode_vars(spec)
-    met = observe(instance, [var.name for var in found], {var.name: {("", "", "never")} for var in found})
-    for var in found:
-        seen = {one for one in met.of(var.name) if one[0] != one[1]}
+    for var in mode_vars(spec):
+        seen = list_drawn_steps(instantiate(spec), var.name, max_states=10_000)
         assert seen, "nothing was observed, so nothing was compared"
         assert seen <= pairs(spec, var.name)
 
@@ -53,11 +49,9 @@ def test_every_flaw_is_sound_as_well() -> None:
     for text in (LIFT, QUEUE):
         spec = load_text(text)
         for flaws in [(), *((flaw.name,) for flaw in spec.flaws)]:
-            instance = instantiate(spec, flaws=flaws)
-            met = observe(instance, [var.name for var in mode_vars(spec)], {})
             for var in mode_vars(spec):
                 allowed = {move.seen for move in moves(spec, var, flaws)}
-                assert {one for one in met.of(var.name) if one[0] != one[1]} <= allowed
+                assert list_drawn_steps(instantiate(spec, flaws=flaws), var.name) <= allowed
 
 
 def test_raft() -> None:
@@ -71,8 +65,6 @@ def test_raft() -> None:
         ("leader", "follower", "refused"),
         ("leader", "follower", "crash"),
         ("leader", "follower", "crash_while_writing"),
-        ("candidate", "follower", "give_up"),
-        ("leader", "follower", "give_up"),
     }
 
 
@@ -87,36 +79,21 @@ def test_guards_over_the_members_of_a_quorum() -> None:
 
 def test_a_doubtful_transition_needs_to_be_seen() -> None:
     spec = library_spec(SPECS / "two_phase_commit.pspec")
-    var = next(var for var in mode_vars(spec) if var.name == "phase")
     assert ("working", "committed", "learn_commit") in pairs(spec, "phase", sure=False)
 
-    def drawn(observed: Observed | None) -> dict[tuple[str, str], str]:
-        return {(e.source, e.target): e.style for e in machine(spec, var, observed, instantiate(spec)).edges}
+    def drawn(instance) -> dict[tuple[str, str], str]:
+        return {(e.source, e.target): e.style for e in machines_of(spec, instance)[0].content.edges}
 
-    instance = instantiate(spec)
-    assert ("working", "committed") not in drawn(observe(instance, ["phase"], {}))
+    assert ("working", "committed") not in drawn(instantiate(spec))
     assert drawn(None)["working", "committed"] == "dashed"
     assert drawn(None)["working", "prepared"] == "solid"
 
 
-@pytest.mark.compiler
-def test_native_and_interpreter_observe_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
-    instance = instantiate(library_spec(SPECS / "two_phase_commit.pspec"))
-    everything = {"phase": {("", "", "never")}}
-    interpreted = observe(instance, ["phase"], everything)
-    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 10)
-    native = observe(instance, ["phase"], everything)
-    assert native.complete and interpreted.complete
-    assert native.met == interpreted.met
-
-
 def test_members_that_are_never_reached_lead_nowhere() -> None:
-    spec = load_text(QUEUE)
-    (var,) = mode_vars(spec)
-    graph = machine(spec, var, None, instantiate(spec))
+    graph = machines_of(load_text(QUEUE), None)[0].content
     assert [node.hue for node in graph.nodes if node.title == ("retired",)] == ["grey"]
     assert not [edge for edge in graph.edges if edge.source == "retired"]
-    assert graph.notes[-1] == "Never reached: retired."
+    assert graph.notes[-1] == "Not reached: retired."
 
 
 DOOR = """protocol door
@@ -152,7 +129,7 @@ def door(given: dict[str, str], text: str = DOOR, look: bool = True) -> dict[str
     spec = load_text(text)
     graph = machines_of(spec, instantiate(spec, None, given), look=look)[0].content
     assert isinstance(graph, Graph)
-    return {name: edge.style for edge in graph.edges for name in " ".join(edge.label).split(", ")}
+    return {name: edge.style for edge in graph.edges for text in edge.label for name in text.split(" [")[0].split(", ")}
 
 
 @pytest.mark.parametrize(
@@ -174,13 +151,6 @@ def test_budgets_and_constants_exclude_transitions(given: dict[str, str], allowe
 def test_a_guard_on_other_state_decides_a_transition() -> None:
     jammed = DOOR.replace("jammed: bool = false", "jammed: bool = true")
     assert door({}, jammed) == {"push": "solid", "force": "solid", "knock": "solid"}
-
-
-@pytest.mark.compiler
-def test_what_a_partial_search_did_not_find_is_dashed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", 1)
-    monkeypatch.setattr("pyspec.draw.analysis.observed.MOST", 1)
-    assert door({"crashes": "0"}) == {"push": "solid", "force": "dashed", "knock": "dashed"}
 
 
 RETRY = """protocol retry
@@ -207,7 +177,7 @@ def test_a_self_loop_needs_the_acting_node(
     limit: str, loops: list[str], small: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One node stays `trying` while the other makes its only attempt, which is no self-loop."""
-    monkeypatch.setattr("pyspec.draw.analysis.observed.SMALL", small)
+    monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", small)
     spec = load_text(RETRY.replace("LIMIT", limit))
     graph = machines_of(spec, instantiate(spec))[0].content
     assert isinstance(graph, Graph)
@@ -227,8 +197,8 @@ def test_a_self_loop_needs_the_acting_node(
 def test_every_form_of_assignment_is_a_self_loop(declared: str, assign: str) -> None:
     head = f"protocol p\nsort Node\nenum Stage: idle, busy\nvar stage: {declared}\nvar count: 0..1 = 0\n"
     instance = instantiate(load_text(f"{head}action reset:\n    {assign}\n    count = 1\nmodel ci: Node = 2\n"))
-    wanted = {"stage": {("idle", "idle", "reset"), ("busy", "busy", "reset")}}
-    assert observe(instance, ["stage"], wanted).of("stage") == {("idle", "idle", "reset")}
+    edges = machines_of(instance.spec, instance)[0].content.edges
+    assert [(edge.source, edge.target) for edge in edges] == [("idle", "idle")]
 
 
 @pytest.mark.parametrize(

@@ -74,7 +74,7 @@ def test_the_native_engine_gives_the_same_quotient(monkeypatch: pytest.MonkeyPat
     interpreted = graphing(TWO, by)
     monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", 10)
     native = graphing(TWO, by)
-    assert isinstance(interpreted.explored.states, list) and not isinstance(native.explored.states, list)
+    assert native.explored.classes and not interpreted.explored.classes
     assert edges_of(native) == edges_of(interpreted)
     assert native.explored.count_steps() == interpreted.explored.count_steps()
     assert native.quotient.values == interpreted.quotient.values
@@ -148,7 +148,7 @@ def test_too_large_is_refused_with_advice() -> None:
         draw.state_graph(TWO)
     assert wrong.value.diagnostics[0].code == "E0801" and "--by" in str(wrong.value.diagnostics[0].hint)
     with pytest.raises(api.NotExact):
-        draw.state_graph(TWO, "decision", max_states=100)
+        draw.state_graph(TWO, "decision", max_states=50)
 
 
 def test_a_whole_graph_is_every_state(tmp_path: Path) -> None:
@@ -186,16 +186,16 @@ model ci: limit len(items) < 4
 def test_both_engines_project_states_of_varying_length(by: str, tmp_path: Path, monkeypatch) -> None:
     path = tmp_path / "queue.pspec"
     path.write_text(QUEUE)
-    interpreted = graphing(str(path), by)
+    interpreted, whole = graphing(str(path), by), graphing(str(path), None)
     monkeypatch.setattr("pyspec.draw.analysis.explored.SMALL", 1)
     monkeypatch.setattr("pyspec.native.search.explore.BATCH", 7)
     native = graphing(str(path), by)
     assert native.explored.classes and native.explored.beyond and not interpreted.explored.classes
     assert native.diagram(stutter=True) == interpreted.diagram(stutter=True)
     monkeypatch.setattr("pyspec.native.search.classes.MOST_CLASSES", 1)
-    ungrouped = graphing(str(path), by)
-    assert not ungrouped.explored.classes and ungrouped.explored.edges == interpreted.explored.edges
-    assert ungrouped.quotient == interpreted.quotient
+    with pytest.raises(SpecError, match="too many to read"):
+        graphing(str(path), by)
+    assert graphing(str(path), None).explored.edges == whole.explored.edges
 
 
 @pytest.mark.compiler

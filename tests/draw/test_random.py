@@ -4,16 +4,14 @@ arrive where they were, and every form can be written."""
 from __future__ import annotations
 
 import json
-import math
 import xml.etree.ElementTree as ET
+from functools import partial
 
 import pytest
 
 from pyspec import draw
 from pyspec.base.diagnostics import SpecError
-from pyspec.draw.analysis.explored import interpret
-from pyspec.draw.analysis.observed import changed
-from pyspec.draw.diagrams.machine import mode_vars, moves
+from pyspec.draw.analysis.guessed import mode_vars, moves
 from pyspec.draw.saved import trace_of
 from pyspec.lang import core, load_text
 from pyspec.model.data.errors import EvaluationError
@@ -21,6 +19,7 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
+from tests.draw.projections import TooLarge, list_drawn_steps, list_members, list_real_steps
 from tests.random_specs.declarations import random_spec
 
 pytestmark = pytest.mark.processes
@@ -52,24 +51,21 @@ def walk(instance: Instance, length: int) -> Trace | None:
 
 def check_machines(instance: Instance) -> int:
     spec: core.Spec = instance.spec
-    try:
-        explored = interpret(instance, 300, math.inf)
-    except EvaluationError:
-        return 0
     seen = 0
     for var in mode_vars(spec):
-        allowed = {move.seen for move in moves(spec, var)}
-        for source, action, target in explored.transitions():
-            old, new = (explored.states[n].values()[var.name] for n in (source, target))
-            for p, q in changed(old, new):
-                assert (p, q, explored.machine.runners[action].name) in allowed
-                seen += 1
+        try:
+            steps = list_real_steps(instance, partial(list_members, var.name), max_states=300)
+        except (EvaluationError, TooLarge):
+            continue
+        assert list_drawn_steps(instance, var.name) == steps <= {move.seen for move in moves(spec, var)}
+        assert draw.state_machines(instance, fields=var.name)[0].mermaid()
+        seen += len(steps)
     return seen
 
 
 def test_machines_of_random_specifications() -> None:
-    instances = [one for seed in range(100) if (one := instance_of(seed)) is not None and mode_vars(one.spec)]
-    assert sum(map(check_machines, instances)) > 20, "something was compared"
+    instances = [one for seed in range(400) if (one := instance_of(seed)) is not None and mode_vars(one.spec)]
+    assert sum(map(check_machines, instances)) > 10, "something was compared"
 
 
 @pytest.mark.parametrize("first", [0, 20])

@@ -7,7 +7,16 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
-from tests.metamorphic import capacities, generated_tests, preludes, relations, rewrites, scenarios, tla_subjects
+from tests.metamorphic import (
+    capacities,
+    generated_tests,
+    machines,
+    preludes,
+    relations,
+    rewrites,
+    scenarios,
+    tla_subjects,
+)
 from tests.metamorphic.questions import NotCompared, Question, Rewrite, Session
 from tests.metamorphic.renaming import reuse_names
 from tests.metamorphic.subjects import Subject, render
@@ -162,6 +171,7 @@ CHANGES = (
     _relation(relations.choose_in_model, ("text", "search"), 1.0),
     _relation(relations.pause_for_safety, ("text", "search"), 1.0),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
+    _relation(machines.restate_as_machine, ("text", "search"), 1.0),
     _relation(scenarios.restate_as_scenarios, ("text", "search"), 1.5),
     _relation(scenarios.replay_counterexample, ("text", "search"), 1.0, "check.save_scenario"),
     _relation(scenarios.export_scenario, ("text", "search"), 1.0),

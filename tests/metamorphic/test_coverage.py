@@ -13,7 +13,19 @@ _SLASH = "only there to report that the language has no `/`"
 _EXPECT = "made from the plain result, by the change `meet_expectations`"
 _CHOICE = "added by the change `choose_in_model`"
 _SCENARIO = "made from properties and counterexamples, by the changes in `scenarios.py`"
+_MACHINE = "made from state predicates, by the change in `machines.py`"
+_OF_MACHINES = (
+    "machine",
+    "machine_name",
+    "machine_things",
+    "machine_param",
+    "state_line",
+    "state_names",
+    "quoted_state",
+)
 EXCUSED_CONSTRUCTS = {
+    **{f"rule {rule}": _MACHINE for rule in (*_OF_MACHINES, "arrow_line", "fault_line", "arrow_cause", "arrow_causes")},
+    **dict.fromkeys(("word machine", "word fault", "word by"), _MACHINE),
     "rule slash": _SLASH,
     "rule assign_slash": _SLASH,
     "word /": _SLASH,

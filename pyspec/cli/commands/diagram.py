@@ -20,7 +20,7 @@ FORMS = ("svg", "png", "pdf", "tikz", "dot", "mermaid", "plantuml")
 
 @click.command("diagram")
 @options.spec_argument()
-@click.option("--machine", is_flag=True, help="Draw the state machine of each enum variable.")
+@click.option("--machine", is_flag=True, help="Draw each declared machine, and that of each enum variable.")
 @click.option("--map", "as_map", is_flag=True, help="Draw which roles send which messages to which.")
 @click.option("--chain", is_flag=True, help="Draw the refinement chain of the protocols in the folder.")
 @click.option("--graph", is_flag=True, help="Draw the whole state graph, if it is small.")

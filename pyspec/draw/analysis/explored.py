@@ -1,7 +1,6 @@
 """Computes the full state graph of an instance, including self-loops.
 
 Small instances are explored by the interpreter, larger ones by the native engine, whose states are decoded on access.
-For a projection, the native engine groups the states itself, and hands over only those that a diagram shows.
 """
 
 from __future__ import annotations
@@ -11,19 +10,19 @@ import itertools
 import time
 from array import array
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Any, overload
 
 from pyspec.check import driver
+from pyspec.check.canonical import Canonical
 from pyspec.check.options import NativeUnavailable
-from pyspec.lang.queries.projection import Projection
+from pyspec.draw.analysis.marks import MARKING, MARKS
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Value
+from pyspec.model.data.values import Map, Value
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Args, Machine
+from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
 
@@ -33,6 +32,8 @@ if TYPE_CHECKING:  # a small model, or a cached diagram, need not load the nativ
 
 #: Above this many states the native engine is used. Below it, compiling takes longer than exploring.
 SMALL = 500
+#: The default limits: on the states that Python holds, on those of a native projection, and on the time.
+MOST_STATES, MOST_PROJECTED, MOST_SECONDS = 200_000, 50_000_000, 120.0
 
 
 class Packed(Sequence[State]):
@@ -70,13 +71,23 @@ class Explored:
     complete: bool = True
     stopped_by: str = ""
     beyond: bool = False  # whether states beyond a limit were skipped
-    #: The states grouped by the view. If they are, `states` has only those of `classes.records`, and `edges` is empty.
+    #: The native engine's grouping by the view. With it, `states` and `edges` have only an example of each kind.
     classes: Classes | None = None
     omitted: int = 0  # how many states were found that are not in `states`
+    #: The states that are there only as the end of a step, since a permutation of them was expanded.
+    copies: set[int] = field(default_factory=set)
+    marks: list[tuple[int, ...]] = field(default_factory=list)  # of each edge, if the instance has marks
 
     def count_states(self) -> int:
-        """How many states were found."""
-        return len(self.states) + self.omitted
+        """How many states were found, up to symmetry."""
+        return len(self.states) - len(self.copies) + self.omitted if self.classes is None else self.classes.states
+
+    def project(self, state: State, by_member: bool) -> list[tuple[Value, ...]]:
+        """The view of a state, which is a tuple, or has one for each member. Raises EvaluationError."""
+        view: Any = self.machine.view(state)
+        if not by_member:
+            return [view]
+        return list(view.values() if isinstance(view, Map) else view)
 
     def count_steps(self) -> int:
         """How many steps there are."""
@@ -134,84 +145,95 @@ class Explored:
         raise AssertionError("a step that was explored cannot be found again")
 
 
-def explore(
-    instance: Instance, max_states: int = 50_000, max_seconds: float = 30.0, projection: Projection | None = None
-) -> Explored:
-    """Explores an instance until it is complete or reaches either bound. Raises EvaluationError.
-
-    With the `projection` that is the instance's view, the result may have `classes` in place of the whole graph.
-    """
+def explore(instance: Instance, max_states: int = 50_000, max_seconds: float = 30.0) -> Explored:
+    """Explores an instance until it is complete or reaches either bound. Raises EvaluationError."""
     deadline = time.monotonic() + max_seconds
-    return driver.explore(
-        instance, partial(_explore_once, max_states=max_states, deadline=deadline, projection=projection)
-    )
+    return driver.explore(instance, partial(_explore_once, max_states=max_states, deadline=deadline))
 
 
-def _explore_once(instance: Instance, max_states: int, deadline: float, projection: Projection | None) -> Explored:
+def _explore_once(instance: Instance, max_states: int, deadline: float) -> Explored:
     found = interpret(instance, min(max_states, SMALL), deadline)
     if found.complete or found.stopped_by == "time" or max_states <= SMALL:
         return found
-    from pyspec.native.data.domains import CannotEmit
-    from pyspec.native.search.classes import NoClasses
-
     try:
-        if projection is not None:
-            # The whole graph then shows what is wrong with the projection: it is undefined, or has too many values.
-            with suppress(NoClasses, CannotEmit):
-                return _group(found.machine, projection, max_states, deadline)
         return _native(found.machine, max_states, deadline)
     except NativeUnavailable:
         return interpret(instance, max_states, deadline)
 
 
 def interpret(instance: Instance, max_states: int, deadline: float) -> Explored:
-    """Explores an instance with the interpreter."""
-    found = Explored(Machine(instance))
-    states: list[State] = []
-    found.states = states
-    numbers: dict[State, int] = {}
-    outside: set[State] = set()
-    for state in found.machine.initial():
-        _meet(found, numbers, outside, state, -1)
-    at = 0
-    while at < len(states):
-        if len(states) > max_states or (at % 64 == 0 and time.monotonic() > deadline):
-            found.complete, found.stopped_by = False, "states" if len(states) > max_states else "time"
-            break
+    """Explores an instance with the interpreter. Raises EvaluationError."""
+    return GraphBuilder(Machine(instance)).search(max_states, deadline)
+
+
+class GraphBuilder:
+    """Adds states and steps to `explored`, with the interpreter."""
+
+    def __init__(self, machine: Machine, symmetry: bool = False) -> None:
+        self._machine = machine
+        self._states: list[State] = []
+        self._numbers: dict[State, int | None] = {}  # None: beyond the model's limit
+        self._orbits = Canonical(Machine(dataclasses.replace(machine.instance, view=None)), True) if symmetry else None
+        self._has_marks = any(var.name == MARKS for var in machine.instance.spec.vars)
+        self.explored = Explored(machine, self._states)
+
+    def search(self, max_states: int, deadline: float) -> Explored:
+        """Expands every state, breadth first. Raises EvaluationError."""
+        found = self.explored
+        for state in self._machine.initial():
+            self.add(state, -1)
+        for at, _ in enumerate(self._states):  # which grows meanwhile
+            is_full = found.count_states() > max_states
+            if is_full or (at % 64 == 0 and time.monotonic() > deadline):
+                found.complete, found.stopped_by = False, "states" if is_full else "time"
+                break
+            if at not in found.copies:
+                for action in range(len(self._machine.runners)):
+                    self.expand(at, action)
+        return found
+
+    def add(self, state: State, parent: int) -> int | None:
+        """Adds a state if it is new, and returns its number; None if it is beyond the model's limit."""
+        if state in self._numbers:
+            return self._numbers[state]
+        if not self._machine.within_limits(state):
+            self._numbers[state] = None
+            self.explored.beyond = True
+            return None
+        number = self._numbers[state] = len(self._states)
+        self._states.append(state)
+        self.explored.parents.append(parent)
+        if self._orbits and self._orbits.known(state):
+            self.explored.copies.add(number)
+        elif self._orbits:
+            self._orbits.add(state)
+        return number
+
+    def expand(self, at: int, action: int) -> None:
+        """Adds the steps of one action from a state. Raises EvaluationError."""
+        machine, state = self._machine, self._states[at]
+        runner = machine.runners[action]
+        if self._has_marks:
+            state = machine.state(state.values() | {MARKING: True})
         try:
-            _expand(found, numbers, outside, at)
+            for args in machine.arguments(runner, state):
+                for after in machine.runs(runner, state, args):
+                    self._add_step(at, action, after)
         except EvaluationError as problem:
-            problem.trace = found.trace_to(at)  # shows the driver whether a collection grows without end
+            problem.trace = self.explored.trace_to(at)  # shows the driver whether a collection grows without end
             raise
-        at += 1
-    return found
 
-
-def _group(machine: Machine, projection: Projection, max_states: int, deadline: float) -> Explored:
-    """Groups the states with the native engine. One thread finds them in the same order each time."""
-    from pyspec.native.search.classes import FailedStep, StoppedEarly, classify, split_view
-
-    expressions = split_view(machine.instance, projection.member is not None)
-    seconds = deadline - time.monotonic()
-    try:
-        classes = classify(machine.instance, expressions, seconds, lambda _: None, max_states=max_states + 1, threads=1)
-    except FailedStep:
-        return interpret(machine.instance, max_states, deadline)  # raises the error, with its trace
-    except StoppedEarly as stop:
-        limit = "states" if stop.states > max_states else "time"
-        return Explored(machine, complete=False, stopped_by=limit, omitted=stop.states)
-    numbers = number_records(classes)
-    records = [classes.records[position] for position in numbers]
-    states = Packed(machine, [words for words, _ in records], cache(classes.decode))
-    parents = [numbers.get(parent, -1) for _, parent in records]
-    return Explored(
-        machine, states, parents, beyond=classes.beyond, classes=classes, omitted=classes.states - len(states)
-    )
-
-
-def number_records(classes: Classes) -> dict[int, int]:
-    """For each log position that the classes mention, the number of its state in `Explored.states`."""
-    return {position: number for number, position in enumerate(sorted(classes.records))}
+    def _add_step(self, at: int, action: int, after: State) -> None:
+        marks: Any = None
+        if self._has_marks:
+            values = after.values()
+            marks = values[MARKS]
+            after = self._machine.state(values | {MARKING: False, MARKS: frozenset()})
+        target = self.add(after, at)
+        if target is not None:
+            self.explored.edges.extend((at, action, target))
+            if marks is not None:
+                self.explored.marks.append(tuple(sorted(marks)))
 
 
 def _native(machine: Machine, max_states: int, deadline: float) -> Explored:
@@ -251,29 +273,3 @@ def _unfinished(found: Explored, graph: Graph, machine: Machine, deadline: float
     found.states = Packed(machine, graph.number_states()[0], graph.values)
     found.complete, found.stopped_by = False, "states"
     return found
-
-
-def _meet(found: Explored, numbers: dict[State, int], outside: set[State], state: State, parent: int) -> int | None:
-    known = numbers.get(state)
-    if known is not None or state in outside:
-        return known
-    if not found.machine.within_limits(state):
-        outside.add(state)
-        found.beyond = True
-        return None
-    numbers[state] = len(found.states)
-    assert isinstance(found.states, list)
-    found.states.append(state)
-    found.parents.append(parent)
-    return numbers[state]
-
-
-def _expand(found: Explored, numbers: dict[State, int], outside: set[State], at: int) -> None:
-    state = found.states[at]
-    for number, runner in enumerate(found.machine.runners):
-        args: Args
-        for args in found.machine.arguments(runner, state):
-            for after in found.machine.runs(runner, state, args):
-                target = _meet(found, numbers, outside, after, at)
-                if target is not None:
-                    found.edges.extend((at, number, target))

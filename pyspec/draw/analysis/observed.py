@@ -1,119 +1,145 @@
-"""Records how enum variables change in a model's steps, to decide which transitions occur."""
+"""Finds the arrows of state machines, by projecting a model onto the state of each of their things."""
 
 from __future__ import annotations
 
-import dataclasses
+import itertools
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from functools import cache, partial
+from dataclasses import dataclass, field, replace
+from typing import Final, NamedTuple
 
-from pyspec.base.diagnostics import SpecError
-from pyspec.check import driver
-from pyspec.check.options import NativeUnavailable, SearchOptions
-from pyspec.draw.analysis.explored import SMALL, interpret
-from pyspec.draw.analysis.loops import Probes, Seen, with_probes
-from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.values import Atom, Map
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.draw.analysis.explored import Explored
+from pyspec.draw.analysis.marks import MarkedActions, MarkedSite
+from pyspec.draw.analysis.projected import explore_view
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.machines import EXCLUDED, NO_LINE_FITS, StateMachine
+from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.walk import variables_read
+from pyspec.model.data.domains import cardinality, values_of
+from pyspec.model.data.values import Value, show
+from pyspec.model.instances.evaluate import enum_value
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.text import label
 
-#: The maximum number of states to expand. It is not a time limit, so the diagram is the same on any machine.
-MOST = 60_000
-#: The same, where the native engine cannot run.
-MOST_INTERPRETED = 3_000
+#: Each thing of a machine is evaluated in each state, by code of its own.
+MOST_THINGS: Final = 4096
+
+
+class ObservedStep(NamedTuple):
+    """A kind of step of a machine: the states of a thing, the number of the action, and the sites that it ran."""
+
+    before: str
+    after: str
+    action: int
+    marks: tuple[int, ...]
 
 
 @dataclass
 class Observed:
-    """The observed transitions of each variable. If `complete`, all steps were explored, so no other transition
-    occurs. Self-loops are recorded only if they were asked for."""
+    """What a machine does in the explored states. `depths` has the fewest steps to each state that is reached, and
+    `steps` an example of each kind, as the numbers of two explored states."""
 
-    met: dict[str, set[Seen]] = field(default_factory=dict)
-    complete: bool = False
-
-    def of(self, var: str) -> set[Seen]:
-        """The changes of one variable."""
-        return self.met.get(var, set())
-
-    def covers(self, wanted: dict[str, set[Seen]]) -> bool:
-        """Whether all these transitions were observed."""
-        return all(seen <= self.of(var) for var, seen in wanted.items())
+    machine: StateMachine
+    explored: Explored
+    sites: list[list[MarkedSite]]
+    depths: dict[str, int] = field(default_factory=dict)
+    steps: dict[ObservedStep, tuple[int, int]] = field(default_factory=dict)
 
 
-def observe(instance: Instance, names: Sequence[str], wanted: dict[str, set[Seen]]) -> Observed:
-    """Explores an instance until every wanted change was seen, the model is exhausted, or MOST states are expanded."""
-    found = Observed({name: set() for name in names})
-    probes = with_probes(instance, wanted)[1]
-    instance = instance.derive(lambda plain: with_probes(plain, wanted)[0])
-    try:
-        widened = _interpret(instance, found, probes, SMALL)
-        if found.complete or found.covers(wanted):
-            return found
-        try:
-            if _native(widened, found, wanted, probes):
-                from pyspec.native.search import engine
+class _Thing(NamedTuple):
+    """One of the things that a machine is about. `state` is the number of its state."""
 
-                engines = driver.EngineChoice(partial(engine.check, fallback=False))
-                _native(driver.make_room(widened, SearchOptions(max_states=MOST + 1), engines), found, wanted, probes)
-        except (NativeUnavailable, SpecError):
-            _interpret(widened, found, probes, MOST_INTERPRETED)
-    except EvaluationError:
-        pass  # what was observed before the error does occur
-    return found
+    machine: int
+    args: tuple[Value, ...]
+    state: core.Expr
 
 
-def _interpret(instance: Instance, found: Observed, probes: Probes, max_states: int) -> Instance:
-    """Observes with the interpreter, and returns the instance with the room that it needed. Raises EvaluationError."""
-    explored = driver.explore(instance, partial(interpret, max_states=max_states, deadline=float("inf")))
-    actions = [runner.name for runner in explored.machine.runners]
-    states = [state.values() for state in explored.states]
-    for name, met in found.met.items():
-        values = [state[name] for state in states]
-        steps = {(values[source], values[target], action) for source, action, target in explored.transitions()}
-        for old, new, action in steps:
-            met.update(_transitions(name, old, new, actions[action], probes))
-    found.complete = explored.complete
-    return explored.instance
+def observe_machines(
+    instance: Instance, machines: Sequence[StateMachine], max_states: int, max_seconds: float
+) -> list[Observed]:
+    """Explores an instance that has the machines' functions. Raises SpecError if a state fits no line of a machine,
+    and EvaluationError if a line is undefined."""
+    functions = {function.name: function for function in instance.spec.functions}
+    watched = {message.var for message in instance.spec.messages}
+    watched |= variables_read(_with_view(instance, machines).view, functions)
+    marked = MarkedActions(watched, [machine.name for machine in machines if machine.function is None])
+    viewed = instance.derive(lambda plain: marked.apply(_with_view(plain, machines)))
+    explored = explore_view(viewed, max_states, max_seconds, by_member=True, is_partial=True)
+    observed = [Observed(machine, explored, marked.sites) for machine in machines]
+    things = list(_list_things(explored.instance, machines))
+    rows = [_name_states(explored, number, things, machines) for number in range(len(explored.states))]
+    for row, depth in zip(rows, explored.depths()):
+        for thing, state in zip(things, row):
+            if state is not None:
+                depths = observed[thing.machine].depths
+                depths[state] = min(depth, depths.get(state, depth))
+    for (source, action, target), marks in zip(explored.transitions(), explored.marks, strict=True):
+        for thing, before, after in zip(things, rows[source], rows[target]):
+            if before is not None and after is not None:
+                observed[thing.machine].steps.setdefault(ObservedStep(before, after, action, marks), (source, target))
+    return observed
 
 
-def _native(instance: Instance, found: Observed, wanted: dict[str, set[Seen]], probes: Probes) -> bool:
-    """Observes with the native engine, with symmetry reduction: all states of an orbit have the same changes.
-
-    Returns whether an evaluation error ended the search too early.
-    """
-    from pyspec.native.search.explore import explore
-
-    whole = dataclasses.replace(instance, view=None)
-    with explore(whole, symmetry=True, max_states=MOST + 1) as graph:
-        values = cache(lambda words: [graph.value(name, words) for name in found.met])  # most states recur
-        for number, steps in enumerate(graph.changes(list(found.met))):
-            if number >= MOST:
-                return False
-            for before, edge in steps:
-                for (name, met), old, new in zip(found.met.items(), values(before), values(edge.words)):
-                    met.update(_transitions(name, old, new, edge.action, probes))
-            if number % 512 == 0 and found.covers(wanted):
-                return False
-        found.complete = graph.complete
-        return not graph.complete and graph.distinct <= MOST
+def _with_view(instance: Instance, machines: Sequence[StateMachine]) -> Instance:
+    """The instance whose view has, for each thing, the number of its machine and that of its state."""
+    row = ty.Tuple((INT, INT))
+    things = _list_things(instance, machines)
+    rows = tuple(core.TupleExpr(row, (core.Lit(INT, thing.machine), thing.state)) for thing in things)
+    return replace(instance, view=core.SeqLit(ty.Seq(row), rows))
 
 
-def _transitions(name: str, old: object, new: object, action: str, probes: Probes) -> list[Seen]:
-    """The transitions of a variable that one step shows."""
-    if action in probes:
-        var, loop = probes[action]
-        return [loop] if var == name else []
-    return [(p, q, action) for p, q in changed(old, new)]
+def _list_things(instance: Instance, machines: Sequence[StateMachine]) -> Iterator[_Thing]:
+    functions = {function.name: function for function in instance.spec.functions}
+    for number, machine in enumerate(machines):
+        if machine.function is None:
+            var = instance.var(machine.name)
+            kinds = [var.type.key] if isinstance(var.type, ty.Map) else []
+        else:
+            kinds = [kind for _, kind in functions[machine.function.name].params]
+        if not 0 < cardinality(ty.Tuple(tuple(kinds))) <= MOST_THINGS:
+            message = f"the parameters of machine {machine.name} must have 1 to {MOST_THINGS:,} combinations of values"
+            raise error("E0801", message, machine.span, "use a range such as 1..3, or a model of another size")
+        for args in itertools.product(*map(values_of, kinds)):
+            literals = tuple(core.Lit(value_type(kind), arg) for kind, arg in zip(kinds, args))
+            if machine.function is None:
+                yield _Thing(number, args, _number_member(var, literals, machine.states))
+            else:
+                yield _Thing(number, args, core.Call(INT, machine.function.name, literals))
 
 
-def changed(old: object, new: object) -> Iterator[tuple[str, str]]:
-    """The (old, new) pairs of enum members by which two values of a variable differ."""
-    return ((p, q) for p, q in _pairs(old, new) if p != q)
+def _number_member(var: core.Var, key: tuple[core.Expr, ...], members: tuple[str, ...]) -> core.Expr:
+    value: core.Expr = core.StateVar(var.type, var.name)
+    if isinstance(var.type, ty.Map):
+        value = core.Op(var.type.value, "map.at", (value, *key))
+
+    # By halves, since an enum of a translation can have more members than expressions may be nested deep.
+    def choose(numbers: range) -> core.Expr:
+        if len(numbers) == 1:
+            return core.Lit(INT, numbers[0])
+        low, high = numbers[: len(numbers) // 2], numbers[len(numbers) // 2 :]
+        among = core.Lit(ty.Set(value.type), frozenset(enum_value(value.type, members[number]) for number in low))
+        return core.IfExpr(INT, core.Op(BOOL, "set.in", (value, among)), choose(low), choose(high))
+
+    return choose(range(len(members)))
 
 
-def _pairs(old: object, new: object) -> Iterator[tuple[str, str]]:
-    """The (old, new) pair of enum members of a variable, or of each of its entries."""
-    if isinstance(old, Atom) and isinstance(new, Atom):
-        yield old.name, new.name
-    elif isinstance(old, Map) and isinstance(new, Map):
-        for key in old:
-            yield from _pairs(old[key], new[key])
+def _name_states(
+    explored: Explored, number: int, things: Sequence[_Thing], machines: Sequence[StateMachine]
+) -> list[str | None]:
+    """The state of each thing in an explored state; None for those that `where` excludes."""
+    names: list[str | None] = []
+    for thing, (_, index) in zip(things, explored.project(explored.states[number], by_member=True), strict=True):
+        assert isinstance(index, int)
+        if index == NO_LINE_FITS:
+            raise _explain_no_line(explored, number, machines[thing.machine], thing.args)
+        names.append(None if index == EXCLUDED else machines[thing.machine].states[index])
+    return names
+
+
+def _explain_no_line(explored: Explored, number: int, machine: StateMachine, args: tuple[Value, ...]) -> SpecError:
+    trace = explored.trace_to(number)
+    steps = ", ".join(label(trace, step) for step in trace.steps[1:])
+    thing = f"{machine.name}({', '.join(map(show, args))})" if args else machine.name
+    when = f"after {steps}" if steps else "in an initial state"
+    return error("E0811", f"no line of machine {thing} is true {when}", machine.span, "end it with `other: true`")

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import error
 from pyspec.base.words import plural
-from pyspec.draw.analysis.explored import Explored, number_records
+from pyspec.draw.analysis.explored import Explored
 from pyspec.draw.diagrams.captions import describe_model
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
@@ -19,9 +19,8 @@ from pyspec.draw.measures.sizes import DETAIL, LABEL, TITLE
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Atom, Map, Value, sort_key
+from pyspec.model.data.values import Atom, Value, sort_key
 from pyspec.model.traces.charts.parties import GLOBAL, action_text, parties
-from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.model.traces.text import label, show_in
 from pyspec.model.traces.trace import Trace
 
@@ -61,8 +60,9 @@ def quotient(explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]
                 found.states.append(0)
                 found.first.append(state)
         rows.append(tuple(numbers[value] for value in values))
-        for node in set(rows[state]):
-            found.states[node] += 1
+        if state not in explored.copies:
+            for node in set(rows[state]):
+                found.states[node] += 1
     found.initial = {node for state in explored.initial() for node in rows[state]}
     for source, action, target in explored.transitions():
         for pair in zip(rows[source], rows[target], strict=True):
@@ -72,22 +72,13 @@ def quotient(explored: Explored, projected: Sequence[Sequence[tuple[Value, ...]]
 
 def group_by_view(explored: Explored, member: bool) -> Quotient:
     """The quotient by the instance's view; see `projected`."""
-    if explored.classes is None:
-        return quotient(explored, projected(explored, member))
-    numbers = number_records(explored.classes)
-    found = Quotient()
-    for node, group in enumerate(explored.classes.classes):
-        first = numbers[group.position]
-        found.values.append(_project(explored, explored.states[first], member)[group.member])
-        found.states.append(group.states)
-        found.first.append(first)
-        if explored.parents[first] < 0:  # the initial states are found before all others
-            found.initial.add(node)
-    if len(set(found.values)) < len(found.values):
-        raise EngineDisagreement("the native engine distinguishes states in which the expression has the same value")
-    for (source, target, action), (before, after) in explored.classes.first_steps.items():
-        found.edges.setdefault((source, target), {})[action] = (numbers[before], numbers[after])
-    return ordered(explored, found)
+    found = quotient(explored, projected(explored, member))
+    if explored.classes is not None:
+        nodes = {value: node for node, value in enumerate(found.values)}
+        for group in explored.classes.classes:
+            value = _project(explored, explored.machine.state(group.first), member)[group.member]
+            found.states[nodes[value]] = group.states
+    return found
 
 
 def whole(explored: Explored) -> Quotient:
@@ -119,9 +110,7 @@ def projected(explored: Explored, member: bool) -> list[list[tuple[Value, ...]]]
 
 
 def _project(explored: Explored, state: State, member: bool) -> list[tuple[Value, ...]]:
-    value = explored.machine.view(state)
-    rows = list(value.values()) if member and isinstance(value, Map) else [value]
-    return [tuple(row[:-1]) for row in rows if isinstance(row, tuple)]
+    return [row[:-1] for row in explored.project(state, member)]
 
 
 # ------------------------------------------------------------------------------------------------ drawing
@@ -188,7 +177,9 @@ picture = diagram  # its name in 0.2.0
 def _about(explored: Explored, request: Request) -> str:
     model = describe_model(explored.instance, request.model)
     of = f"{explored.count_states():,} states and {explored.count_steps():,} steps of {model}"
-    return f"All {of}." if request.by is None else f"Exact: covers all {of}."
+    if request.by is None:
+        return f"All {of}."
+    return f"Exact: covers all {of}{', up to symmetry' if explored.instance.symmetric else ''}."
 
 
 def _limits(explored: Explored) -> tuple[str, ...]:

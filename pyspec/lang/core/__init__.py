@@ -70,6 +70,7 @@ from pyspec.lang.core.expressions import (
 from pyspec.lang.core.flaw_edits import AppliedEdit
 from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.identity import Binder
+from pyspec.lang.core.machines import StateMachine
 from pyspec.lang.core.scenarios import ScenarioLine, StepPattern
 from pyspec.lang.core.statements import (
     Any,
@@ -392,6 +393,7 @@ class Spec:
     assumptions: tuple[tuple[str, Expr], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: They add and remove no behaviour, so digests of a model leave them out.
     scenarios: tuple[Scenario, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    machines: tuple[StateMachine, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     clocks: Clocks | None = field(default=None, compare=False, repr=False, kw_only=True)
     forging_causes: tuple[ForgingCause, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     unfiltered: tuple[UnfilteredCertificate, ...] = field(default=(), compare=False, repr=False, kw_only=True)

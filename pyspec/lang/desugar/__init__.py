@@ -15,6 +15,6 @@ Read in this order:
 4. `timers.py`, `clocks.py`, `delays.py`: time.
 5. `forging.py`, `forging_choice.py`, `silence.py`: Byzantine nodes.
 6. `refine.py`, `abstract_steps.py`, `obligations.py`: refinement.
-7. `scenarios.py`, `scenario_steps.py`: scenarios.
+7. `scenarios.py`, `scenario_steps.py`: scenarios. `machines.py`: the machines of diagrams.
 8. `spelling.py`: the final names of binders.
 """

@@ -43,6 +43,7 @@ from pyspec.lang.desugar.lower import (
     lower_init,
     lower_property,
 )
+from pyspec.lang.desugar.machines import lower_machines
 from pyspec.lang.desugar.module_arguments import check_argument
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
 from pyspec.lang.desugar.settings import choose_properties, flaw_of, model_of
@@ -136,12 +137,13 @@ def _run_phases(linked: Linked, needed: frozenset[ForgingCause] | None = None) -
     out.raise_if_errors()
     models, flaws = models_of(linked, out)
     scenarios = () if out.found or needed is not None else lower_scenarios(linked.decls, out, conditions, models)
+    machines = () if out.found or needed is not None else lower_machines(linked.decls, out, models)
     out.found.extend(constant_calls(out.functions, names))
     out.raise_if_errors()
     if is_byzantine:
         models = with_silence_in_views(models, out)
     spec = with_fairness(_assemble_spec(linked, out, models, flaws), fairness)
-    spec = replace(spec, scenarios=scenarios)
+    spec = replace(spec, scenarios=scenarios, machines=machines)
     refuse_equal_names(spec)
     check_ghosts(spec)
     if linked.imported_models:

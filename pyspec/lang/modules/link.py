@@ -416,7 +416,7 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
     header, _ = _find_header(file)
     if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{module_path.name} is not a module: a module begins with `module NAME`", d.span)
-    decls = _expand(file, module_path, files, above)
+    decls = tuple(decl for decl in _expand(file, module_path, files, above) if not isinstance(decl, s.MachineDecl))
     if header.kind != "module" and (claims := _name_claims(decls)):
         files.unimported[header.name] = claims
     if header.kind != "module":

@@ -34,6 +34,7 @@ _LEFT_BEHIND = (
     s.RefinesDecl,
     s.NetworkDecl,
     s.ScenarioDecl,
+    s.MachineDecl,
 )
 _TYPES = (s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.RoleDecl)
 _NOMINAL = (s.EnumDecl, s.UnionDecl, s.RecordDecl)

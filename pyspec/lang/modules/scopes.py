@@ -95,6 +95,10 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.ScenarioDecl: {"name": DECLARES, "claim": WORD, "unless": FLAWS, "model": OTHER, "doc": WORD},
     s.ScenarioStep: {"action": ACTION},
     s.RefinesDecl: {"other": WORD},
+    s.MachineDecl: {"title": WORD, "variable": WORD, "model": OTHER, "doc": WORD},
+    s.StateLine: {"state": WORD, "doc": WORD},
+    s.ArrowLine: {"sources": WORD, "targets": WORD, "words": WORD},
+    s.ArrowCause: {"action": ACTION},
     TopLevel: {"name": USES},
     Member: {"name": WORD, "enums": TYPE},
     Pool: {"message": TYPE},
@@ -115,6 +119,7 @@ NAMESPACES: Final[Mapping[tuple[type, str], Namespace]] = {
     (s.SettingDecl, "words"): "property",
     (s.ModelDecl, "name"): "model",
     (s.ModelDecl, "base"): "model",
+    (s.MachineDecl, "model"): "model",
     (s.FlawDecl, "model"): "model",
     (s.ScenarioDecl, "model"): "model",
 }

@@ -54,6 +54,7 @@ def _everything(spec: c.Spec) -> Iterator[object]:
         yield from (x for one in m.settings for x in (one.value, one.upper) if x is not None)
     for f in spec.flaws:
         yield from (x for one in f.overrides for x in (one.value, one.upper) if x is not None)
+    yield from (machine.function.body for machine in spec.machines if machine.function)
     for scenario in spec.scenarios:
         yield from (x for setting in scenario.overrides for x in (setting.value, setting.upper) if x is not None)
         yield from (line.condition for line in scenario.lines if line.condition is not None)

@@ -39,6 +39,7 @@ from pyspec.lang.syntax.expressions import (
     Unary,
     Unwrap,
 )
+from pyspec.lang.syntax.machines import ArrowCause, ArrowLine, StateLine
 from pyspec.lang.syntax.scenarios import ScenarioCondition, ScenarioGap, ScenarioStep
 from pyspec.lang.syntax.statements import (
     AnyStmt,
@@ -392,6 +393,21 @@ class RefinesDecl(Decl):
 
 
 @tree_node
+class MachineDecl(Decl):
+    """`variable` has the parts of `title` if that names a variable, whose values are then the states."""
+
+    title: str
+    variable: tuple[Name, ...]
+    model: Name | None
+    settings: tuple[SettingDecl, ...]
+    params: tuple[ParamDecl, ...]
+    where: Expr | None
+    states: tuple[StateLine, ...]
+    arrows: tuple[ArrowLine, ...]
+    doc: str | None
+
+
+@tree_node
 class File:
     """One parsed file: its declarations in order."""
 
@@ -413,4 +429,5 @@ __all__ = [
     "ScenarioCondition", "ScenarioDecl", "ScenarioGap", "ScenarioStep",
     "ClocksDecl", "DelayDecl", "PauseItem", "TimeoutDecl", "TimerDecl", "TimerStmt",
     "BodyEdit", "DeclareEdit", "FlawEdit", "VolatileEdit",
+    "ArrowCause", "ArrowLine", "MachineDecl", "StateLine",
 ]  # fmt: skip

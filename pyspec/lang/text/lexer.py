@@ -15,6 +15,7 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import Source, Span
 from pyspec.lang.text.edit_syntax import SIMPLE_WORDS, begins_edit, find_edit_words, opens_edit_block
+from pyspec.lang.text.machine_syntax import find_arrow_words
 from pyspec.lang.text.timer_syntax import find_timer_words
 
 #: Reserved words: keywords in every position.
@@ -27,7 +28,7 @@ SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry when either send reply assert
-    pass match case return procedure hint disconnect initially clocks delay""".split()  # noqa: SIM905
+    pass match case return procedure hint disconnect initially clocks delay machine""".split()  # noqa: SIM905
 )
 _KEYWORDS = HARD | SOFT | {"free"}
 FOLLOW = {
@@ -49,6 +50,7 @@ WITHIN = {
     "signed": {"via"},
     "scenario": {"unless", "limit", "capacity"},
     "role": {"unless"},
+    "machine": {"limit", "capacity"},
     "byzantine": {"unless"},
 }
 #: First words of lines that open a block when the line ends with a colon.
@@ -168,7 +170,7 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
                 soft = False
             soft = soft or token.text in within or (token.text == "free" and before == "deadlock")
             following = tokens[i + 1] if i + 1 < len(tokens) else None
-            if token.text in ("initially", "scenario", "signed", "clocks", "delay") and soft:
+            if token.text in ("initially", "scenario", "signed", "clocks", "delay", "machine") and soft:
                 soft = token.span.column == 1  # a name, unless it begins a declaration
             if token.text in HARD or (soft and not _used_as_name(token, following, first=i == 0)):
                 token = Token(token.text, token.text, token.span)
@@ -194,6 +196,14 @@ def _mark_edit(tokens: list[Token]) -> list[Token]:
     if tokens[len(marked) :] and tokens[len(marked)].kind == ":":
         marked.append(tokens[len(marked)])
     return marked + _mark_fragment(tokens[len(marked) :])
+
+
+def _mark_machine_line(tokens: list[Token]) -> list[Token]:
+    """Mark the reserved words, `fault` and `by`. Any other word may be the name of a state or an action."""
+    marked = [new if new.kind in HARD else old for old, new in zip(tokens, _mark(tokens, set()), strict=True)]
+    for at in find_arrow_words(tokens):
+        marked[at] = Token(tokens[at].text, tokens[at].text, tokens[at].span)
+    return marked
 
 
 def _mark_fragment(tokens: list[Token]) -> list[Token]:
@@ -318,6 +328,9 @@ def lex(source: Source, first: int = 1) -> Lexed:
         if line.indent == 0:
             within = WITHIN.get(line.tokens[0].text, set())
             head = line.tokens[0].text
+        if head == "machine" and line.indent > 0:
+            line.tokens = _mark_machine_line(line.tokens)
+            continue
         if line.is_edit:
             line.tokens = _mark_edit(line.tokens)
             within = WITHIN["role"] if line.tokens[0].kind == "declare" else set()
@@ -343,7 +356,7 @@ def _opens(line: Line) -> bool:
     if line.is_edit:
         return opens_edit_block(line.tokens)
     first, last = line.tokens[0], line.tokens[-1]
-    if first.text == "scenario":
+    if first.text in ("scenario", "machine"):
         return last.kind == ":" and line.indent == 0
     if last.kind == ":" and _ends_with_binder(line.tokens):
         return False

@@ -53,6 +53,8 @@ class Instance:
     capped: bool = True  # if false, collections may lack a capacity, and the native engine cannot hold them
     #: The actions that the model disables, and that are kept because they may fail before their false guard.
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
+    #: The sorts that would be `symmetric` if the view did not identify states.
+    permutable: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: The settings that were given in place of the model's, as `NAME = VALUE`. Only captions use them.
     overridden: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: See `Concretizer.truncated`.
@@ -213,12 +215,13 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
     # On `folded`: unrolling names each key of a map, which looks like a constant that tells elements apart, although
     # the set of initial values is the same.
     symmetric, notes = _find_symmetry(folded, block, limits if view is None else (*limits, view))
+    permutable = symmetric
     if view is not None and symmetric and (reason := _explain_unreduced_view(folded, block, symmetric)):
         symmetric = ()
         notes = (f"no reduction by symmetry: {reason}",)
     files = make.spec.files
     instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
-    return dataclasses.replace(instance, switched_off=switched_off, truncated=make.truncated)
+    return dataclasses.replace(instance, switched_off=switched_off, truncated=make.truncated, permutable=permutable)
 
 
 def _evaluate_constants(make: Concretizer) -> dict[str, Value]:

@@ -3,7 +3,9 @@
  * of a sort) only if classes are requested.
  *
  * Every state in the log is expanded again. A step leads from the i-th class of a state to the i-th class of its successor.
- * The classes depend only on some bits of a state, so a step that agrees with a recent one in these bits is only counted. */
+ * The classes depend only on some bits of a state, so a step that agrees with a recent one in these bits is only counted.
+ *
+ * Both ends of a step are classified as they are, with no permutation between them, so symmetry invents no step. */
 #ifndef PYSPEC_CLASSES_H
 #define PYSPEC_CLASSES_H
 
@@ -11,10 +13,10 @@ enum { C_MEMORY = -1, C_ERROR = -2, C_LOG = -3, C_MANY = -4 };
 enum { RECENT_STEPS = 1 << 16 }; /* half a megabyte, which stays in the processor's cache */
 
 typedef struct { U key, first, states, member; } Class; /* its first state, and the member for which it is in the class */
-/* `source` and `target`: the log positions of the first such step. `arrival`: the target's fingerprint, to find its position. */
-typedef struct { U from, to, action, source, target, arrival; } Step;
+/* `source`: the log position of the first such step. `marks`: a fingerprint of the successor's bits in Quotient.marks. */
+typedef struct { U from, to, action, source, marks; } Step;
 
-typedef struct Classes {
+typedef struct Quotient {
     Search *g;
     Cx *cx;
     Class *class;
@@ -23,12 +25,14 @@ typedef struct Classes {
     uint32_t *of_class, *of_step; /* open addressing: index + 1, or 0 if free */
     U slots;
     int fault;
+    U states; /* how many have been expanded */
     U taken, beyond; /* the numbers of steps within the model's limit, and beyond it */
     U here[N_CLASSES], here_bits; /* of the state being expanded: its classes, and a fingerprint of the bits in `mask` */
+    U marking[W_MAX], marks[W_MAX]; /* bits that are set before a state is expanded, and bits that tell steps apart */
     U mask[W_MAX], recent[RECENT_STEPS];
-} Classes;
+} Quotient;
 
-static void classes_free(Classes *c) {
+static void classes_free(Quotient *c) {
     if (!c) return;
     free(c->cx); free(c->class); free(c->step); free(c->of_class); free(c->of_step);
     free(c);
@@ -40,7 +44,7 @@ static U mix_state(U seed, const U *w, const U *mask) {
     return seed;
 }
 
-static U class_of(Classes *c, U key) {
+static U class_of(Quotient *c, U key) {
     U i = mix(key) & (c->slots - 1);
     for (; c->of_class[i]; i = (i + 1) & (c->slots - 1))
         if (c->class[c->of_class[i] - 1].key == key) return c->of_class[i] - 1;
@@ -50,19 +54,19 @@ static U class_of(Classes *c, U key) {
     return c->classes - 1;
 }
 
-static void class_step(Classes *c, U from, U to, U action, const U *target) {
-    U i = mix(mix(from << 32 | to) + action) & (c->slots - 1);
+static void class_step(Quotient *c, U from, U to, U action, U marks) {
+    U i = mix(mix(from << 32 | to) + action + marks) & (c->slots - 1);
     for (; c->of_step[i]; i = (i + 1) & (c->slots - 1)) {
         const Step *s = &c->step[c->of_step[i] - 1];
-        if (s->from == from && s->to == to && s->action == action) return;
+        if (s->from == from && s->to == to && s->action == action && s->marks == marks) return;
     }
     if (c->steps == c->most) { c->fault = C_MANY; return; }
-    c->step[c->steps] = (Step){from, to, action, c->at, NO_PARENT, mix_state(0, target, NULL)};
+    c->step[c->steps] = (Step){from, to, action, c->at, marks};
     c->of_step[i] = (uint32_t)++c->steps;
 }
 
 /* Computes the fingerprints of a state; returns 0 if an expression is undefined there. */
-static int classify(Classes *c, const S *s, U *to) {
+static int classify(Quotient *c, const S *s, U *to) {
     jmp_buf here, *outer = c->cx->back;
     int item = c->cx->item, fine = 1;
     c->cx->back = &here;
@@ -74,9 +78,9 @@ static int classify(Classes *c, const S *s, U *to) {
     return fine;
 }
 
-/* Records a step to a successor. The successor is in the log, so its class will get a first state. */
+/* Records a step to a successor. */
 static void classes_tapped(Cx *cx) {
-    Classes *c = cx->classes;
+    Quotient *c = cx->classes;
     U key[N_CLASSES], w[W_MAX + 1] = {0};
     if (c->fault) return;
     if (HAS_LIMIT && !within(cx)) { c->beyond++; return; }
@@ -86,14 +90,16 @@ static void classes_tapped(Cx *cx) {
     if (c->recent[step % RECENT_STEPS] == step) return;
     c->recent[step % RECENT_STEPS] = step;
     if (!classify(c, &cx->nxt, key)) return;
-    for (int i = 0; i < N_CLASSES; i++) class_step(c, c->here[i], class_of(c, key[i]), (U)cx->item, w);
+    U marks = mix_state(0, w, c->marks);
+    for (int i = 0; i < N_CLASSES; i++) class_step(c, c->here[i], class_of(c, key[i]), (U)cx->item, marks);
 }
 
-static void classes_state(Classes *c, const U *w, unsigned n) {
+static void classes_state(Quotient *c, const U *w, unsigned n) {
     Cx *cx = c->cx;
     U key[N_CLASSES];
     memset(cx->padded, 0, sizeof cx->padded);
     memcpy(cx->padded, w, n * sizeof(U));
+    for (int i = 0; i < W_MAX; i++) cx->padded[i] |= c->marking[i];
     cx->cw = cx->padded;
     cx->cn = n;
     cx->pos = c->at;
@@ -108,41 +114,21 @@ static void classes_state(Classes *c, const U *w, unsigned n) {
         one->states += !again;
     }
     c->here_bits = mix_state(0, cx->padded, c->mask);
+    c->states++;
     cx->item = 0;
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
     if (!c->fault) expand_state(cx);
 }
 
-/* Finds the target of each step in the log. `of_step` has done its work, and now holds the steps by their `arrival`. */
-static void locate_targets(Classes *c) {
-    U last = c->slots - 1, left = c->steps, head = 0;
-    memset(c->of_step, 0, c->slots * sizeof *c->of_step);
-    for (U step = 0; step < c->steps; step++) {
-        U i = c->step[step].arrival & last;
-        while (c->of_step[i]) i = (i + 1) & last;
-        c->of_step[i] = (uint32_t)step + 1;
-    }
-    for (U at = 0; left && at < c->g->log.end; at += (head & 0xffff) + 1) {
-        U w[W_MAX + 1] = {0};
-        if (search_log(c->g, at, 1, &head)) break;
-        if (!(head & 0xffff)) continue;
-        if (search_log(c->g, at + 1, head & 0xffff, w)) break;
-        U arrival = mix_state(0, w, NULL);
-        for (U i = arrival & last; c->of_step[i]; i = (i + 1) & last) {
-            Step *step = &c->step[c->of_step[i] - 1];
-            if (step->arrival == arrival) { step->target = at; left--; }
-        }
-    }
-    if (left) c->fault = C_LOG;
-}
-
-/* `mask` has W_MAX words, and covers the variables that the expressions read. */
-API Classes *classes_open(Search *g, U most, const U *mask) {
-    Classes *c = calloc(1, sizeof *c);
+/* Each mask has W_MAX words. `mask` covers the variables that the expressions read, and `marks`. */
+API Quotient *classes_open(Search *g, U most, const U *mask, const U *marking, const U *marks) {
+    Quotient *c = calloc(1, sizeof *c);
     if (!c) return NULL;
     c->g = g;
     c->most = most;
     memcpy(c->mask, mask, sizeof c->mask);
+    memcpy(c->marking, marking, sizeof c->marking);
+    memcpy(c->marks, marks, sizeof c->marks);
     for (c->slots = 64; c->slots < 2 * most; c->slots *= 2) {}
     c->cx = cx_new(1);
     c->class = malloc(most * sizeof *c->class);
@@ -159,7 +145,7 @@ API Classes *classes_open(Search *g, U most, const U *mask) {
 }
 
 /* Processes about `words` more words of the log; returns how many are left, or a fault. */
-API I classes_build(Classes *c, U words) {
+API I classes_build(Quotient *c, U words) {
     U end = c->g->log.end, until = c->at + words < end ? c->at + words : end, head, w[W_MAX + 1];
     while (c->at < until && !c->fault) {
         if (search_log(c->g, c->at, 1, &head)) { c->fault = C_LOG; break; }
@@ -168,18 +154,19 @@ API I classes_build(Classes *c, U words) {
             if (search_log(c->g, c->at + 1, n, w)) { c->fault = C_LOG; break; }
             classes_state(c, w, n);
         }
-        c->at += n + 1;
+        if (!c->fault) c->at += n + 1;
     }
-    if (c->at >= end && !c->fault) locate_targets(c);
     return c->fault ? c->fault : (I)(end - (c->at < end ? c->at : end));
 }
 
-/* The numbers of classes and steps, `taken` and `beyond`; then the classes and steps, 4 and 6 words each. */
-API void classes_count(Classes *c, U *to) { to[0] = c->classes; to[1] = c->steps; to[2] = c->taken; to[3] = c->beyond; }
-API void classes_read(Classes *c, U *classes, U *steps) {
+/* The numbers of classes and steps, `taken`, `beyond`, `at` and `states`; then the classes and steps, 4 and 5 words each. */
+API void classes_count(Quotient *c, U *to) {
+    memcpy(to, (U[]){c->classes, c->steps, c->taken, c->beyond, c->at, c->states}, 6 * sizeof(U));
+}
+API void classes_read(Quotient *c, U *classes, U *steps) {
     memcpy(classes, c->class, c->classes * sizeof *c->class);
     memcpy(steps, c->step, c->steps * sizeof *c->step);
 }
-API void classes_close(Classes *c) { classes_free(c); }
+API void classes_close(Quotient *c) { classes_free(c); }
 
 #endif

@@ -8,7 +8,7 @@ import dataclasses
 import shutil
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from functools import partial
 
@@ -20,21 +20,23 @@ from pyspec.model.data.domains import values_of
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.layout import decode_state
-from pyspec.native.codegen.model import Generated, generate
+from pyspec.native.codegen.model import Generated
+from pyspec.native.codegen.tuned import TunedModel
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import build
 from pyspec.native.search.code import MANY, Code
-from pyspec.native.search.compiled import Compiled, c_options
+from pyspec.native.search.compiled import Compiled, c_options, raise_failure
 from pyspec.native.search.explore import Graph, Words
-from pyspec.native.search.library import I64, NO_PARENT, S_INTERRUPT, S_TIME, U64, P, Search
+from pyspec.native.search.library import I64, NO_PARENT, S_INTERRUPT, S_STATES, S_TIME, U64, P, Search
 
 MOST_CLASSES = 20_000
 WORDS = 1 << 18  # words of the log between two checks of the time limit
+_UNDEFINED, _TOO_MANY = -2, -4
 FAULTS = {
     -1: "there is not enough memory for the classes",
-    -2: "an expression cannot be evaluated in some state",
+    _UNDEFINED: "an expression cannot be evaluated in some state",
     -3: "the log of states cannot be read",
-    -4: f"there are more than {MOST_CLASSES:,} classes or steps between them",
+    _TOO_MANY: f"there are more than {MOST_CLASSES:,} classes or steps between them",
 }
 
 
@@ -52,6 +54,18 @@ class StoppedEarly(NoClasses):
 
 class FailedStep(NoClasses):
     """A step has an evaluation error, which may be the overflow of a default capacity."""
+
+
+class TooManyClasses(NoClasses):
+    """There are more than MOST_CLASSES classes, or steps between them."""
+
+
+class UndefinedClass(NoClasses):
+    """An expression cannot be evaluated in this state, or in one of its successors."""
+
+    def __init__(self, message: str, state: dict[str, Value]) -> None:
+        super().__init__(message)
+        self.state = state
 
 
 @dataclass(frozen=True)
@@ -73,19 +87,22 @@ class Classes:
     classes: tuple[StateClass, ...]
     steps: dict[tuple[int, int], tuple[str, ...]]
     states: int
-    #: For each two classes and number of an action, the log positions before and after the first such step.
-    first_steps: dict[tuple[int, int, int], tuple[int, int]]
+    #: For each two classes and action, and each value of the marks: the first such step's log position and action.
+    first_steps: tuple[tuple[int, int], ...]
     #: By log position, the states on the way to each first state and step, with the position of the parent.
     records: dict[int, tuple[Words, int]]
     decode: Callable[[Words], dict[str, Value]]
     taken: int  # the number of all steps
     beyond: bool  # whether a step leaves the model's limit
+    stopped_by: str = ""  # "states", "time", "memory" or "error", if these are the classes of only some states
 
 
 def split_view(instance: Instance, by_member: bool) -> tuple[core.Expr, ...]:
     """The expressions that classify states by an instance's view: the view, or its value for each member."""
     view = instance.view
     assert view is not None
+    if by_member and isinstance(view, core.SeqLit):
+        return view.items
     if not by_member or not isinstance(view.type, ty.Map):
         return (view,)
     keys = (core.Lit(view.type.key, key) for key in values_of(view.type.key))
@@ -102,16 +119,23 @@ def classify(
     *,
     max_states: int | None = None,
     threads: int | None = None,
+    symmetry: bool = False,
+    marks: tuple[str, str] | tuple[()] = (),
+    accepted: Container[str] = (),
 ) -> Classes:
     """The classes of all states of an instance by one expression, or by one for each member of a sort. `progress` is
     called with the number of states, and may raise KeyboardInterrupt.
+
+    `symmetry` is right only if permuting a state does no more than to reorder the values of the expressions. `marks`
+    names a Boolean variable that is set before a state is expanded, and a variable that tells steps apart. If the
+    search stops for an `accepted` reason (see `Classes.stopped_by`), the result covers the states that it found.
 
     Raises NoClasses, CannotEmit and CannotBuild.
     """
     began = time.monotonic()
     whole = dataclasses.replace(instance, view=None, spec=dataclasses.replace(instance.spec, properties=()))
     try:
-        made = generate(whole, False, expressions)
+        made = TunedModel(whole, symmetry, expressions).write()  # its log has real runs, also with symmetry
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
     library = build(made.source, draft=max_states is not None and max_states < MANY)
@@ -120,18 +144,23 @@ def classify(
     folder = tempfile.mkdtemp(prefix="pyspec-")
     try:
         asked = SearchOptions(
-            symmetry=False, only=(), keep_going=True, whole=True, max_states=max_states, threads=threads
+            symmetry=symmetry, only=(), keep_going=True, whole=True, max_states=max_states, threads=threads
         )
         options = c_options(asked, made, folder)  # kept as long as the search
         with Search(library.handle, made, options) as search:
-            _find_states(search, began + max_seconds, progress)
-            mask = Graph(whole, Compiled(made, Code(library), 0.0), search).find_bits(variables)
-            return _Classifier(library.handle, made, search, began + max_seconds).classes(mask)
+            stopped_by = _find_states(search, began + max_seconds, progress)
+            _refuse_stop(stopped_by, accepted, search)
+            graph = Graph(whole, Compiled(made, Code(library), 0.0), search)
+            masks = [graph.find_bits(names) for names in ({*variables, *marks}, marks[:1], marks[1:])]
+            classes = _Classifier(library.handle, made, search, began + max_seconds).classes(masks)
+            _refuse_stop(classes.stopped_by, accepted, search)
+            return dataclasses.replace(classes, stopped_by=stopped_by or classes.stopped_by)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def _find_states(search: Search, end: float, progress: Callable[[int], object]) -> None:
+def _find_states(search: Search, end: float, progress: Callable[[int], object]) -> str:
+    """Runs the search, and returns what stopped it early."""
     search.start()
     while not search.wait(0.1):
         try:
@@ -141,14 +170,23 @@ def _find_states(search: Search, end: float, progress: Callable[[int], object]) 
         if time.monotonic() > end:
             search.stop(S_TIME, at_once=True)
     state = search.progress()
-    if state.stop:
-        raise StoppedEarly(f"the search stopped early, after {state.distinct:,} states", state.distinct)
+    raise_failure(state)
     if search.finding(len(search.made.properties) + 1) is not None:
+        return "error"
+    return {0: "", S_STATES: "states", S_TIME: "time", S_INTERRUPT: "interrupt"}.get(state.stop, "memory")
+
+
+def _refuse_stop(reason: str, accepted: Container[str], search: Search) -> None:
+    if not reason or reason in accepted:
+        return
+    if reason == "error":
         raise FailedStep("an evaluation error ended the search")
+    states = search.progress().distinct
+    raise StoppedEarly(f"the search stopped early, after {states:,} states", states)
 
 
 class _Classifier:
-    """Groups the states of a finished search into classes."""
+    """Groups the states of a search that has ended into classes."""
 
     def __init__(self, library: c.CDLL, made: Generated, search: Search, end: float) -> None:
         self.lib, self.made, self.search, self.end = library, made, search, end
@@ -156,38 +194,39 @@ class _Classifier:
         library.classes_open.restype = P
         library.classes_build.restype = I64
 
-    def classes(self, mask: Words) -> Classes:
-        """Computes all classes. They depend only on the bits of a state that are in `mask`."""
-        handle = P(self.lib.classes_open(self.search.handle, U64(MOST_CLASSES), (U64 * len(mask))(*mask)))
+    def classes(self, masks: list[Words]) -> Classes:
+        """Computes the classes, until the time is over. The masks are those of `classes_open`."""
+        arrays = ((U64 * len(mask))(*mask) for mask in masks)
+        handle = P(self.lib.classes_open(self.search.handle, U64(MOST_CLASSES), *arrays))
         if not handle:
             raise NoClasses(FAULTS[-1])
         try:
-            while left := self.lib.classes_build(handle, U64(WORDS)):
-                if left < 0:
-                    raise NoClasses(FAULTS[left])
-                if time.monotonic() > self.end:
-                    raise StoppedEarly("time ran out while the states were grouped", self.search.progress().distinct)
-            sizes = (U64 * 4)()
-            self.lib.classes_count(handle, sizes)
-            found, steps = (U64 * (4 * sizes[0]))(), (U64 * (6 * sizes[1] or 1))()
+            while (left := self.lib.classes_build(handle, U64(WORDS))) > 0 and time.monotonic() <= self.end:
+                pass
+            counts = (U64 * 6)()
+            self.lib.classes_count(handle, counts)
+            class_count, step_count, taken, beyond, position, states = counts
+            found, steps = (U64 * (4 * class_count))(), (U64 * (5 * step_count))()
             self.lib.classes_read(handle, found, steps)
         finally:
             self.lib.classes_close(handle)
-        return self._read(list(found), list(steps)[: 6 * sizes[1]], sizes[2], bool(sizes[3]))
-
-    def _read(self, found: list[int], steps: list[int], taken: int, beyond: bool) -> Classes:
-        classes = tuple(self._class(*found[i + 1 : i + 4]) for i in range(0, len(found), 4))
+        if left == _UNDEFINED:
+            raise UndefinedClass(FAULTS[left], self._decode(tuple(self.search.record(position)[0])))
+        if left < 0:
+            raise (TooManyClasses if left == _TOO_MANY else NoClasses)(FAULTS[left])
+        # Only after an early stop does a class lack a first state.
+        rows = (found[at + 1 : at + 4] for at in range(0, len(found), 4))
+        classes = tuple(self._class(*row) for row in rows if row[0] != NO_PARENT)
         named: dict[tuple[int, int], dict[str, None]] = {}
-        first_steps = {}
-        for i in range(0, len(steps), 6):
-            source, target, action, before, after = steps[i : i + 5]
+        first_steps = set()
+        for at in range(0, len(steps), 5):
+            source, target, action, before = steps[at : at + 4]
             named.setdefault((source, target), {})[self.made.actions[action]] = None
-            first_steps[source, target, action] = (before, after)
+            first_steps.add((before, action))
             self._keep_trace(before)
-            self._keep_trace(after)
         actions = {pair: tuple(names) for pair, names in named.items()}
-        states = self.search.progress().distinct
-        return Classes(classes, actions, states, first_steps, self.records, self._decode, taken, beyond)
+        firsts, stopped_by = tuple(sorted(first_steps)), "time" if left else ""
+        return Classes(classes, actions, states, firsts, self.records, self._decode, taken, bool(beyond), stopped_by)
 
     def _class(self, first: int, states: int, member: int) -> StateClass:
         self._keep_trace(first)

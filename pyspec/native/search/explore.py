@@ -9,18 +9,15 @@ from __future__ import annotations
 import shutil
 import tempfile
 from array import array
-from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from functools import cache
 from itertools import repeat
-from operator import and_
 
 from pyspec.check.options import SearchOptions
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
-from pyspec.native.codegen.layout import Known, bits_of, decode_state, decode_var
+from pyspec.native.codegen.layout import Known, bits_of, decode_state
 from pyspec.native.search.code import MANY
 from pyspec.native.search.compiled import Compiled, c_options, compile_model
 from pyspec.native.search.library import NO_PARENT, Search
@@ -76,34 +73,6 @@ class Graph:
         """The values of the variables in a packed state."""
         made = self._compiled.made
         return decode_state(made.em, made.layout, list(words), self._known)
-
-    def value(self, name: str, words: tuple[int, ...]) -> Value:
-        """The value of one variable in a packed state."""
-        made = self._compiled.made
-        if name not in made.layout.cells:
-            return self.values(words)[name]
-        return decode_var(made.em, made.layout, name, words, self._known)
-
-    def changes(self, names: Sequence[str]) -> Iterator[list[tuple[tuple[int, ...], Edge]]]:
-        """For each state, breadth first, the steps that change these variables in a way not yet seen for that
-        action."""
-        states = [words for _, _, words in self._search.log()]
-        mask = self.find_bits(names)
-        seen: set[tuple[Words, int, bytes]] = set()
-        for first in range(0, len(states), BATCH):
-            batch = states[first : first + BATCH]
-            sources, actions, targets = self._search.list_steps(list(map(self._pad, batch)), 0, self._pad(mask))
-            before = [tuple(map(and_, words, mask)) for words in batch]
-            steps = list(zip(map(before.__getitem__, sources), actions, targets))
-            fresh: list[list[tuple[Words, Edge]]] = [[] for _ in batch]
-            first_places = dict(zip(reversed(steps), reversed(range(len(steps)))))
-            edges_of = cache(self.edges)
-            for place in sorted(map(first_places.__getitem__, first_places.keys() - seen)):
-                source = sources[place]
-                edge = edges_of(batch[source])[place - bisect_left(sources, source)]
-                fresh[source].append((batch[source], edge))
-            seen.update(first_places)
-            yield from fresh
 
     def find_bits(self, names: Iterable[str]) -> Words:
         """A mask that covers these variables in a packed state. Those of varying length share the last words."""

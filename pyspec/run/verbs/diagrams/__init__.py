@@ -99,7 +99,7 @@ def _draw(wanted: Wanted) -> Drawn:
         rendering = _render(maker, wanted)
         if FAILED_BUILDS.count != failed_builds:
             rendering.notes.append("the native engine cannot run here; where it can, it may explore and draw more")
-        if key:
+        if key and maker.is_complete:
             store_rendering(key, rendering, maker.spec.files)
     titles = [(file.path, file.title) for file in rendering.files]
     drawn = Drawn(rendering.protocol, titles, rendering.notes, rendering.printed)

@@ -11,15 +11,17 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.draw import api
+from pyspec.draw.analysis.explored import MOST_PROJECTED, MOST_SECONDS, MOST_STATES
+from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.draw.measures import page
 from pyspec.draw.output.diagram import Diagram
-from pyspec.model.traces.charts.fields import fields_of
 from pyspec.model.traces.text import group_ticks
 from pyspec.run.verbs.diagrams.options import Wanted
 from pyspec.run.verbs.diagrams.searching import BudgetSpent, find_trace
 
 if TYPE_CHECKING:
     from pyspec.lang import core
+    from pyspec.lang.core.machines import StateMachine
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.trace import Trace
 
@@ -33,6 +35,7 @@ class Maker:
     def __init__(self, wanted: Wanted) -> None:
         self.wanted = wanted
         self.notes: list[str] = []
+        self.is_complete = True  # false once a machine lacks arrows, since its search ended early
         if wanted.column is not None:
             page.points(wanted.column)  # a wrong width is reported before any search
         self.folder = Path(wanted.spec).is_dir()
@@ -48,7 +51,7 @@ class Maker:
         from pyspec.model.instances.instance import check_flaws, choose_model
 
         choose_model(self.spec, self.wanted.model)
-        fields_of(self.spec, self.wanted.fields)
+        choose_machines(self.spec, self.wanted.flaws, self.wanted.fields)
         goals = [p.name for p in self.spec.properties if p.kind == "reachable"]
         others = [p.name for p in self.spec.properties if p.kind not in ("reachable", "assume", "terminal", "hint")]
         for name in self.wanted.goals:
@@ -127,19 +130,37 @@ class Maker:
         return choose_model(self.spec, self.wanted.model).name
 
     def machines(self, required: bool) -> Iterator[Diagram]:
-        """Yields the state machines. If the model has sizes, it is explored to decide which transitions occur."""
+        """Yields the state machines: exact ones, unless the specification has no finite model."""
+        wanted = self.wanted
+        machines = self._fit_output(choose_machines(self.spec, wanted.flaws, wanted.fields))
+        if not machines and required:
+            hint = "declare one: `machine NAME(n: Node):`, and below it a line `STATE: CONDITION` for each state"
+            among = " among the chosen fields" if wanted.fields is not None else ""
+            raise error("E0808", f"{self.name} has no machine and no variable of an enum type{among}", hint=hint)
+        limits = wanted.max_states or MOST_PROJECTED, wanted.max_seconds or MOST_SECONDS
+        drawer = MachineDrawer(wanted.model is None, *limits, self.notes)
         try:
-            instance: Instance | None = self.instance()
+            instance = self.instance()
         except SpecError:
-            if self.wanted.model or self.wanted.consts:
+            if wanted.model or wanted.consts or (required and all(machine.lines for machine in machines)):
                 raise
-            instance = None
-        found = api.machines_of(self.spec, instance, flaws=self.wanted.flaws, fields=self.wanted.fields)
-        if not found and required:
-            hint = 'state machines are drawn for variables and fields of an enum type; for others use --by "EXPR"'
-            among = " among the chosen fields" if self.wanted.fields is not None else ""
-            raise error("E0808", f"{self.name} has no variable of an enum type{among}", hint=hint)
-        yield from found
+            yield from drawer.guess(self.spec, machines, wanted.flaws)
+        else:
+            yield from drawer.draw(instance, machines)
+            self.is_complete = drawer.is_complete
+
+    def _fit_output(self, machines: list[StateMachine]) -> list[StateMachine]:
+        """If the output takes one diagram: declaring a machine does not change which, nor make it an error."""
+        wanted = self.wanted
+        of_variables = [machine for machine in machines if not machine.lines]
+        if not (wanted.single_file or wanted.output == "-") or len(of_variables) == len(machines):
+            return machines
+        chosen = of_variables
+        if wanted.machine and len(of_variables) != 1:
+            chosen = machines[:1]
+        if others := [machine.name for machine in machines if machine not in chosen]:
+            self.notes.append(f"--machine --fields NAME draws another machine: {', '.join(others)}")
+        return chosen
 
     def chain(self, required: bool) -> Iterator[Diagram]:
         """The refinement chain, if the specification is part of one."""
@@ -156,8 +177,8 @@ class Maker:
         instance, name, projection = api.instantiate_projected(
             wanted.spec, wanted.by, wanted.model, consts, wanted.flaws, None if self.spec.origin else self.spec
         )
-        states, seconds = wanted.max_states or api.MOST_STATES, wanted.max_seconds or api.MOST_SECONDS
-        graphing = _evaluated(lambda: api.Graphing(instance, name, projection, states, seconds))
+        states, seconds = wanted.max_states or MOST_STATES, wanted.max_seconds or MOST_SECONDS
+        graphing = _evaluated(lambda: api.Graphing(instance, name, projection, wanted.max_states, seconds))
         if self.spec.origin and (problem := self.spec.origin.find_hidden_error(states, seconds)):
             self.notes.append(f"{problem.span}: {problem.message}; the graph ignores that, and `pyspec check` does not")
         links: dict[tuple[int, int], str] = {}

@@ -1,0 +1,223 @@
+"""Says why a step moves a thing from one state of its machine to another: its trigger, its condition, what it sends.
+
+The condition comes from the marks of the step, so it did hold. Choosing among the conditions that held is a heuristic.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import takewhile
+from typing import Final, NamedTuple
+
+from pyspec.draw.analysis.marks import MARKS, MarkedSite, Tested
+from pyspec.draw.analysis.observed import Observed, ObservedStep
+from pyspec.lang import core, syntax
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import (
+    descendants,
+    expressions,
+    rewritten,
+    variables_named,
+    variables_read,
+    variables_written,
+)
+from pyspec.lang.modules.refined import list_nodes
+from pyspec.lang.queries import written
+from pyspec.lang.queries.unparse import expr_text
+from pyspec.model.data.values import Bag, Rec
+from pyspec.model.traces.charts.parties import action_text
+
+#: The most characters of a condition: two lines of a label.
+LONGEST: Final = 60
+_OPPOSITE: Final = {"==": "!=", "<": ">=", ">": "<=", "in": "not in"}
+_OPPOSITE.update({second: first for first, second in _OPPOSITE.items()})
+
+
+class ArrowReason(NamedTuple):
+    """The parts of a label, as in `Vote [majority(votes)] / Append`."""
+
+    trigger: str
+    condition: str = ""
+    sent: tuple[str, ...] = ()
+
+
+def name_trigger(action: core.Action, spec: core.Spec) -> str:
+    """The message that a handler receives, or else the name of the action."""
+    return action.message if action.kind == "handler" and action.message else action_text(action, spec)
+
+
+def explain_step(observed: Observed, step: ObservedStep) -> ArrowReason | None:
+    """None if the step does not concern the thing."""
+    spec = observed.explored.instance.spec
+    action = spec.actions[step.action]
+    ran = [observed.sites[step.action][mark] for mark in step.marks]
+    if step.before == step.after:
+        deciding = _find_self_loop(observed, step, action, ran)
+        if not deciding:
+            return None
+    else:
+        deciding = _find_deciding(observed, step, ran)
+    trigger = name_trigger(action, spec)
+    # The guards of a translation are not in the author's notation.
+    if action.kind == "fault" or spec.origin is not None or not deciding:
+        return ArrowReason(trigger)
+    sent = dict.fromkeys(name for site in ran for name in _list_sent(site.assign, spec))
+    return ArrowReason(trigger, _describe_condition(observed, step, deciding), tuple(sent))
+
+
+def _find_self_loop(
+    observed: Observed, step: ObservedStep, action: core.Action, ran: list[MarkedSite]
+) -> list[MarkedSite]:
+    """The site at which a step assigns a node the state that it has, if the action does something else too."""
+    name = observed.machine.name
+    others = {var for var in variables_written(action.body) if var not in (name, MARKS)}
+    if observed.machine.lines or action.kind == "fault" or not others:
+        return []
+    return [site for site in _list_final(ran, name) if site.kept == step.after]
+
+
+def _list_final(ran: list[MarkedSite], var: str) -> list[MarkedSite]:
+    """The sites of a variable that no later one overwrites."""
+    own = [site for site in ran if site.assign.var == var]
+    last = {site.assign.path: site for site in own}
+
+    def is_final(site: MarkedSite) -> bool:
+        later = last[site.assign.path]
+        # Opposite branches both run only in a loop, and then for different nodes.
+        return later.assign is site.assign or any((cond, not value) in later.branches for cond, value in site.branches)
+
+    return list(filter(is_final, own))
+
+
+def _find_deciding(observed: Observed, step: ObservedStep, ran: list[MarkedSite]) -> list[MarkedSite]:
+    """The sites of a step that may have changed the thing's state."""
+    machine = observed.machine
+    if not machine.lines:
+        others = set(machine.states) - {step.after}
+        return [site for site in _list_final(ran, machine.name) if expr_text(site.assign.value) not in others]
+    # The first true line names the state, so the upper of the two lines is one whose truth has changed.
+    upper = min(step.before, step.after, key=machine.states.index)
+    functions = {function.name: function for function in observed.explored.instance.spec.functions}
+    read = variables_read(tuple(cond for state, cond in machine.lines if state == upper), functions)
+    return [site for site in ran if site.assign.var in read]
+
+
+def _describe_condition(observed: Observed, step: ObservedStep, sites: list[MarkedSite]) -> str:
+    """The nearest `if` around the sites that says something new, or else their guards."""
+    spec = observed.explored.instance.spec
+    site = max(reversed(sites), key=lambda site: len(site.branches))
+    # A loop may take both branches, and the marks do not tell which of them was about this thing.
+    taken = {tested for other in sites for tested in other.branches}
+    branches = list(takewhile(lambda tested: (tested[0], not tested[1]) not in taken, site.branches))
+    flaws = {flaw.name for flaw in spec.flaws}
+    ghosts = {var.name for var in spec.vars if var.ghost}
+    for group in (*([tested] for tested in reversed(branches)), [(cond, True) for cond in site.guards]):
+        parts = [part for tested in group for part in _split(*tested) if not _is_implied(part, observed, step, site)]
+        parts = [part for part in parts if not variables_named(part[0]) & ghosts]
+        parts = [part for part in parts if not _looks_like_bound(*part)] or parts[:1]
+        around = written.SIGNS["and"] if len(parts) > 1 else written.LOOSE
+        texts = [text for part in parts if (text := quote_condition(*part, flaws, around))]
+        if texts:
+            return _shorten(list(dict.fromkeys(texts)))
+    return ""
+
+
+def _split(cond: core.Expr, value: bool) -> Iterator[Tested]:
+    """The parts of a condition whose values follow from its own."""
+    if isinstance(cond, core.Lit):
+        return
+    is_logic = isinstance(cond, core.Op) and not isinstance(cond.written, syntax.Compare)
+    if isinstance(cond, core.Op) and is_logic and cond.op == "not":
+        yield from _split(cond.args[0], not value)
+    elif isinstance(cond, core.Op) and is_logic and cond.op == ("and" if value else "or"):
+        for part in cond.args:
+            yield from _split(part, value)
+    else:
+        yield cond, value
+
+
+def _looks_like_bound(cond: core.Expr, value: bool) -> bool:
+    """Whether a condition is like `term < TERMS`, which often only keeps the model finite."""
+    if not value or not isinstance(cond, core.Op) or cond.op not in ("lt", "le", "set.in"):
+        return False
+    limit = cond.args[1]
+    return isinstance(limit, core.Lit | core.Domain) and isinstance(cond.args[0].type, ty.Int | ty.Range)
+
+
+def _is_implied(tested: Tested, observed: Observed, step: ObservedStep, site: MarkedSite) -> bool:
+    """Whether a condition only repeats which state the thing is in."""
+    machine = observed.machine
+    if machine.lines:
+        known = set()
+        for state, line in machine.lines:
+            known |= {_find_shape(*part) for part in _split(line, state == step.before)}
+            if state == step.before:
+                break
+        return _find_shape(*tested) in known
+    keys = tuple(index.key for index in site.assign.path if isinstance(index, core.IndexStep))
+
+    def erase_state(part: core.Expr) -> core.Expr | None:
+        whole, *key = part.args if isinstance(part, core.Op) and part.op == "map.at" else (part,)
+        is_state = isinstance(whole, core.StateVar) and whole.name == machine.name and tuple(key) == keys
+        return core.Lit(part.type, None) if is_state else None
+
+    rest = expressions(rewritten(tested[0], erase_state))
+    return not any(isinstance(part, core.StateVar | core.Local | core.Call) for part in rest)
+
+
+def _find_shape(cond: core.Expr, value: bool) -> tuple[str, bool]:
+    """A condition without the names of locals, which differ between a machine and an action."""
+    if isinstance(cond, core.Op) and cond.op == "not":
+        return _find_shape(cond.args[0], not value)
+    if isinstance(cond, core.Op) and cond.op == "ne":
+        return _find_shape(replace(cond, op="eq"), not value)
+    unnamed = rewritten(cond, lambda part: replace(part, name="_") if isinstance(part, core.Local) else None)
+    return expr_text(unnamed), value
+
+
+def quote_condition(cond: core.Expr, value: bool, flaws: set[str], around: int = written.LOOSE) -> str:
+    """A condition, or its negation, as the author wrote it; empty if it is generated or names a flaw."""
+    tree = cond.written
+    if not isinstance(tree, syntax.Expr):
+        return ""
+    if any(isinstance(node, syntax.Name) and node.name in flaws for node in list_nodes((tree,))):
+        return ""
+    if not value:
+        # Of two sets, neither need contain the other.
+        is_total = not any(isinstance(part.type, ty.Set | ty.Bag) for part in getattr(cond, "args", ())[:1])
+        if isinstance(tree, syntax.Compare) and len(tree.ops) == 1 and tree.ops[0] in _OPPOSITE and is_total:
+            tree = replace(tree, ops=(_OPPOSITE[tree.ops[0]],))
+        else:
+            tree = syntax.Unary("not", tree)
+    text = written.Printer(lambda _: None).text(tree, around)
+    return text if len(text) <= LONGEST else written.Printer(_abbreviate).text(tree, around)
+
+
+def _abbreviate(part: syntax.Expr) -> str | None:
+    return "..." if isinstance(part, syntax.Comprehension) else None
+
+
+def _shorten(parts: list[str]) -> str:
+    """The conjunction of the last parts that fit, since the guard that decides tends to come last."""
+    kept: list[str] = []
+    for part in reversed(parts):
+        if len(" and ".join((part, *kept))) <= LONGEST:
+            kept.insert(0, part)
+    if not kept:
+        return textwrap.shorten(parts[-1], LONGEST, placeholder=" ...")
+    return " and ".join(kept if kept == parts else (*kept, "..."))
+
+
+def _list_sent(assign: core.Assign, spec: core.Spec) -> Iterator[str]:
+    carried = {message.type.name for message in spec.messages if message.var == assign.var}
+    for part in descendants(assign.value):
+        kind = getattr(part, "type", None)
+        if isinstance(part, core.CaseExpr) and part.case in carried:
+            yield part.case
+        elif isinstance(part, core.Expr) and isinstance(kind, ty.Record) and kind.name in carried:
+            if not isinstance(part, core.Local):  # as in a handler that takes its message from a bag
+                yield kind.name
+        elif isinstance(part, core.Lit) and isinstance(part.value, frozenset | Bag | tuple):
+            yield from (item._name for item in part.value if isinstance(item, Rec) and item._name in carried)
