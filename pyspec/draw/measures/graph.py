@@ -29,7 +29,7 @@ class Node:
 
 @dataclass(frozen=True)
 class Edge:
-    """A directed edge. `label` has one string for each line."""
+    """A directed edge. `label` has one string for each line; in a machine, one for each alternative, not wrapped."""
 
     source: str
     target: str
@@ -38,6 +38,16 @@ class Edge:
     ink: str = "line"
     tip: str = ""
     link: str = ""
+
+    @property
+    def is_fault(self) -> bool:
+        """Whether only faults take this edge."""
+        return self.ink == "bad"
+
+    @property
+    def drawn_style(self) -> Style:
+        """The style in every format. A fault is dotted, so that it does not differ by colour alone."""
+        return "dotted" if self.is_fault and self.style == "solid" else self.style
 
 
 @dataclass(frozen=True)
@@ -56,3 +66,15 @@ class Graph:
     notes: tuple[str, ...] = ()
     key: tuple[str, ...] = ()
     compact: bool = False
+
+    def spell_label(self, edge: Edge) -> tuple[str, ...]:
+        """The label as it is shown: in a machine, each further alternative begins with "or"."""
+        if self.kind != "machine":
+            return edge.label
+        return (*edge.label[:1], *(f"or {text}" for text in edge.label[1:]))
+
+    def list_notes(self) -> tuple[str, ...]:
+        """The notes as they are shown, with the key to faults if there are any."""
+        if any(edge.is_fault and edge.drawn_style == "dotted" for edge in self.edges):
+            return (" ".join(("Dotted red: a fault.", *self.notes[:1])), *self.notes[1:])
+        return self.notes

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -12,6 +13,8 @@ from pyspec.draw.measures.sizes import DETAIL, LABEL, LABEL_LINE, node_size
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import body
 from pyspec.draw.output.layout import Layout, positions
+from pyspec.draw.output.spine.drawing import paint
+from pyspec.draw.output.spine.search import Sketch, find_layout
 
 MARGIN: Final = 2.0
 LABEL_WIDTHS: Final = (150.0, 90.0)
@@ -22,15 +25,35 @@ Attempt = tuple[Graph, Layout]
 
 def draw(graph: Graph, room: float) -> sc.Scene:
     """The drawing, `room` pixels wide, or as narrow as it gets."""
-    graph, layout = _fitted(graph, room - 2 * MARGIN)
+    layout: Layout | Sketch
+    if graph.kind == "machine" and graph.nodes:
+        graph, layout = _fit_machine(graph, room - 2 * MARGIN)
+        draw_body = partial(paint, graph, layout)
+    else:
+        graph, layout = _fitted(graph, room - 2 * MARGIN)
+        draw_body = partial(body, graph, layout)
     wide = max(room, layout.width + 2 * MARGIN)
-    marks = body(graph, layout, (wide - layout.width) / 2, MARGIN)
-    key = [*graph.key, *(["dotted: a fault"] if any(edge.ink == "bad" for edge in graph.edges) else [])]
+    marks = draw_body((wide - layout.width) / 2, MARGIN)
+    key = [*graph.key, *(["dotted: a fault"] if any(edge.is_fault for edge in graph.edges) else [])]
     y = MARGIN + layout.height + (4 if key else 0)
-    for line in wrap_names(key, LABEL, wide) if key else ():
+    lines = wrap_names(key, LABEL, wide) if key else []
+    for line in (part for line in lines for part in wrap(line, LABEL, wide)):
         y += LABEL_LINE
         marks.append(sc.Text(wide / 2, y - 3, line, LABEL, "muted", italic=True, anchor="middle"))
     return sc.Scene(wide, y + MARGIN, graph.title, graph.about, tuple(marks))
+
+
+def _fit_machine(graph: Graph, room: float) -> tuple[Graph, Sketch]:
+    """The first layout within the room, with more and more labels moved to the key; or else the narrowest."""
+    nodes = tuple(node if node.brief is None else replace(node, detail=node.brief) for node in graph.nodes)
+    graph = replace(graph, nodes=nodes, compact=True)
+    tried = []
+    for small in dict.fromkeys((graph, _numbered(graph, LABEL_WIDTHS[0]), _numbered(graph, 0.0))):
+        sketch = find_layout(small, room)
+        if sketch.width <= room:
+            return small, sketch
+        tried.append((small, sketch))
+    return min(tried, key=lambda attempt: attempt[1].width)
 
 
 def _fitted(graph: Graph, room: float) -> Attempt:
@@ -79,7 +102,8 @@ def _numbered(graph: Graph, most: float) -> Graph:
     edges = []
     for edge in graph.edges:
         if width(" ".join(edge.label), LABEL) > most:
-            own = sorted(numbers.setdefault(name, len(numbers) + 1) for name in _actions(edge))
+            names = edge.label if graph.kind == "machine" else _actions(edge)
+            own = sorted(numbers.setdefault(name, len(numbers) + 1) for name in names)
             edge = replace(edge, label=(", ".join(map(str, own)),))
         edges.append(edge)
     return replace(graph, edges=tuple(edges), key=(*(f"{n}: {name}" for name, n in numbers.items()), *graph.key))
@@ -90,7 +114,7 @@ def _actions(edge: Edge) -> list[str]:
 
 
 def _reduced(graph: Graph, most: float) -> Graph:
-    """The graph with brief nodes, labels wrapped to `most` pixels, and no meaning in colour alone."""
+    """The graph with brief nodes, and labels wrapped to `most` pixels."""
     nodes = tuple(_node(node, most) for node in graph.nodes)
     return replace(graph, nodes=nodes, edges=tuple(_edge(edge, most) for edge in graph.edges), compact=True)
 
@@ -102,4 +126,4 @@ def _node(node: Node, most: float) -> Node:
 
 def _edge(edge: Edge, most: float) -> Edge:
     label = tuple(wrap_names(_actions(edge), LABEL, most)) if edge.label else ()
-    return replace(edge, label=label, style="dotted" if edge.ink == "bad" else edge.style)
+    return replace(edge, label=label)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 from pyspec.draw.measures.graph import Edge, Graph, Node
@@ -19,12 +21,17 @@ _RADIUS: Final = {"state": 12.0, "action": 7.0, "message": 2.0, "variable": 2.0,
 
 def compose(graph: Graph, layout: Layout) -> sc.Scene:
     """The drawing of a graph."""
-    inner = max(layout.width, NARROWEST, width(graph.title, HEAD, True) if len(graph.title) < 60 else 0)
+    return frame(graph, layout.width, layout.height, partial(body, graph, layout))
+
+
+def frame(graph: Graph, wide: float, high: float, paint: Callable[[float, float], list[sc.Mark]]) -> sc.Scene:
+    """Puts the title, legend and notes around a body of this size, which `paint` draws from its left and top."""
+    inner = max(wide, NARROWEST, width(graph.title, HEAD, True) if len(graph.title) < 60 else 0)
     inner = max(inner, longest_word([graph.title], HEAD, bold=True), longest_word(graph.notes, SMALL))
     marks: list[sc.Mark] = []
     top = head(graph.title, graph.legend, inner, marks)
-    marks += body(graph, layout, MARGIN + (inner - layout.width) / 2, top)
-    bottom = foot(graph.notes, inner, top + layout.height + 14, marks)
+    marks += paint(MARGIN + (inner - wide) / 2, top)
+    bottom = foot(graph.list_notes(), inner, top + high + 14, marks)
     return sc.Scene(inner + 2 * MARGIN, bottom + MARGIN - 6, graph.title, graph.about, tuple(marks))
 
 
@@ -34,7 +41,8 @@ def body(graph: Graph, layout: Layout, left: float, top: float) -> list[sc.Mark]
     for place, route in layout.starts.values():
         marks.append(sc.Dot(place[0] + left, place[1] + top, 5, "line"))
         marks += _line(route, left, top, "line", "")
-    marks += [_node(node, x + left, y + top, graph.compact) for node, (x, y) in zip(graph.nodes, layout.nodes)]
+    for node, (x, y) in zip(graph.nodes, layout.nodes):
+        marks.append(draw_node(node, (x + left, y + top), node_size(node, graph.compact), graph.compact))
     return marks + [_label(edge, route, left, top) for edge, route in zip(graph.edges, layout.edges) if route.label]
 
 
@@ -65,8 +73,9 @@ def foot(notes: tuple[str, ...], inner: float, y: float, marks: list[sc.Mark]) -
     return y
 
 
-def _node(node: Node, x: float, y: float, compact: bool) -> sc.Mark:
-    w, h = node_size(node, compact)
+def draw_node(node: Node, centre: sc.Point, size: tuple[float, float], compact: bool) -> sc.Mark:
+    """A node's box with its text."""
+    (x, y), (w, h) = centre, size
     of = spacing(compact)
     left, top = x - w / 2, y - h / 2
     thick = 2.4 if node.strong else 1.3
@@ -97,8 +106,15 @@ def _ornament(node: Node, left: float, top: float, w: float, h: float) -> list[s
     return []
 
 
+def choose_dash(edge: Edge, compact: bool) -> str:
+    """The dash pattern of an edge."""
+    if compact:
+        return {"solid": "", "dashed": "4 2.5", "dotted": "1.3 2"}[edge.drawn_style]
+    return {"solid": "", "dashed": "6 4", "dotted": "2 2.5"}[edge.drawn_style]
+
+
 def _edge(edge: Edge, route: Route, left: float, top: float, compact: bool) -> sc.Mark:
-    dash = {"solid": "", "dashed": "4 2.5" if compact else "6 4", "dotted": "1.3 2"}[edge.style]
+    dash = choose_dash(edge, compact)
     return sc.Group(tuple(_line(route, left, top, edge.ink, dash)), edge.tip, edge.link)
 
 

@@ -15,11 +15,10 @@ from pyspec.draw.diagrams.snapshot import Snapshot
 from pyspec.draw.measures import page
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.measures.theme import Theme
-from pyspec.draw.output import layout, mermaid, plantuml
+from pyspec.draw.output import full_graph, layout, mermaid, plantuml
 from pyspec.draw.output import pdf as pdf_file
 from pyspec.draw.output import svg as svg_text
 from pyspec.draw.output import tikz as tikz_text
-from pyspec.draw.output.compose import compose
 from pyspec.draw.output.dot import dot
 from pyspec.draw.output.pinned import pinned
 from pyspec.draw.output.scene import Scene, Text, flat
@@ -67,7 +66,7 @@ class Diagram:
 
     @property
     def needs_layout(self) -> bool:
-        """Whether rendering needs Graphviz for the layout."""
+        """Whether the DOT text has no positions, so that it needs `dot` and not `neato -n2`."""
         return isinstance(self.content, Graph)
 
     def unprintable(self, form: str) -> str:
@@ -77,7 +76,7 @@ class Diagram:
         return "".join(sorted({one for one in unicodedata.normalize("NFC", text) if not printable(one)}))
 
     def scene(self) -> Scene:
-        """The drawing. Raises NoGraphviz for a graph if Graphviz is not installed."""
+        """The drawing. Raises NoGraphviz for a graph that Graphviz lays out, if that is not installed."""
         return self._scene
 
     @cached_property
@@ -85,7 +84,7 @@ class Diagram:
         if self.column is not None:
             return replace(self._compact_scene(self.column / page.POINTS), points=page.POINTS)
         if isinstance(self.content, Graph):
-            return compose(self.content, layout.lay_out(self.content))
+            return full_graph.draw(self.content)
         from pyspec.draw.output import cards, lanes
 
         if isinstance(self.content, Snapshot):

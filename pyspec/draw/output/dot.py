@@ -20,7 +20,7 @@ _SHAPES: Final = {
 
 def dot(graph: Graph) -> str:
     """The graph as input for `dot`, in the light colours."""
-    caption = "\\n".join(_escaped(line) for line in (graph.title, *graph.notes))
+    caption = "\\n".join(_escaped(line) for line in (graph.title, *graph.list_notes()))
     lines = [
         f"digraph {quoted(graph.name)} {{",
         f'  graph [rankdir={graph.directions[0]}, label="{caption}", labelloc=t, nodesep=0.4, ranksep=0.5];',
@@ -33,7 +33,7 @@ def dot(graph: Graph) -> str:
         if node.initial:
             lines.append(f'  "start {_escaped(node.id)}" [shape=point, width=0.12, color="{colour("line")}"];')
             lines.append(f'  "start {_escaped(node.id)}" -> {quoted(node.id)} [color="{colour("line")}"];')
-    return "\n".join([*lines, *map(_edge, graph.edges), "}"]) + "\n"
+    return "\n".join([*lines, *(_edge(graph, edge) for edge in graph.edges), "}"]) + "\n"
 
 
 def _node(node: Node) -> str:
@@ -48,13 +48,13 @@ def _node(node: Node) -> str:
     )
 
 
-def _edge(edge: Edge) -> str:
-    text = "\\n".join(map(_escaped, edge.label))
+def _edge(graph: Graph, edge: Edge) -> str:
+    text = "\\n".join(map(_escaped, graph.spell_label(edge)))
     link = f', URL="{_escaped(edge.link)}"' if edge.link else ""
     tip = f', edgetooltip="{_escaped(edge.tip)}", labeltooltip="{_escaped(edge.tip)}"' if edge.tip else ""
     return (
         f"  {quoted(edge.source)} -> {quoted(edge.target)} "
-        f'[label="{text}", style={edge.style}, color="{colour(edge.ink)}"{tip}{link}];'
+        f'[label="{text}", style={edge.drawn_style}, color="{colour(edge.ink)}"{tip}{link}];'
     )
 
 

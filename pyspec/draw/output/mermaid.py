@@ -32,12 +32,17 @@ def graph_mermaid(graph: Graph) -> str:
         lines.append(f"    {ids[node.id]}{left}{escaped_lines((*node.title, *node.detail))}{right}:::{node.hue}")
         if node.initial:
             edges.append(f"    i{ids[node.id]}(( )) --> {ids[node.id]}")
+    faults = [str(n) for n, edge in enumerate(graph.edges, len(edges)) if edge.is_fault and n < MAX_EDGES]
     for edge in graph.edges:
-        label = f'|"{escaped_lines(edge.label)}"|' if edge.label else ""
-        edges.append(f"    {ids[edge.source]} {_ARROWS[edge.style]}{label} {ids[edge.target]}")
+        label = f'|"{escaped_lines(graph.spell_label(edge))}"|' if edge.label else ""
+        edges.append(f"    {ids[edge.source]} {_ARROWS[edge.drawn_style]}{label} {ids[edge.target]}")
     lines += edges[:MAX_EDGES]
     if len(edges) > MAX_EDGES:
         lines.append(f'    more["Only {MAX_EDGES} of {len(edges)} edges are shown: Mermaid allows no more"]')
+    if notes := graph.list_notes():
+        lines += [f'    notes["{escaped_lines(notes)}"]', "    style notes fill:none,stroke:none"]
+    if faults:
+        lines.append(f"    linkStyle {','.join(faults)} stroke:{colour('bad')},stroke-dasharray:2")
     for hue in sorted({node.hue for node in graph.nodes}):
         fill, line, text = (colour(f"{hue}.{part}") for part in ("fill", "line", "text"))
         lines.append(f"    classDef {hue} fill:{fill},stroke:{line},color:{text}")

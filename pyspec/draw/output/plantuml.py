@@ -29,9 +29,12 @@ def graph_plantuml(graph: Graph) -> str:
         if node.initial and states:
             lines.append(f"[*] --> {ids[node.id]}")
     for edge in graph.edges:
-        arrow = {"solid": "-->", "dashed": "-[dashed]->", "dotted": "-[dotted]->"}[edge.style]
-        label = " : " + "\\n".join(map(_text, edge.label)) if edge.label else ""
+        look = f"{colour(edge.ink)},{edge.drawn_style}" if edge.is_fault else edge.style
+        arrow = "-->" if look == "solid" else f"-[{look}]->"
+        label = " : " + "\\n".join(map(_text, graph.spell_label(edge))) if edge.label else ""
         lines.append(f"{ids[edge.source]} {arrow} {ids[edge.target]}{label}")
+    if notes := graph.list_notes():
+        lines.append("caption " + "\\n".join(map(_text, notes)))
     return "\n".join([*lines, "@enduml"]) + "\n"
 
 
