@@ -3,29 +3,33 @@ gets a map of its actions and the variables they share."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from pyspec.draw.analysis.enabled import omit_disabled
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import children, descendants
-from pyspec.lang.queries.unedited import is_of_flaw_off, omit_edits
 from pyspec.lang.queries.unparse import type_text
+from pyspec.model.instances.given import Override
 from pyspec.model.traces.charts.parties import GLOBAL, Parties, action_text, parties
 
 DETAIL_WIDTH = 190.0
 MOST_EDGES = 22  # with more edges between actions and variables, only writes are drawn
 
 
-def protocol_map(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Graph:
-    """The map of a specification, with the edits of these flaws only."""
-    spec = omit_edits(spec, flaws)
-    actions = tuple(action for action in spec.actions if not is_of_flaw_off(action.span, spec, flaws))
-    variables = tuple(var for var in spec.vars if not is_of_flaw_off(var.span, spec, flaws))
-    spec = replace(spec, actions=actions, vars=variables)
+def protocol_map(
+    spec: core.Spec,
+    flaws: tuple[str, ...] = (),
+    model: core.Model | str | None = None,
+    overrides: Mapping[str, Override] | None = None,
+) -> Graph:
+    """The map of a specification, without what the other flaws and the model's constants switch off. The model need
+    not have sizes. Raises SpecError."""
+    spec = _omit_unsent(omit_disabled(spec, flaws, model, overrides or {}), spec)
     who = parties(spec)
     drawn, edges = _messages(spec, who) if spec.messages else _variables(spec, who)
     reads_drawn = any(edge.style == "dashed" for edge in edges)
@@ -43,9 +47,23 @@ def protocol_map(spec: core.Spec, flaws: tuple[str, ...] = ()) -> Graph:
         edges=tuple(edges),
         kind="map",
         legend=tuple(legend),
-        notes=tuple(_notes(spec, reads_drawn)),
+        notes=tuple(_notes(spec, reads_drawn, {node.id for node in drawn})),
         key=("dashed: reads",) if reads_drawn else (),
     )
+
+
+def _omit_unsent(spec: core.Spec, written: core.Spec) -> core.Spec:
+    """Leaves out the messages whose senders are all switched off, their handlers, and in turn what only those send."""
+    once_sent = {name for action in written.actions for name in sends(action, written)}
+    while True:
+        unsent = once_sent - {name for action in spec.actions for name in sends(action, spec)}
+        if any(var.kind == "byzantine" for var in spec.vars):  # they may still be forged
+            unsent -= {name for action in spec.actions if action.kind != "fault" for name in receives(action, spec)}
+        messages = tuple(info for info in spec.messages if info.type.name not in unsent)
+        if messages == spec.messages:
+            return spec
+        actions = tuple(action for action in spec.actions if action.message not in unsent)
+        spec = replace(spec, actions=actions, messages=messages)
 
 
 def _title(spec: core.Spec, reads_drawn: bool) -> str:
@@ -54,16 +72,18 @@ def _title(spec: core.Spec, reads_drawn: bool) -> str:
     return "what reads and writes what" if reads_drawn else "what writes what"
 
 
-def _notes(spec: core.Spec, dashed: bool) -> Iterator[str]:
+def _notes(spec: core.Spec, dashed: bool, drawn: set[str]) -> Iterator[str]:
     if dashed:
         yield (
             "Dashed: the action reads the message from the network."
             if spec.messages
             else "Dashed: the action reads the variable."
         )
-    silent = [action_text(a) for a in spec.actions if a.kind == "action" and not _touches(a, spec)]
+    silent = [action_text(a) for a in spec.actions if a.kind == "action" and f"action {a.name}" not in drawn]
     if spec.messages and silent:
         yield f"Actions that neither send nor receive: {', '.join(silent)}."
+    elif silent:
+        yield f"Actions that write none of these variables: {', '.join(silent)}."
 
 
 # ----------------------------------------------------------------------------------------------- messages
@@ -185,6 +205,8 @@ def _variables(spec: core.Spec, who: Parties) -> tuple[list[Node], list[Edge]]:
     if len(edges) > MOST_EDGES:
         edges = [edge for edge in edges if edge.style == "solid"]
         used = {name: None for name in used if any(edge.target == f"var {name}" for edge in edges)}
+    if edges:
+        drawn = [node for node in drawn if any(node.id in (edge.source, edge.target) for edge in edges)]
     for name in (name for name in kept if name in used):
         var = kept[name]
         own = var.kind == "field"

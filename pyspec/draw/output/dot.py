@@ -16,6 +16,8 @@ _SHAPES: Final = {
     "variable": 'shape=cylinder, style="filled"',
     "protocol": 'shape=box, style="filled"',
 }
+#: More edges than these between two ranks need a wide gap, or they are bent into one bundle.
+MANY_EDGES: Final = 12
 
 
 def dot(graph: Graph) -> str:
@@ -71,6 +73,9 @@ def request(graph: Graph, direction: str, after: Iterable[tuple[int, int]] = ())
     """The graph with the sizes of its nodes and labels instead of their text, for Graphviz to position. For each pair
     of node indices in `after`, the second node is put into a later rank than the first."""
     apart = "nodesep=0.14, ranksep=0.32" if graph.compact else "nodesep=0.35, ranksep=0.45"
+    has_two_ranks = not {edge.source for edge in graph.edges} & {edge.target for edge in graph.edges}
+    if has_two_ranks and len(graph.edges) > MANY_EDGES and not graph.compact:
+        apart = "nodesep=0.2, ranksep=3"
     lines = [
         "digraph {",
         f"  graph [rankdir={direction}, {apart}, splines=true];",
