@@ -10,7 +10,7 @@ from pyspec.base import system
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.draw.diagrams.snapshot import Snapshot
 from pyspec.draw.output import cards, layout, svg
-from pyspec.draw.output.compose import compose
+from pyspec.draw.output.full_graph import draw_in_ranks
 from pyspec.draw.output.scene import Scene
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.html import Html, join, tag
@@ -367,8 +367,7 @@ def _targets(made: Unfolding, number: int) -> Iterator[str]:
 
 def scene(made: Unfolding) -> Scene:
     """The drawing of a graph. Raises NoGraphviz."""
-    content = made.graph()
-    return compose(content, layout.lay_out(content))
+    return draw_in_ranks(made.graph())
 
 
 def _drawn(made: Unfolding) -> Html:

@@ -12,6 +12,7 @@ from pyspec.draw.measures.metrics import width, wrap, wrap_names
 from pyspec.draw.measures.sizes import DETAIL, LABEL, LABEL_LINE, node_size
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import body
+from pyspec.draw.output.labels import clear_labels
 from pyspec.draw.output.layout import Layout, positions
 from pyspec.draw.output.spine.drawing import paint
 from pyspec.draw.output.spine.search import Sketch, find_layout
@@ -26,11 +27,12 @@ Attempt = tuple[Graph, Layout]
 def draw(graph: Graph, room: float) -> sc.Scene:
     """The drawing, `room` pixels wide, or as narrow as it gets."""
     layout: Layout | Sketch
-    if graph.kind == "machine" and graph.nodes:
-        graph, layout = _fit_machine(graph, room - 2 * MARGIN)
+    ranked = None if graph.kind == "machine" and graph.nodes else _fitted(graph, room - 2 * MARGIN)
+    if ranked is None:
+        graph, layout = _fit_on_spine(graph, room - 2 * MARGIN)
         draw_body = partial(paint, graph, layout)
     else:
-        graph, layout = _fitted(graph, room - 2 * MARGIN)
+        graph, layout = ranked
         draw_body = partial(body, graph, layout)
     wide = max(room, layout.width + 2 * MARGIN)
     marks = draw_body((wide - layout.width) / 2, MARGIN)
@@ -43,7 +45,7 @@ def draw(graph: Graph, room: float) -> sc.Scene:
     return sc.Scene(wide, y + MARGIN, graph.title, graph.about, tuple(marks))
 
 
-def _fit_machine(graph: Graph, room: float) -> tuple[Graph, Sketch]:
+def _fit_on_spine(graph: Graph, room: float) -> tuple[Graph, Sketch]:
     """The first layout within the room, with more and more labels moved to the key; or else the narrowest."""
     nodes = tuple(node if node.brief is None else replace(node, detail=node.brief) for node in graph.nodes)
     graph = replace(graph, nodes=nodes, compact=True)
@@ -56,15 +58,23 @@ def _fit_machine(graph: Graph, room: float) -> tuple[Graph, Sketch]:
     return min(tried, key=lambda attempt: attempt[1].width)
 
 
-def _fitted(graph: Graph, room: float) -> Attempt:
-    """The lowest layout of the first group that has one within the room, or else the narrowest of all."""
-    tried: list[Attempt] = []
+def _fitted(graph: Graph, room: float) -> Attempt | None:
+    """The lowest layout of the first group that has one within the room, or else the narrowest of all. Only layouts
+    with a place for every label count."""
+    too_wide: list[Attempt] = []
     for group in _attempts(graph, room):
-        tried += group
+        too_wide += [one for one in group if one[1].width > room]
         fitting = [one for one in group if one[1].width <= room]
-        if fitting:
-            return min(fitting, key=lambda one: one[1].height)
-    return min(tried, key=lambda one: one[1].width)
+        if found := _find_clear(sorted(fitting, key=lambda one: one[1].height)):
+            return found
+    return _find_clear(sorted(too_wide, key=lambda one: one[1].width))
+
+
+def _find_clear(attempts: list[Attempt]) -> Attempt | None:
+    for graph, layout in attempts:
+        if cleared := clear_labels(graph, layout):
+            return graph, cleared
+    return None
 
 
 def _attempts(graph: Graph, room: float) -> Iterator[list[Attempt]]:

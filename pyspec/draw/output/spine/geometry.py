@@ -192,7 +192,7 @@ class _Placer:
                 if trunk.shares_label and trunk.length:
                     along, _ = self._turn(self.words.on_wing[trunk.edges[0]].size)
                     gap = _find_last_gap(trunk), side
-                    needed[gap] = max(needed.get(gap, 0.0), along + 2 * APART)
+                    needed[gap] = max(needed.get(gap, 0.0), along + 2 * (APART + CORNER))
         for row, edges in enumerate(self.plan.straight):
             pitch = self.half_along[row] + 4 * self.rim + self.half_along[row + 1]
             for side in SIDES:
@@ -220,7 +220,7 @@ class _Placer:
     def _place_straight(self, row: int) -> None:
         edges = self.plan.straight[row]
         ends = [self.middles[row] + self.half_along[row], self.middles[row + 1] - self.half_along[row + 1]]
-        out = LOOP if len(edges) > 1 else 0.0
+        out = LOOP if any(len(gap) > 1 for gap in self.plan.straight) else 0.0  # the arrows forwards stay in line
         for edge, side in zip(edges, self.straight_sides):
             line = [self._turn((along, side * out)) for along in ends]
             self.placed.lines[edge] = line if self.graph.edges[edge].source == self.spine[row] else line[::-1]

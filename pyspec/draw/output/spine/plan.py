@@ -96,7 +96,8 @@ def arrange(graph: Graph, seating: Seating, *, merge: bool) -> Arrangement:
         distance = rows[edge.target] - rows[edge.source]
         words = () if merge or state is not None else edge.label
         likeness: object = (edge.target, distance > 0, edge.ink, edge.style, words)
-        if distance == 0 or state == edge.source:
+        has_twin = any(graph.edges[other].source == edge.source for other in bundles.get((state, likeness), ()))
+        if distance == 0 or state == edge.source or has_twin:
             likeness = number
         bundles.setdefault((state, likeness), []).append(number)
 

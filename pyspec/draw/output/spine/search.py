@@ -74,7 +74,8 @@ def list_paths(graph: Graph) -> list[tuple[str, ...]]:
     fault. Among equals it is the one with the fewest arrows into it, since a way out, such as an abort, has many."""
     left = [node.id for node in sorted(graph.nodes, key=lambda node: not node.initial)]
     steps = {(edge.source, edge.target) for edge in graph.edges if not edge.is_fault and edge.source != edge.target}
-    successors = {state: [other for other in left if (state, other) in steps] for state in left}
+    ahead = steps - _find_ways_back(left[0], steps)
+    successors = {state: [other for other in left if (state, other) in ahead] for state in left}
     entries = {state: sum((other, state) in steps for other in left) for state in left}
 
     def extend(path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
@@ -89,6 +90,16 @@ def list_paths(graph: Graph) -> list[tuple[str, ...]]:
         paths.append(max(candidates, key=lambda path: (len(path), -sum(entries[state] for state in path))))
         left = [state for state in left if state not in paths[-1]]
     return paths
+
+
+def _find_ways_back(start: str, steps: set[tuple[str, str]]) -> set[tuple[str, str]]:
+    """The steps that undo one which leads farther from the start."""
+    back: set[tuple[str, str]] = set()
+    reached = {start}
+    while outwards := {(source, target) for source, target in steps if source in reached and target not in reached}:
+        back |= {(target, source) for source, target in outwards}
+        reached |= {target for _, target in outwards}
+    return back
 
 
 class _LayoutSearch:
