@@ -12,6 +12,7 @@ from pyspec.draw import Diagram
 from pyspec.draw.measures.metrics import width
 from pyspec.draw.output import layout
 from pyspec.draw.output.compose import compose
+from pyspec.draw.output.spine.text import wrap_evenly
 from pyspec.draw.output.svg import svg
 from tests.draw.figures import FIGURES, make_random, read_figure
 
@@ -203,3 +204,15 @@ def test_text_formats_have_the_same_content(form, fault):
     for words in ("This is incomplete.", "a fault", "asks for votes", "current leader", "or sees a higher term"):
         assert words in text
     assert [fault in line for line in text.splitlines()] == ["restarts" in line for line in text.splitlines()]
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ("learns of a higher term,", "or steps down"),
+        ("Vote [majority(votes)]", "/ Append, Reply"),
+        ("receives votes", "from a majority"),
+    ],
+)
+def test_a_label_is_broken_where_it_reads_best(lines):
+    assert wrap_evenly(" ".join(lines), 12, 160) == lines

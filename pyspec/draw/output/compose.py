@@ -26,7 +26,7 @@ def compose(graph: Graph, layout: Layout) -> sc.Scene:
 
 def frame(graph: Graph, wide: float, high: float, paint: Callable[[float, float], list[sc.Mark]]) -> sc.Scene:
     """Puts the title, legend and notes around a body of this size, which `paint` draws from its left and top."""
-    inner = max(wide, NARROWEST, width(graph.title, HEAD, True) if len(graph.title) < 60 else 0)
+    inner = max(wide, NARROWEST, width(graph.title, HEAD, True) if len(graph.title) < 80 else 0)
     inner = max(inner, longest_word([graph.title], HEAD, bold=True), longest_word(graph.notes, SMALL))
     marks: list[sc.Mark] = []
     top = head(graph.title, graph.legend, inner, marks)

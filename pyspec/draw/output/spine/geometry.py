@@ -50,6 +50,7 @@ class Placed:
     joining: set[int] = field(default_factory=set)
     labels: dict[int, tuple[Wrapped, Rect, Anchor]] = field(default_factory=dict)
     starts: list[list[Point]] = field(default_factory=list)
+    hemmed: int = 0  # how many labels lie between two stubs of one state
 
     def measure(self) -> Rect:
         """The rectangle around everything."""
@@ -89,6 +90,8 @@ class _Placer:
         sizes = [self._turn(words.sizes[state]) for state in self.spine]
         self.half_across = max(LOOP + self.rim, *(across / 2 for _, across in sizes))
         self.half_along = [along / 2 for along, _ in sizes]
+        if not vertical:  # states side by side look best if they are equally wide
+            self.half_along = [max(self.half_along)] * len(sizes)
         self.middles = [0.0]
         self.straight_sides = (1, -1) if vertical else (-1, 1)  # the label forwards is to the right, or above
         self.ports: dict[tuple[int, int], list[_Port]] = {
@@ -167,6 +170,7 @@ class _Placer:
                 port.after = along + NEAR
             else:
                 port.before = along + NEAR
+        self.placed.hemmed += sum(port.kind == "stub" and port.edge is not None for port in ports[1:-1])
         for previous, port in pairwise(ports):
             port.offset = previous.offset + previous.after + APART + NEAR + port.before
         first = -LOOP if ports[0].kind == "loop" else 0.0

@@ -19,8 +19,22 @@ from pyspec.draw.output.spine.plan import BLOCKED, Arrangement, Seating, arrange
 from pyspec.draw.output.spine.text import Lettering, letter
 
 #: The widths of text in nodes, on the spine and on wings, from generous to tight.
-VERTICAL_WIDTHS: Final = ((190, 250, 210), (150, 180, 160), (130, 130, 120), (95, 95, 85), (70, 60, 60))
-HORIZONTAL_WIDTHS: Final = ((130, 140, 230), (115, 110, 190), (90, 85, 140))
+VERTICAL_WIDTHS: Final = (
+    (230, 290, 220),
+    (200, 220, 180),
+    (150, 180, 160),
+    (130, 130, 120),
+    (95, 95, 85),
+    (70, 60, 60),
+)
+HORIZONTAL_WIDTHS: Final = (
+    (170, 190, 300),
+    (140, 140, 280),
+    (150, 112, 260),
+    (125, 125, 230),
+    (115, 110, 190),
+    (90, 85, 140),
+)
 MOST_IN_A_ROW: Final = 6  # more states never fit side by side
 MOST_PATHS: Final = 5000  # that are compared to find the normal one
 EFFORT: Final = 2500  # candidates times edges, for each descent
@@ -30,9 +44,11 @@ CROSSING: Final = 130.0
 DETOUR: Final = 220.0  # a step of the normal path that is not straight ahead
 BREAK: Final = 60.0  # neighbours on the spine without an arrow from the first to the second
 BEND: Final = 10.0
-TEXT_LINE: Final = 11.0
+TEXT_LINE: Final = 4.0
+SCATTERED: Final = 30.0  # faults on both sides
+HEMMED: Final = 50.0  # a label between two stubs
 INK: Final = 0.06  # a pixel of line
-SWELLING: Final = 0.8  # a pixel by which a state is longer than its text needs
+SWELLING: Final = 0.8  # a pixel by which a state is longer than its text needs; half of it for the width
 OVERFLOW: Final = 12.0  # a pixel beyond the room
 
 
@@ -107,6 +123,9 @@ class _LayoutSearch:
         self.graph, self.room = graph, room
         self.paths = list_paths(graph)
         self.steps = set(pairwise(self.paths[0]))
+        #: The edges by which several states lead to the end of the path for the same reason, such as a timeout.
+        last = {n: edge.label for n, edge in enumerate(graph.edges) if edge.target == self.paths[0][-1] != edge.source}
+        self.exits = {number for number, label in last.items() if list(last.values()).count(label) > 1}
         self.neighbours: dict[str, set[str]] = {node.id: set() for node in graph.nodes}
         for edge in graph.edges:
             self.neighbours[edge.source].add(edge.target)
@@ -172,6 +191,9 @@ class _LayoutSearch:
         normal = frozenset(n for n in ahead if (edges[n].source, edges[n].target) in self.steps)
         fixed = CROSSING * crossings + DETOUR * (len(self.steps) - len(normal))
         fixed += BREAK * (len(plan.straight) - len(ahead))
+        if len({side for wing, side in zip(plan.wings, plan.sides) if wing.is_fault}) > 1:
+            fixed += SCATTERED
+        normal -= self.exits
         best = None
         for manner in manners:
             placed = place(self.graph, plan, manner.words, vertical=manner.vertical)
@@ -190,12 +212,18 @@ class _LayoutSearch:
         return best
 
 
+def _rate_phrase(lines: tuple[str, ...]) -> float:
+    """Two lines are nearly as good as one, but a tower of words is hard to read."""
+    return TEXT_LINE * (len(lines) + len(lines[1:]) ** 3)
+
+
 def _rate_clutter(placed: Placed, manner: _Manner) -> float:
-    cost = TEXT_LINE * sum(len(lines) for label, _, _ in placed.labels.values() for lines in label.alternatives)
+    cost = sum(_rate_phrase(lines) for label, _, _ in placed.labels.values() for lines in label.alternatives)
+    cost += HEMMED * placed.hemmed
     for line in placed.lines.values():
         cost += BEND * (len(line) - 2) + INK * sum(map(math.dist, line, line[1:]))
     for state, box in placed.boxes.items():
         wide, high = manner.words.sizes[state]
-        cost += TEXT_LINE * len(manner.words.nodes[state].detail)
-        cost += SWELLING * (box.bottom - box.top - high if manner.vertical else box.right - box.left - wide)
+        cost += _rate_phrase(manner.words.nodes[state].detail)
+        cost += SWELLING * (box.bottom - box.top - high if manner.vertical else (box.right - box.left - wide) / 2)
     return cost

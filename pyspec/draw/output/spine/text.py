@@ -46,7 +46,8 @@ def letter(graph: Graph, node_width: float, spine_width: float, wing_width: floa
 
 def _wrap_node(graph: Graph, node: Node, most: float) -> Node:
     font = spacing(graph.compact).title
-    title = tuple(line for text in node.title for line in wrap(text, font, 1.3 * most, bold=True))
+    title_width = max(1.3 * most, widest(" ".join(node.title).split(), font, bold=True))  # a name stays whole
+    title = tuple(line for text in node.title for line in wrap(text, font, title_width, bold=True))
     if not title:  # its lines are equations, which are hard to read when wrapped
         return node
     most = max(most, widest(title, font, bold=True))
@@ -78,6 +79,11 @@ def wrap_evenly(text: str, font: float, most: float) -> tuple[str, ...]:
 
 def _balance(text: str, font: float, most: float) -> list[str]:
     lines = wrap(text, font, most)
+    if len(lines) == 2:  # a break between clauses reads best, unless it leaves a stump
+        halves = [[text[: space.start()], text[space.end() :]] for space in re.finditer(r"(?<=[,;:]) ", text)]
+        fitting = [pair for pair in halves if widest(pair, font) <= min(most, 0.75 * width(text, font))]
+        if fitting:
+            return min(fitting, key=lambda pair: widest(pair, font))
     longest_word = widest(text.split(), font)
     while len(lines) > 1 and (less := widest(lines, font) - 1) >= longest_word:
         narrower = wrap(text, font, less)
