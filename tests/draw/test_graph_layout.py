@@ -180,6 +180,7 @@ def test_a_large_machine_can_be_read_back():
 
 
 @pytest.mark.slow
+@pytest.mark.processes
 def test_no_line_of_graphviz_crosses_a_label():
     repaired = 0
     for seed in range(8):

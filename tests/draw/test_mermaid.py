@@ -6,6 +6,7 @@ import json
 import shutil
 import subprocess
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -19,6 +20,7 @@ from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.output.mermaid import MAX_EDGES, chart_mermaid, graph_mermaid
 from pyspec.lang.text.lexer import HARD
 from pyspec.model.traces.mermaid import escaped, identifier, participant
+from tests.draw.figures import read_figure
 from tests.draw.specs import QUEUE
 from tests.draw.traces import crashing, found
 
@@ -137,6 +139,7 @@ def errors(parse: Parse, texts: list[str]) -> list[tuple[str, str]]:
 def test_any_name_parses(parse: Parse) -> None:
     texts = [text for word in KEYWORDS.split() if word not in HARD for text in named_diagrams(word)]
     texts += [graph_mermaid(graph_of("a", 600)), chart_mermaid(chart_of("a", loop_start=1))]
+    texts += [graph_mermaid(replace(read_figure("server"), notes=(piece,))) for piece in PIECES]
     assert not errors(parse, texts)
 
 

@@ -39,7 +39,7 @@ def draw(graph: Graph, room: float) -> sc.Scene:
     key = [*graph.key, *(["dotted: a fault"] if any(edge.is_fault for edge in graph.edges) else [])]
     y = MARGIN + layout.height + (4 if key else 0)
     lines = wrap_names(key, LABEL, wide) if key else []
-    for line in (part for line in lines for part in wrap(line, LABEL, wide)):
+    for line in (part for long in lines for part in wrap(long, LABEL, wide)):
         y += LABEL_LINE
         marks.append(sc.Text(wide / 2, y - 3, line, LABEL, "muted", italic=True, anchor="middle"))
     return sc.Scene(wide, y + MARGIN, graph.title, graph.about, tuple(marks))

@@ -90,7 +90,8 @@ def draw_node(node: Node, centre: sc.Point, size: tuple[float, float], compact: 
         marks.append(sc.Text(x, place, line, of.title, f"{node.hue}.text", bold=True, anchor="middle"))
     for line in node.detail:
         baseline += of.detail_line
-        marks.append(sc.Text(x, baseline - 3.5, line, DETAIL, f"{node.hue}.text", anchor="middle"))
+        if line:
+            marks.append(sc.Text(x, baseline - 3.5, line, DETAIL, f"{node.hue}.text", anchor="middle"))
     return sc.Group(tuple(marks), node.tip, node.link) if node.tip or node.link else sc.Group(tuple(marks))
 
 

@@ -35,7 +35,12 @@ def paint(graph: Graph, sketch: Sketch, left: float, top: float) -> list[sc.Mark
     for start in placed.starts:
         corners = [(x + dx, y + dy) for x, y in start]
         marks += [sc.Dot(*corners[0], DOT, "line"), _draw_line(corners, has_head=True)]
+    row = () if sketch.manner.vertical else sketch.plan.seating.spine
     for state, node in nodes.items():
+        if state in row and node.detail:  # empty lines bring the names in a row to one height
+            missing = max(len(nodes[other].detail) for other in row) - len(node.detail)
+            if len({len(nodes[other].title) for other in row}) == 1:
+                node = replace(node, detail=(*node.detail, *[""] * missing))
         box = placed.boxes[state]
         centre = (box.left + box.right) / 2 + dx, (box.top + box.bottom) / 2 + dy
         marks.append(draw_node(node, centre, (box.right - box.left, box.bottom - box.top), graph.compact))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations
@@ -176,7 +177,7 @@ def _choose_sides(wings: Sequence[Wing], friction: dict[tuple[int, int], float])
         neighbours[b].append((a, cost))
     sides = [0] * len(wings)
     for number in [*reversed(range(len(wings)))] * 3:
-        pressure = sum(sides[other] * cost for other, cost in neighbours[number])
+        pressure = math.fsum(sides[other] * cost for other, cost in neighbours[number])
         if pressure:
             sides[number] = -1 if pressure > 0 else 1
         else:

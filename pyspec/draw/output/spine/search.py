@@ -45,6 +45,8 @@ DETOUR: Final = 220.0  # a step of the normal path that is not straight ahead
 BREAK: Final = 60.0  # neighbours on the spine without an arrow from the first to the second
 BEND: Final = 10.0
 TEXT_LINE: Final = 4.0
+UPRIGHT: Final = 45.0  # a vertical spine: from left to right reads better
+SIDEWAYS: Final = 25.0  # a label beside a short vertical stub
 SCATTERED: Final = 30.0  # faults on both sides
 HEMMED: Final = 50.0  # a label between two stubs
 INK: Final = 0.06  # a pixel of line
@@ -218,7 +220,14 @@ def _rate_phrase(lines: tuple[str, ...]) -> float:
 
 
 def _rate_clutter(placed: Placed, manner: _Manner) -> float:
-    cost = sum(_rate_phrase(lines) for label, _, _ in placed.labels.values() for lines in label.alternatives)
+    cost = UPRIGHT if manner.vertical else 0.0
+    for label, _, anchor in placed.labels.values():
+        if manner.vertical:
+            cost += sum(map(_rate_phrase, label.alternatives))
+        else:  # alternatives pile up away from their line
+            cost += _rate_phrase(tuple(line for lines in label.alternatives for line in lines))
+            if anchor != "middle":
+                cost += SIDEWAYS
     cost += HEMMED * placed.hemmed
     for line in placed.lines.values():
         cost += BEND * (len(line) - 2) + INK * sum(map(math.dist, line, line[1:]))
