@@ -165,11 +165,15 @@ def test_a_figure_that_does_not_fit_says_what_helps(figures: dict[str, draw.Diag
 @pytest.mark.processes
 def test_labels_become_numbers_only_if_they_must() -> None:
     nodes = tuple(Node(name, (name,)) for name in "ab")
-    edges = tuple(Edge("a", "b", (f"receive_the_message_with_the_number_{number}",)) for number in range(5))
+    edges = tuple(
+        Edge("a", "b", (f"receive_the_next_message_from_the_peer_with_the_number_{number}",)) for number in range(5)
+    )
     crowded = draw.Diagram("g", Graph("g", "", "", nodes, edges, "machine", ("TB",)))
-    assert "receive_the_message_with_the_number_0" in {text.text for text in texts(crowded.compact(30))}
+    assert "receive_the_next_message_from_the_peer_with_the_number_0" in {
+        text.text for text in texts(crowded.compact(30))
+    }
     assert {"1", "5"} <= {text.text for text in texts(crowded.compact())}
-    assert "5: receive_the_message_with_the_number_4" in crowded.compact().svg()
+    assert "5: receive_the_next_message_from_the_peer_with_the_number_4" in crowded.compact().svg()
 
 
 @pytest.mark.parametrize("width", ["85mm", "8.5", 8.5, " 8.5 cm", "3.3465in", "241.85pt"])
