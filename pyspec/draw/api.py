@@ -71,7 +71,10 @@ def protocol_map(model: HasInstance | Instance | core.Spec, flaws: tuple[str, ..
     if isinstance(model, core.Spec):
         return _named(map_.protocol_map(model, flaws), "map", model)
     instance = model if isinstance(model, Instance) else model.instance
-    return protocol_map(instance.spec, instance.flaws)
+    recipe = instance.recipe
+    if recipe is None:
+        return protocol_map(instance.spec, instance.flaws)
+    return _named(map_.protocol_map(recipe.spec, recipe.flaws, recipe.model, recipe.overrides), "map", recipe.spec)
 
 
 def message_chart(

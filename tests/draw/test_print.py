@@ -94,7 +94,7 @@ def test_compact_tells_nothing_by_colour_alone(figures: dict[str, draw.Diagram])
     faults = [m for m in sc.flat(figures["machine"].scene().marks) if isinstance(m, sc.Stroke) and m.line == "bad"]
     assert faults and all(one.dash for one in faults)
     words = {name: {text.text for text in texts(figure)} for name, figure in figures.items()}
-    assert {"dotted: a fault", "never reached"} <= words["machine"]
+    assert {"dotted: a fault", "not reached"} <= words["machine"]
     assert {"Broker", "Consumer"} <= words["map"]
     assert {"Byzantine", "forged"} <= words["14 steps"]
     assert {"crash", "Ack(item=Item1) is lost", "steps 4 to 6 repeat forever"} <= words["faults"]

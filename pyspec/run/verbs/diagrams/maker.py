@@ -12,6 +12,7 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.draw import api
 from pyspec.draw.analysis.explored import MOST_PROJECTED, MOST_SECONDS, MOST_STATES
+from pyspec.draw.diagrams.protocol_map import protocol_map
 from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.draw.measures import page
 from pyspec.draw.output.diagram import Diagram
@@ -83,7 +84,8 @@ class Maker:
         if wanted.machine or usual:
             yield from self.machines(required=wanted.machine)
         if wanted.as_map or usual:
-            yield api.protocol_map(self.spec, self.wanted.flaws)
+            content = protocol_map(self.spec, wanted.flaws, wanted.model, dict(wanted.consts))
+            yield Diagram(content.name, content)
         if wanted.chain or usual:
             yield from self.chain(required=wanted.chain)
         if wanted.graph or wanted.by is not None:
