@@ -41,6 +41,8 @@ _EDIT = (
     r"(?<![.\w])(becomes|drop|add|before|after|occurrence|declare)"
     r"(?= +(?!(?:and|or|implies|in|not in|is|else|where|to|from)\b)[\w(\[{]|:$| in \w+(?: after \w+)?:$)"
 )
+#: The words that say how to draw a scenario.
+_DRAWING = r'(?<=  )((?:lane|show)(?= +(?!(?:and|or|implies|in|not|is|if|else)\b)[A-Za-z_])|stage(?= +"))'
 _WORD = rf"(?<![.\w])({_ANY(sorted(HARD - CONSTANTS))})\b"
 _CONSTANT = rf"(?<![.\w])({_ANY(sorted(CONSTANTS))}|self|others|network)\b"
 _TYPE = rf"(?<![.\w])({_ANY(TYPES)})\b"
@@ -64,6 +66,7 @@ class SpecLexer(RegexLexer):  # type: ignore[misc]  # which has no types
             (_STATEMENT, Keyword),
             (_INSIDE, Keyword),
             (_EDIT, Keyword),
+            (_DRAWING, Keyword),
             (_WORD, Keyword),
             (_CONSTANT, Keyword.Constant),
             (_TYPE, Keyword.Type),
@@ -83,7 +86,7 @@ def list_ace_rules() -> dict[str, list[dict[str, str]]]:
     patterns = {
         "comment": ["#.*$"],
         "string": ['"[^"]*"'],
-        "keyword": [_BEGINS, _STATEMENT, _INSIDE, _EDIT, _WORD],
+        "keyword": [_BEGINS, _STATEMENT, _INSIDE, _EDIT, _DRAWING, _WORD],
         "constant": [_CONSTANT, _NUMBER],
         "type": [_TYPE, _CAPITAL],
         "name": [r"\w+"],
@@ -119,6 +122,7 @@ def grammar() -> dict[str, object]:
             rule("keyword.control", _STATEMENT),
             rule("keyword.other", _INSIDE),
             rule("keyword.other", _EDIT),
+            rule("keyword.other", _DRAWING),
             rule("keyword.operator.word", _WORD),
             rule("constant.language", _CONSTANT),
             rule("support.type", _TYPE),

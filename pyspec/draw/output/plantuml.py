@@ -52,12 +52,10 @@ def chart_plantuml(chart: Chart) -> str:
             looping = True
         for arrow in row.arrows:
             sign = {"received": "->", "read": "-->", "lost": "->x"}[arrow.kind]
-            lines.append(f"{ids[arrow.source]} {sign} {ids[arrow.target]} : {_text(arrow.text)}")
-        notes = {row.lane: [f"{row.number}. {row.text}", *(f"sends {text}" for text in row.unreceived)]}
-        notes[row.lane] += ["evaluation fails here"] if row.kind == "failed" else []
-        for lane, text in row.changes:
-            notes.setdefault(lane, []).append(text)
-        lines += [f"rnote over {ids[lane]} : " + "\\n".join(map(_text, texts)) for lane, texts in notes.items()]
+            lines.append(f"{ids[arrow.source]} {sign} {ids[arrow.target]} : {_text(chart.describe(arrow))}")
+        for lane, texts in chart.list_notes(row).items():
+            text = "\\n".join(map(_text, texts))
+            lines.append(f"rnote over {ids[lane]} : {text}" if lane else f"== {text} ==")
     lines += ["end"] if looping else []
     if chart.verdict and ids:
         ends = list(ids.values())

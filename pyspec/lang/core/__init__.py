@@ -71,7 +71,7 @@ from pyspec.lang.core.flaw_edits import AppliedEdit
 from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.identity import Binder
 from pyspec.lang.core.machines import StateMachine
-from pyspec.lang.core.scenarios import ScenarioLine, StepPattern
+from pyspec.lang.core.scenarios import DeclaredLane, ScenarioLine, StepPattern
 from pyspec.lang.core.statements import (
     Any,
     Assert,
@@ -264,6 +264,8 @@ class Scenario:
     overrides: tuple[Setting, ...] = ()
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
+    lanes: tuple[DeclaredLane, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    shown: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
 
 
 @tree_node

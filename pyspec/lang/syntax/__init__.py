@@ -40,7 +40,14 @@ from pyspec.lang.syntax.expressions import (
     Unwrap,
 )
 from pyspec.lang.syntax.machines import ArrowCause, ArrowLine, StateLine
-from pyspec.lang.syntax.scenarios import ScenarioCondition, ScenarioGap, ScenarioStep
+from pyspec.lang.syntax.scenarios import (
+    ScenarioCondition,
+    ScenarioGap,
+    ScenarioLane,
+    ScenarioShow,
+    ScenarioStage,
+    ScenarioStep,
+)
 from pyspec.lang.syntax.statements import (
     AnyStmt,
     AssertStmt,
@@ -382,7 +389,7 @@ class ScenarioDecl(Decl):
     unless: tuple[Name, ...]
     model: Name | None
     settings: tuple[SettingDecl, ...]
-    lines: tuple[ScenarioStep | ScenarioGap | ScenarioCondition, ...]
+    lines: tuple[ScenarioStep | ScenarioGap | ScenarioCondition | ScenarioStage | ScenarioLane | ScenarioShow, ...]
     doc: str | None
 
 
@@ -426,7 +433,7 @@ __all__ = [
     "RestartItem", "ReturnStmt", "RoleDecl", "SendStmt", "SeqDisplay", "SetDisplay", "SettingDecl", "Slice",
     "SortDecl", "Stmt", "Suite", "Temporal", "Ternary", "TupleDisplay", "Unary", "UnionDecl", "Unwrap",
     "VarDecl", "WhenStmt",
-    "ScenarioCondition", "ScenarioDecl", "ScenarioGap", "ScenarioStep",
+    "ScenarioCondition", "ScenarioDecl", "ScenarioGap", "ScenarioLane", "ScenarioShow", "ScenarioStage", "ScenarioStep",
     "ClocksDecl", "DelayDecl", "PauseItem", "TimeoutDecl", "TimerDecl", "TimerStmt",
     "BodyEdit", "DeclareEdit", "FlawEdit", "VolatileEdit",
     "ArrowCause", "ArrowLine", "MachineDecl", "StateLine",

@@ -12,6 +12,7 @@ from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.text.edit_syntax import EDIT_RULES
 from pyspec.lang.text.machine_syntax import list_machine_rules
+from pyspec.lang.text.scenario_syntax import list_scenario_rules
 from pyspec.lang.text.timer_syntax import list_timer_rules
 
 Items = list[Any]
@@ -345,7 +346,7 @@ def _model(sp: Span, c: Items) -> s.Decl:
 def _scenario(sp: Span, c: Items) -> s.Decl:
     name, claim, model, settings, doc, *lines = c
     word, unless = claim or (None, None)
-    if all(isinstance(line, s.ScenarioGap) for line in lines):
+    if not any(isinstance(line, s.ScenarioStep | s.ScenarioCondition) for line in lines):
         raise error("E0560", "a scenario needs a step or a condition", sp)
     return s.ScenarioDecl(name.name, word, unless or (), model, settings or (), tuple(lines), unquote(doc), span=sp)
 
@@ -434,10 +435,7 @@ DECLARATIONS: dict[str, Rule] = {
     "expect_violated": lambda sp, c: s.SettingDecl("violated", words=(c[0].name, c[1].name), span=sp),
     "scenario": _scenario,
     "claim": lambda sp, c: tuple(c),
-    "scenario_step": lambda sp, c: s.ScenarioStep(c[0], span=sp),
-    "scenario_steps": lambda sp, c: tuple(c),
-    "scenario_gap": lambda sp, c: s.ScenarioGap(c[0] or (), span=sp),
-    "scenario_condition": lambda sp, c: s.ScenarioCondition(c[0], span=sp),
+    **list_scenario_rules(unquote),
     "refines": lambda sp, c: s.RefinesDecl(c[0], c[1] or (), span=sp),
     "mapping": lambda sp, c: tuple(c),
     "map_item": lambda sp, c: s.NamedArg(c[0], c[1], span=sp),

@@ -16,6 +16,7 @@ from pyspec.base.nodes import tree_node
 from pyspec.base.source import Source, Span
 from pyspec.lang.text.edit_syntax import SIMPLE_WORDS, begins_edit, find_edit_words, opens_edit_block
 from pyspec.lang.text.machine_syntax import find_arrow_words
+from pyspec.lang.text.scenario_syntax import begins_drawing_line
 from pyspec.lang.text.timer_syntax import find_timer_words
 
 #: Reserved words: keywords in every position.
@@ -182,6 +183,8 @@ def _mark_scenario_line(tokens: list[Token]) -> list[Token]:
     """Mark `...`, `when` and the reserved words. Any other word may be the name of an action, as `send` may."""
     if [token.kind for token in tokens[:2]] == ["..", "."]:
         tokens = [Token("...", "...", tokens[0].span.to(tokens[1].span)), *tokens[2:]]
+    if tokens[1:] and begins_drawing_line(tokens[0].text, tokens[1].kind):
+        return [Token(tokens[0].text, tokens[0].text, tokens[0].span), *tokens[1:]]
     marked = _mark(tokens, set())
     return [new if new.kind in HARD or new.kind == "when" else old for old, new in zip(tokens, marked, strict=True)]
 

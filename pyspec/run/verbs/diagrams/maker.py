@@ -224,6 +224,7 @@ class Maker:
     def scenario_chart(self, name: str) -> Diagram:
         """Draws a run that fits a scenario; if there is none, the part of it that is possible."""
         from pyspec.check.scenario.scenarios import choose_shown_flaws, find_scenario, run_scenario
+        from pyspec.draw.diagrams.figure import build_figure, has_figure
         from pyspec.run.search.runner import Request, execute
         from pyspec.run.search.scenarios import describe_block, make_goal_search
 
@@ -240,7 +241,14 @@ class Maker:
         if run.blocked is not None:
             title += f", up to line {run.blocked.span.line}, which is impossible"
             self.notes.append("\n".join(describe_block(run)))
-        return self._chart(run.trace, title, f"{self.name}-scenario-{name}")
+        stem = f"{self.name}-scenario-{name}"
+        if run.blocked is None and not wanted.essential and (wanted.stages or has_figure(scenario)):
+            title = title.removesuffix(name) + name.replace("_", " ")
+            stem = f"{self.name}-stages-{name}" if wanted.stages else stem
+            return Diagram(
+                stem, build_figure(scenario, run.trace, run.course, stem, title, wanted.fields, wanted.stages)
+            )
+        return self._chart(run.trace, title, stem)
 
     def trace_chart(self, path: str) -> Diagram:
         """Draws a saved trace."""

@@ -46,6 +46,7 @@ class Wanted:
     fields: str | None = None
     essential: bool = False
     scenarios: tuple[str, ...] = ()
+    stages: bool = False
 
     @classmethod
     def of(cls, spec: str, asked: dict[str, Any]) -> Wanted:
@@ -70,6 +71,8 @@ class Wanted:
             raise UsageError("--essential needs --flaw, --property, --reach, --scenario, --trace or --all")
         if made.scenarios and (made.model or made.consts):
             raise UsageError("a scenario has its own model; leave out -m and -c")
+        if made.stages and (made.essential or not made.scenarios):
+            raise UsageError("--stages needs --scenario, without --essential")
         return made
 
     @property
