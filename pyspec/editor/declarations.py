@@ -32,6 +32,16 @@ class TypeParts:
     typed: Typed
     words: Callable[[str], Words]
 
+    def find_field(self, written: str) -> Span | None:
+        """Where the field is declared that `mode`, `Server.mode` or `Vote.term` names."""
+        names = self.typed.names
+        for var in names.vars.values():
+            if var.kind == "field" and written in (var.name, var.name.rpartition(".")[2]):
+                return var.span
+        owner, _, field = written.rpartition(".")
+        record = names.messages[owner].record if owner in names.messages else names.types.get(owner)
+        return None if record is None else self.part_of(record, field)
+
     def part_of(self, kind: t.Type, name: str) -> Span | None:
         """Where the field, case, member or function of a type is declared."""
         kind = strip_option(kind) or kind

@@ -427,6 +427,28 @@ class Walk:
             if home is not None and self.word(state.name, state.span) == state.span:
                 self._note(state.span, state.name, "member", home)
 
+    def _scenario_condition(self, line: s.ScenarioCondition, here: Scope) -> None:
+        if line.lane is not None and line.lane.name in here:
+            self._named(line.lane, here)
+        self._visit(line.cond, here)
+
+    def _scenario_lane(self, lane: s.ScenarioLane, here: Scope) -> None:
+        if lane.name.name in here or self.top.get(lane.name.name, (None, ""))[1] in ("sort", "role"):
+            self._named(lane.name, here)
+        self._listed(lane.members)
+
+    def _listed(self, names: tuple[s.Name, ...]) -> None:
+        """The variables, fields, records and actions after `lane` and `show`."""
+        for listed in names:
+            owner, _, last = listed.name.rpartition(".")
+            place = self.words(self.file).last(last, listed.span)
+            if owner:
+                self._top(self.word(short(owner), listed.span), owner)
+            if home := self.types.find_field(listed.name):
+                self._note(place, last, "field", home)
+            elif not self._top(place, listed.name):
+                self._action(place, last)
+
     def _field(self, d: s.FieldDecl, here: Scope) -> None:
         place = self.word(d.name, d.span)
         self._note(place, d.name, "field", place)
@@ -477,6 +499,9 @@ _SPECIAL: Final[Mapping[type, Callable[[Walk, Any, Scope], None]]] = {
     s.ModelDecl: Walk._model,
     s.ScenarioDecl: Walk._model,
     s.ScenarioStep: Walk._scenario_step,
+    s.ScenarioCondition: Walk._scenario_condition,
+    s.ScenarioLane: Walk._scenario_lane,
+    s.ScenarioShow: lambda walk, line, here: walk._listed(line.names),
     s.Name: Walk._name,
     s.Attr: Walk._attr,
     s.CallExpr: Walk._call,

@@ -27,7 +27,7 @@ def test_every_field_that_holds_a_name_is_classified() -> None:
     written = {
         kind: {f.name for f in dataclasses.fields(kind) if WRITTEN.search(str(f.type))} for kind in classes(s.Node)
     }
-    written[s.ScenarioStep] = {"action"}  # an expression, whose head names an action
+    written[s.ScenarioStep] |= {"action"}  # an expression, whose head names an action
     assert {CaseValue, Member, Pool, TopLevel} <= set(written)
     classified = {kind: {name for name in of if of[name] != WRITTEN_TYPE} for kind, of in NAMES.items()}
     classified = {kind: fields for kind, fields in classified.items() if fields}

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from pyspec.lang import load_spec
+from pyspec.lang.core.shown import name_variables
 from tests.metamorphic.preludes import cache_earlier_version
 from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session
 from tests.metamorphic.subjects import Claim, Subject
@@ -33,6 +35,17 @@ def _add_claim(subject: Subject, name: str, text: str) -> Subject:
     return replace(subject, claims=(*subject.claims, Claim(name, text)))
 
 
+def _add_drawing(scenario: str, subject: Subject, session: Session) -> str:
+    """The scenario with a lane, stages and captions, none of which may change its verdict."""
+    first, *lines = scenario.split("\n    ")
+    variables = list(name_variables(load_spec(session.write(subject)).vars))[:1]
+    drawn = [first, f'lane onlooker "An onlooker": {subject.actions[0]}', *(f"show {name}" for name in variables)]
+    for number, line in enumerate(lines):
+        reader = "onlooker: " if line.startswith("when ") else ""
+        drawn += [f'stage "{number}"', line if line.startswith("...") else f'{reader}{line} "a caption"']
+    return "\n    ".join(drawn)
+
+
 def restate_as_scenarios(session: Session, question: Question) -> None:
     """A scenario that says the same as a property has its verdict."""
     _require_plain_instance(session, question)
@@ -42,6 +55,8 @@ def restate_as_scenarios(session: Session, question: Question) -> None:
     answers = []
     for form in session.random.choice(FORMS):
         text = form.replace("NAME", "restated").replace("A", "\0").replace("P", atom).replace("\0", action)
+        if text.startswith("scenario") and session.random.random() < 0.5:
+            text = _add_drawing(text, subject, session)
         options = question.options if text.startswith("scenario") else {}
         path = session.write(_add_claim(subject, "restated", text))
         if text.startswith("scenario"):  # its searches may then come from another version of the text

@@ -35,6 +35,8 @@ EXCUSED_CONSTRUCTS = {
     **dict.fromkeys(("rule check_properties", "rule skip_properties", "word check", "word skip"), _CHOICE),
     **{f"rule {rule}": _SCENARIO for rule in ("scenario", "claim", "scenario_step", "scenario_steps")},
     **dict.fromkeys(("rule scenario_gap", "rule scenario_condition", "word scenario", "word ..."), _SCENARIO),
+    **{f"rule scenario_{rule}": _SCENARIO for rule in ("caption", "reading", "stage", "lane", "show", "names", "name")},
+    **dict.fromkeys(("word lane", "word stage", "word show"), _SCENARIO),
 }
 
 _COMMANDS = ("check", "prove", "simulate")

@@ -57,7 +57,7 @@ def add_unwritten_steps(
         if line.kind == "gap":
             line = replace(line, patterns=tuple(dict.fromkeys((*line.patterns, *unwritten))))
         elif not widened or widened[-1].kind != "gap":
-            widened.append(core.ScenarioLine("gap", unwritten, span=line.span, is_written=False))
+            widened.append(core.ScenarioLine("gap", unwritten, span=line.span, is_written=False, stage=line.stage))
         widened.append(line)
     return widened
 

@@ -64,6 +64,8 @@ class ScenarioRun:
     vacuity: str | None = None
     #: What may have made it impossible, by the rules for the search of a model.
     skipped: tuple[SkippedClaim, ...] = ()
+    #: Of a run that fits: the line of each step and condition, with the number of steps up to and including it.
+    course: tuple[tuple[core.ScenarioLine, int], ...] = ()
 
 
 def find_scenario(spec: core.Spec, name: str) -> core.Scenario:
@@ -177,6 +179,7 @@ class _ScenarioSearcher:
     ) -> ScenarioRun | None:
         """The run that takes a shortest way through each gap in turn; None if that leads to a dead end."""
         steps: list[Step] = []
+        fitted: list[core.ScenarioLine] = []
         for stage in stages:
             lines = add_unwritten_steps(stage, unwritten)
             result = self._search_product(lines, steps[-1].state if steps else None)
@@ -186,7 +189,8 @@ class _ScenarioSearcher:
             if witness is None:
                 return None
             steps += witness.steps[1:] if steps else witness.steps
-        return ScenarioRun("possible", self._project(steps), self._states)
+            fitted += _list_fitted(witness, lines)
+        return self._accept(steps, fitted)
 
     def search_whole(
         self, written: Sequence[core.ScenarioLine], unwritten: tuple[core.StepPattern, ...]
@@ -196,7 +200,7 @@ class _ScenarioSearcher:
         result = self._search_product(lines, None)
         witnesses = {prop.name: prop.trace for prop in result.properties}
         if witness := witnesses[name_goal(len(lines) - 1)]:
-            return ScenarioRun("possible", self._project(witness.steps), self._states)
+            return self._accept(witness.steps, _list_fitted(witness, lines))
         if result.error is not None:
             trace = result.error_trace and self._project(result.error_trace.steps)
             return ScenarioRun("error", trace, result.distinct, error=result.error)
@@ -238,13 +242,28 @@ class _ScenarioSearcher:
         state = next(Machine(instance, only=()).each_initial(), None)
         return None if state is None else Trace((Step(None, (), state),), instance=instance)
 
+    def _accept(self, steps: Sequence[Step], fitted: Sequence[core.ScenarioLine]) -> ScenarioRun:
+        trace, kept = self._project_with_places(steps)
+        course = []
+        number = 0
+        for at, line in enumerate(fitted, 1):
+            if at in kept:
+                number += 1
+            if at in kept or line.kind == "condition":
+                course.append((line, number))
+        return ScenarioRun("possible", trace, self._states, course=tuple(course))
+
     def _project(self, steps: Sequence[Step]) -> Trace:
         """The run of the specification itself: without the position, the tests of conditions, and idle ticks."""
+        return self._project_with_places(steps)[0]
+
+    def _project_with_places(self, steps: Sequence[Step]) -> tuple[Trace, set[int]]:
         instance = self._plain.widen(self._capacities)
         machine = Machine(instance, only=())
         is_optional = {action.name: action.timing == "tick" or is_forging(action) for action in self._spec.actions}
         projected: list[Step] = []
-        for step in steps:
+        kept = set()
+        for at, step in enumerate(steps):
             name = step.action and read_action_name(step.action)[0]
             if step.action is not None and name is None:
                 continue
@@ -254,7 +273,13 @@ class _ScenarioSearcher:
             if name is not None and is_optional[name] and state == projected[-1].state:
                 continue
             projected.append(Step(name, step.args, state or None))
-        return Trace(tuple(projected), instance=instance)
+            kept.add(at)
+        return Trace(tuple(projected), instance=instance), kept
+
+
+def _list_fitted(witness: Trace, lines: Sequence[core.ScenarioLine]) -> list[core.ScenarioLine]:
+    """The line that each step of a product's run fits."""
+    return [lines[read_action_name(str(step.action))[1]] for step in witness.steps[1:]]
 
 
 def _start_at(instance: Instance, state: State) -> Instance:

@@ -42,3 +42,17 @@ class ScenarioLine:
     condition: Expr | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     is_written: bool = True  # false for a gap in which only time passes and messages are forged
+    # These are only drawn: the title of the line's stage, the author's words for it, and the lane of a condition.
+    stage: str = field(default="", compare=False, repr=False)
+    caption: str = field(default="", compare=False, repr=False)
+    lane: str = field(default="", compare=False, repr=False)
+
+
+@tree_node
+class DeclaredLane:
+    """A lane of a scenario's figure: a node, the nodes of a role or sort, or a party that is only drawn."""
+
+    name: str
+    title: str = ""
+    actions: tuple[str, ...] = ()
+    variables: tuple[str, ...] = ()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
 from pyspec.base.diagnostics import error
@@ -57,16 +58,21 @@ def lower_scenarios(
     scenarios: dict[str, c.Scenario] = {}
 
     def add(d: s.ScenarioDecl) -> None:
+        from pyspec.lang.desugar.scenario_drawing import list_staged_lines, lower_lanes, lower_shown
+
         if d.name in scenarios or any(prop.name == d.name for prop in out.properties):
             raise error("E0201", f"`{d.name}` is declared twice", d.span, "scenarios and properties share their names")
         switches = [setting for setting in d.settings if setting.name in out.names.flaws]
         settings = tuple(setting for setting in d.settings if setting not in switches)
         overrides = overrides_of(d.model, settings, out.names, {model.name: model for model in models})
         with _naming_elements(d, decls, out.names):
-            lines = [_lower_line(line, out, conditions) for line in d.lines]
+            lines = [replace(_lower_line(line, out, conditions), stage=stage) for line, stage in list_staged_lines(d)]
+            lanes = lower_lanes(d, out)
         claims = _list_claims(d, _list_flaws_on(switches), out.names)
         model = d.model.name if d.model else None
-        scenarios[d.name] = c.Scenario(d.name, tuple(lines), claims, model, overrides, d.doc, span=d.span)
+        scenarios[d.name] = c.Scenario(
+            d.name, tuple(lines), claims, model, overrides, d.doc, span=d.span, lanes=lanes, shown=lower_shown(d, out)
+        )
 
     for d in decls:
         if isinstance(d, s.ScenarioDecl):
@@ -121,11 +127,12 @@ def _naming_elements(d: s.ScenarioDecl, decls: Sequence[s.Decl], names: Names) -
 
 def _lower_line(line: s.Node, out: Lowered, conditions: dict[str, c.Expr]) -> c.ScenarioLine:
     if isinstance(line, s.ScenarioCondition):
-        return c.ScenarioLine("condition", condition=conditions[_name_goal(line)], span=line.span)
+        lane = line.lane.name if line.lane else ""
+        return c.ScenarioLine("condition", (), conditions[_name_goal(line)], line.span, caption=line.caption, lane=lane)
     from pyspec.lang.desugar.scenario_steps import lower_step
 
     if isinstance(line, s.ScenarioStep):
-        return c.ScenarioLine("step", lower_step(line, out), span=line.span)
+        return c.ScenarioLine("step", lower_step(line, out), span=line.span, caption=line.caption)
     assert isinstance(line, s.ScenarioGap)
     listed = tuple(pattern for step in line.steps for pattern in lower_step(step, out))
     return c.ScenarioLine("gap", listed or tuple(c.StepPattern(action.name) for action in out.actions), span=line.span)

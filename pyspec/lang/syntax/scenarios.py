@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pyspec.base.nodes import tree_node
-from pyspec.lang.syntax.expressions import Expr, Node
+from pyspec.lang.syntax.expressions import Expr, Name, Node
 
 
 @tree_node
@@ -11,6 +11,7 @@ class ScenarioStep(Node):
     """`go`, `go(x)`, `node.go(x)`, `node.on_Vote(from = n)`."""
 
     action: Expr
+    caption: str = ""
 
 
 @tree_node
@@ -22,6 +23,31 @@ class ScenarioGap(Node):
 
 @tree_node
 class ScenarioCondition(Node):
-    """`when p`."""
+    """`when p`, or `learner: when p` for one that a lane reads."""
 
     cond: Expr
+    caption: str = ""
+    lane: Name | None = None
+
+
+@tree_node
+class ScenarioStage(Node):
+    """`stage "Election"`: the title of the lines up to the next stage."""
+
+    title: str
+
+
+@tree_node
+class ScenarioLane(Node):
+    """`lane proposer "The proposer": phase1a, phase2a`. The members are actions and variables, and may have dots."""
+
+    name: Name
+    title: str
+    members: tuple[Name, ...]
+
+
+@tree_node
+class ScenarioShow(Node):
+    """`show mode, Vote.term`."""
+
+    names: tuple[Name, ...]
