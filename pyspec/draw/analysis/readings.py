@@ -92,10 +92,7 @@ def _assign(node: core.Assign, run: Run, of: Witnesses) -> Iterator[Run]:
     env = run.env
     path = tuple(env.value(step.key) if isinstance(step, core.IndexStep) else step.name for step in node.path)
     state = {**env.scope.state, node.var: stored(env.scope.state[node.var], path, env.value(node.value))}
-    if node.var not in of.network:
-        run = run.asking(node.value)
-    elif isinstance(node.value, core.Op):  # a send reads what it adds, not the messages that are already there
-        run = run.asking(node.value.args[-1])
+    run = run.asking(of.find_read_part(node))
     yield replace(run, env=replace(env, scope=replace(env.scope, state=state)))
 
 

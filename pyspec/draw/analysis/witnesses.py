@@ -25,7 +25,7 @@ class Read:
     not `needed` if another witness would do as well. `ends` are the sender and receiver of a fifo queue."""
 
     var: str
-    message: Rec
+    message: Any  # a Rec, except in `passing.py`
     forged: bool = False
     ends: tuple[Value, ...] = ()
     needed: bool = field(default=True, compare=False)
@@ -108,6 +108,12 @@ class Witnesses:
             self._uses[id(node)] = node, self._mentions(node), names  # keeping the node keeps its id unique
         _, directly, names = self._uses[id(node)]
         return directly or any(supports[name].reads for name in names & supports.keys())
+
+    def find_read_part(self, assignment: core.Assign) -> core.Expr | None:
+        """What an assignment reads. A send reads what it adds, not the messages that are already there."""
+        if assignment.var not in self.network:
+            return assignment.value
+        return assignment.value.args[-1] if isinstance(assignment.value, core.Op) else None
 
     def _mentions(self, node: object) -> bool:
         for one in descendants_through_calls(node, self._functions):

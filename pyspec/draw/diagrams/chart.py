@@ -3,12 +3,14 @@ and the variables in which initial states differ."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
+from pyspec.base.lazy import cached_property
 from pyspec.base.words import plural
 from pyspec.draw.analysis.essential import find_essential
+from pyspec.draw.analysis.passing import Holdings
 from pyspec.draw.analysis.readings import reads_of
 from pyspec.draw.analysis.witnesses import Read, Witnesses
 from pyspec.draw.diagrams.captions import describe_model
@@ -29,11 +31,8 @@ __all__ = ["Arrow", "Chart", "Lane", "Row", "chart", "essential_chart"]
 def chart(trace: Trace, name: str, title: str, fields: Fields | None = None) -> Chart:
     """The chart of a trace, which must have an instance."""
     assert trace.instance is not None
-    flights = _ReadingFlights(trace.instance.spec)
-    if byzantine_nodes(trace.instance.spec, trace.steps[0].state):
-        flights.prefer_needed(trace.steps)
-    first = _list_telling_variables(trace, trace.instance)
-    found = ChartBuilder(trace, fields or Fields(), flights).chart(name, title, first, trace.explanation())
+    first = list_telling_variables(trace, trace.instance)
+    found = ReadingBuilder(trace, fields or Fields(), {}).chart(name, title, first, trace.explanation())
     if trace.instance.overridden or any(f"flaw {flaw}" not in title for flaw in trace.instance.flaws):
         return replace(found, notes=(*found.notes, f"A run of {describe_model(trace.instance)}."))
     return found
@@ -68,7 +67,7 @@ def _renumber(row: Row, numbers: Sequence[int]) -> Row:
     return replace(row, number=numbers[row.number], arrows=arrows)
 
 
-def _list_telling_variables(trace: Trace, instance: Instance) -> list[str]:
+def list_telling_variables(trace: Trace, instance: Instance) -> list[str]:
     """Every variable if the first state is not initial or is the whole trace; else those in which initial states
     differ."""
     state = trace.steps[0].state
@@ -78,6 +77,40 @@ def _list_telling_variables(trace: Trace, instance: Instance) -> list[str]:
     values = state.values()
     alone = values not in firsts or len(trace.steps) == 1
     return [name for name in values if alone or any(one[name] != values[name] for one in firsts)]
+
+
+class ReadingBuilder(ChartBuilder):
+    """Adds an arrow for what a step reads: messages or, in a specification without any, the state of other nodes.
+    `owners` has the lane of each variable that a scenario puts into one."""
+
+    def __init__(self, trace: Trace, fields: Fields, owners: Mapping[str, str]) -> None:
+        assert trace.instance is not None
+        spec = trace.instance.spec
+        flights = _ReadingFlights(spec)
+        if byzantine_nodes(spec, trace.steps[0].state):
+            flights.prefer_needed(trace.steps)
+        super().__init__(trace, fields, flights)
+        self._owners = owners
+        # The values of a translation have another notation.
+        self.shows_passing = not spec.messages and spec.origin is None and bool(self.nodes)
+
+    @cached_property
+    def holdings(self) -> Holdings:
+        """Who holds and who knows each value."""
+        spec = self.instance.spec
+        shown = {var.name for var in spec.vars} - self.hidden
+        return Holdings(spec, self.trace.states()[0], self.nodes, self._owners, shown)
+
+    def _rows(self, number: int, last: Step, step: Step) -> Iterator[Row]:
+        action = self.actions.get(step.action or "")
+        for row in super()._rows(number, last, step):
+            if self.shows_passing and action is not None and last.state is not None:
+                arrows = (
+                    Arrow(self.fields.trim(text), source, row.lane, since, "read", is_held=is_held)
+                    for source, since, text, is_held in self.holdings.follow(number, row.lane, action, step, last.state)
+                )
+                row = replace(row, arrows=(*row.arrows, *arrows))
+            yield row
 
 
 class _ReadingFlights(Flights):

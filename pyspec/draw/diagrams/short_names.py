@@ -110,3 +110,19 @@ def shorten_labels(chart: Chart) -> Chart:
     rows = tuple(_map_labels(row, legend.shorten) for row in chart.rows)
     verdict = tuple(map(legend.shorten, chart.verdict))
     return replace(chart, rows=rows, verdict=verdict, notes=(*legend.lines, *chart.notes))
+
+
+def drop_inner_field_names(chart: Chart) -> Chart:
+    """The chart with `[Entry(1, x)]` for `[Entry(term=1, value=x)]`, and a last note that names the fields."""
+    forms: dict[str, None] = {}
+
+    def write(value: _Bracketed, depth: int) -> str:
+        parts = [part if isinstance(part, str) else write(part, depth + 1) for part in value.parts]
+        signs = [at for at, part in enumerate(parts) if part == "=" and parts[at - 1].isidentifier()]
+        if depth < 2 or len(signs) < 2:
+            return "".join(parts)
+        forms[f"{value.stem}({', '.join(parts[at - 1] for at in signs)})"] = None
+        return "".join(part for at, part in enumerate(parts) if at not in signs and at + 1 not in signs)
+
+    rows = tuple(_map_labels(row, lambda label: write(_parse(label), 0)) for row in chart.rows)
+    return replace(chart, rows=rows, notes=(*chart.notes, f"Fields: {', '.join(forms)}.")) if forms else chart

@@ -12,8 +12,9 @@ from typing import Final, Literal
 
 from pyspec.draw.diagrams.chart import Arrow, Chart, Lane, Row
 from pyspec.draw.measures.metrics import GLUE, widest, width, wrap
+from pyspec.draw.output import figure_chart
 from pyspec.draw.output import scene as sc
-from pyspec.draw.output.lanes import cross
+from pyspec.draw.output.routes import cross
 from pyspec.model.traces.charts.parties import GLOBAL
 
 TEXT: Final = 11.5
@@ -247,6 +248,8 @@ def _change(text: str) -> str:
 
 def draw(chart: Chart, room: float) -> sc.Scene:
     """The drawing, `room` pixels wide, or wider if its lanes or a word need that."""
+    if chart.is_figure:
+        return figure_chart.draw(chart, room)
     while True:
         drawing = Drawing(chart, room)
         scene = drawing.scene()

@@ -11,9 +11,10 @@ from typing import Final
 from pyspec.draw.diagrams.chart import Arrow, Chart, Row
 from pyspec.draw.diagrams.short_names import shorten_labels
 from pyspec.draw.measures.metrics import GLUE, longest_word, widest, width, wrap
+from pyspec.draw.output import figure_chart
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import HEAD, MARGIN, foot, head
-from pyspec.draw.output.routes import FIRST_TRACK, Obstacle, Tracks, is_clear, reads_its_own
+from pyspec.draw.output.routes import FIRST_TRACK, Obstacle, Tracks, cross, is_clear, reads_its_own
 
 TEXT: Final = 12.5  # font sizes
 SMALL: Final = 11.0
@@ -333,12 +334,8 @@ def _indented(text: str, room: float) -> list[tuple[float, str]]:
     return [(0.0, first), *((10.0, line) for line in wrap(rest, SMALL, room - 10) if line)]
 
 
-def cross(x: float, y: float) -> list[sc.Mark]:
-    """The cross that marks a lost message."""
-    rising, falling = ((x - 5, y + 5), (x + 5, y - 5)), ((x - 5, y - 5), (x + 5, y + 5))
-    return [sc.Stroke(rising, "bad", thick=2), sc.Stroke(falling, "bad", thick=2)]
-
-
 def draw(chart: Chart) -> sc.Scene:
     """The drawing of a chart."""
+    if chart.is_figure:
+        return figure_chart.draw(chart)
     return Drawing(shorten_labels(chart)).scene()

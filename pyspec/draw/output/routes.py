@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from pyspec.draw.diagrams.chart import Arrow, Chart
-from pyspec.draw.output.scene import Point
+from pyspec.draw.output.scene import Mark, Point, Stroke
 
 FIRST_TRACK: Final = 11.0  # from the boxes: beyond the heads of the arrows that end at them
 BETWEEN_TRACKS: Final = 4.0
@@ -79,3 +79,9 @@ def is_clear(start: Point, end: Point, obstacles: Iterable[Obstacle]) -> bool:
             if min(heights) < obstacle.bottom + CLEARANCE and max(heights) > obstacle.top - CLEARANCE:
                 return False
     return True
+
+
+def cross(x: float, y: float) -> list[Mark]:
+    """The cross that marks a lost message."""
+    rising, falling = ((x - 5, y + 5), (x + 5, y - 5)), ((x - 5, y - 5), (x + 5, y + 5))
+    return [Stroke(rising, "bad", thick=2), Stroke(falling, "bad", thick=2)]

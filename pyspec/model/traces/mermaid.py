@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from pyspec.model.traces.charts.builder import ChartBuilder
 from pyspec.model.traces.charts.chart import Chart, Lane, Row
@@ -77,7 +77,7 @@ def sequence_diagram(chart: Chart) -> str:
         if not looping and chart.loop_start is not None and row.number > chart.loop_start:
             lines.append("    loop forever")
             looping = True
-        lines += (f"    {line}" for line in _row_lines(row))
+        lines += (f"    {line}" for line in _row_lines(chart, row, ",".join(ends)))
     if looping:
         lines.append("    end")
     elif chart.loop_start is not None and ends:
@@ -87,12 +87,10 @@ def sequence_diagram(chart: Chart) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _row_lines(row: Row) -> list[str]:
+def _row_lines(chart: Chart, row: Row, across: str) -> Iterator[str]:
     signs = {"received": "->>", "read": "-->>", "lost": "-x"}
-    lines = [f"{identifier(a.source)}{signs[a.kind]}{identifier(a.target)}: {escaped(a.text)}" for a in row.arrows]
-    changed = {row.lane: [f"{row.number}. {row.text}", *(f"sends {text}" for text in row.unreceived)]}
-    if row.kind == "failed":
-        changed[row.lane].append("evaluation fails here")
-    for lane, text in row.changes:
-        changed.setdefault(lane, []).append(text)
-    return lines + [f"Note over {identifier(lane)}: {escaped_lines(texts)}" for lane, texts in changed.items()]
+    for arrow in row.arrows:
+        ends = f"{identifier(arrow.source)}{signs[arrow.kind]}{identifier(arrow.target)}"
+        yield f"{ends}: {escaped(chart.describe(arrow))}"
+    for lane, texts in chart.list_notes(row).items():
+        yield f"Note over {identifier(lane) if lane else across}: {escaped_lines(texts)}"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
 
@@ -51,12 +51,12 @@ class ChartBuilder:
         for start, end in list(group_ticks(self.trace))[1:]:
             for row in self._rows(end, steps[start - 1], steps[end]):
                 drafts.append(row if start == end else replace(row, text=f"tick, {end - start + 1:,} times"))
-        rows = [self._with_unreceived(row) for row in drafts]
+        rows = list(_mark_overtaken(map(self._with_sends, drafts)))
         verdict: tuple[str, ...] = ()
         if self.trace.failing is not None:
             verdict = (self.trace.describe_failure(self.trace.failing.name), *because)
         about = f"Message chart of a trace of {self.instance.spec.name} with {len(steps) - 1} steps."
-        loop, notes = self.trace.loop_start, list(_legend(rows))
+        loop, notes = self.trace.loop_start, list(_legend(rows, bool(self.instance.spec.messages)))
         if self.ghosts:
             notes.append(f"Changes of ghost variables are omitted: {', '.join(self.ghosts)}.")
         return Chart(name, title, about, self._lanes(rows), tuple(rows), loop, verdict, tuple(notes))
@@ -127,9 +127,9 @@ class ChartBuilder:
         return self.fields.trim(message.text)
 
     def _source(self, message: Message, sent: tuple[int, str] | None) -> str:
-        if sent is not None and sent[1] in (*self.nodes, GLOBAL):
-            return sent[1]
-        return message.sender if message.sender in self.nodes else GLOBAL
+        if message.sender in self.nodes:
+            return message.sender
+        return sent[1] if sent is not None and sent[1] in self.nodes else GLOBAL
 
     def _target(self, message: Message, lane: str) -> str:
         return message.receiver if message.receiver in self.nodes else lane
@@ -140,7 +140,7 @@ class ChartBuilder:
             if kind == "received" and message.receiver in self.nodes:
                 return str(message.receiver)
             if kind == "lost":
-                return sent[1] if sent else message.sender or GLOBAL
+                return self._source(message, sent)
         if (forger := self._forger(action, step)) is not None:
             return forger
         values = dict(step.args)
@@ -176,12 +176,43 @@ class ChartBuilder:
                 continue
             yield self._on_lane(line)
 
-    def _with_unreceived(self, row: Row) -> Row:
-        texts = []
-        for message in self.flights.unreceived(row.number):
-            to = f" to {message.receiver}" if message.receiver else ""
-            texts.append(f"{self._label(message)}{to}")
-        return Row(row.number, row.lane, row.text, row.kind, row.arrows, tuple(texts), row.changes)
+    def _with_sends(self, row: Row) -> Row:
+        """The row with the messages that never arrive, and with those that it sends in the name of another node."""
+        of_others = [
+            message
+            for message in self.flights.sent().get(row.number, ())
+            if self._source(message, (row.number, row.lane)) != row.lane
+        ]
+        notes = ((str(message.sender), self._note_sending(self._address(message))) for message in of_others)
+        unreceived = (message for message in self._list_unreceived(row.number) if message not in of_others)
+        return replace(row, unreceived=tuple(map(self._address, unreceived)), changes=(*row.changes, *notes))
+
+    def _list_unreceived(self, number: int) -> list[Message]:
+        return self.flights.unreceived(number)
+
+    def _address(self, message: Message) -> str:
+        return self._label(message) + (f" to {message.receiver}" if message.receiver else "")
+
+    def _note_sending(self, text: str) -> str:
+        return f"sends {text}"
+
+
+def _mark_overtaken(rows: Iterable[Row]) -> Iterator[Row]:
+    """Finds overtaken messages with vector clocks: for each lane, the last step of each lane that it has heard of."""
+    heard: dict[str, dict[str, int]] = {}
+    after_step: dict[int, dict[str, dict[str, int]]] = {}
+    for row in rows:
+        arrows = []
+        for arrow in row.arrows:
+            if arrow.kind == "received" and arrow.sent_in is not None:
+                clock = heard.get(arrow.target, {})
+                carried = {**after_step.get(arrow.sent_in, {}).get(arrow.source, {}), arrow.source: arrow.sent_in}
+                later = {lane: number for lane, number in carried.items() if number > clock.get(lane, 0)}
+                heard = {**heard, arrow.target: clock | later}
+                arrow = replace(arrow, is_overtaken=clock.get(arrow.source, 0) > arrow.sent_in)
+            arrows.append(arrow)
+        after_step[row.number] = heard
+        yield replace(row, arrows=tuple(arrows))
 
 
 def _paths(var: core.Var, instance: Instance) -> list[str]:
@@ -243,11 +274,14 @@ def _silent_ghosts(trace: TraceData, instance: Instance) -> tuple[str, ...]:
     )
 
 
-def _legend(rows: list[Row]) -> Iterator[str]:
+def _legend(rows: list[Row], has_messages: bool) -> Iterator[str]:
     """Notes that explain the dotted and dashed lines of a chart."""
     arrows = [arrow for row in rows for arrow in row.arrows]
     if any(arrow.kind == "read" for arrow in arrows):
-        yield "Dotted: a message that the step reads in the network."
+        what = (
+            "a message that the step reads in the network" if has_messages else "what the step learns from another node"
+        )
+        yield f"Dotted: {what}."
     if any(arrow.sent_in is None and not arrow.forged for arrow in arrows):
         yield "Dashed: a message that no step of this run sent."
     if any(arrow.sent_in is None and arrow.forged for arrow in arrows):

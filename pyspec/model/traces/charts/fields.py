@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import core
+from pyspec.lang.core.shown import name_record_fields, name_variables
 
 #: The parts of a printed value: a bracket with the name before it, a separator, a word, or any other character.
 _TOKEN = re.compile(r"(?:\w+\.)*\w*\(|, |\w+|.", re.DOTALL)
@@ -23,7 +24,7 @@ class _Bracket(NamedTuple):
 
 @dataclass(frozen=True)
 class Fields:
-    """The variables to show (None: the usual ones), and the fields of each message type that was named."""
+    """The variables to show (None: the usual ones), and the fields of each message or record that was named."""
 
     variables: frozenset[str] | None = None
     messages: Mapping[str, frozenset[str]] = field(default_factory=dict)
@@ -62,15 +63,8 @@ def fields_of(spec: core.Spec, names: str | Iterable[str] | None) -> Fields:
     """Resolves names, given as a list or separated by commas. Raises SpecError for an unknown one."""
     if names is None:
         return Fields()
-    variables: dict[str, set[str]] = {}
-    for var in spec.vars:
-        if var.kind in ("var", "field"):
-            for name in (var.name, var.name.rpartition(".")[2]):
-                variables.setdefault(name, set()).add(var.name)
-    payloads = {info.type.name: (info.type.name, "") for info in spec.messages}
-    for info in spec.messages:
-        own = (name for name, _ in info.type.fields if name not in ("from", "to"))
-        payloads |= {f"{info.type.name}.{name}": (info.type.name, name) for name in own}
+    variables = name_variables(spec.vars)
+    payloads = name_record_fields((*(info.type for info in spec.messages), *(var.type for var in spec.vars)))
     shown: set[str] = set()
     messages: dict[str, frozenset[str]] = {}
     for name in filter(None, map(str.strip, names.split(",") if isinstance(names, str) else names)):
