@@ -19,17 +19,19 @@ from pyspec.draw import Diagram, NoGraphviz
 from pyspec.draw.measures.theme import THEMES, Theme
 from pyspec.lang import load_spec
 from pyspec.lang.core.action_names import find_actions
+from pyspec.run.search import tla
 from pyspec.run.search.sources import resolve
 from pyspec.run.verbs.arguments import UsageError
 from pyspec.run.verbs.diagrams import BudgetSpent, Maker, Wanted, no_graphviz
 
 #: Options without a value, and their names in `Wanted`.
 FLAGS: Final = {"machine": "machine", "map": "as_map", "chain": "chain", "graph": "graph", "stutter": "stutter",
-                "compact": "compact", "essential": "essential"}  # fmt: skip
-LISTS: Final = {"flaw": "flaws", "reach": "goals", "property": "properties"}
+                "compact": "compact", "essential": "essential", "stages": "stages"}  # fmt: skip
+LISTS: Final = {"flaw": "flaws", "reach": "goals", "property": "properties", "scenario": "scenarios"}
 NUMBERS: Final = {"max-nodes": int, "max-states": int, "max-seconds": float}
 TEXTS: Final = ("by", "model", "fields", "width")
-DIAGRAM_OPTIONS: Final = (*FLAGS, *LISTS, *NUMBERS, *TEXTS, "const", "trace", "theme", "alt", "caption", "class")
+PATHS: Final = ("trace", "config", "library")
+DIAGRAM_OPTIONS: Final = (*FLAGS, *LISTS, *NUMBERS, *TEXTS, *PATHS, "const", "theme", "alt", "caption", "class")
 SOURCE_OPTIONS: Final = ("action", "property")
 
 
@@ -65,11 +67,19 @@ class Block:
     def _path(self, name: str) -> Path:
         return (self.root / name.lstrip("/") if name.startswith("/") else self.folder / name).resolve()
 
+    def _locate(self) -> str:
+        """The specification as the command takes it: a TLA+ module comes with its configuration and libraries."""
+        if not tla.is_tla(self.spec):
+            return str(self.spec)
+        config = str(self._path(self.options["config"])) if self.options.get("config") else None
+        folders = [str(self._path(name.strip())) for name in self.options.get("library", "").split(",") if name]
+        return tla.fitted(tla.model(str(self.spec), config, folders), "roomy")
+
     def inputs(self) -> list[Path]:
         """The files that the block depends on, and for a refinement chain the folder."""
         if self.spec.is_dir():
             return [self.spec]
-        found = [Path(file).resolve() for file in resolve(str(self.spec)).files]
+        found = [Path(file).resolve() for file in resolve(self._locate()).files]
         found += [self._path(self.options["trace"])] if self.options.get("trace") else []
         return found + ([self.spec.parent] if "chain" in self.options else [])
 
@@ -79,9 +89,15 @@ class Block:
             theme = next((one for one in THEMES if one == self.options.get("theme", "auto")), None)
             if theme is None:
                 raise error("E0809", f"`:theme:` is one of {', '.join(THEMES)}")
-            wanted = Wanted.of(str(self.spec), self._asked())
+            if self.options.keys() & {"config", "library"} and not tla.is_tla(self.spec):
+                raise error("E0809", "`:config:` and `:library:` are for a TLA+ module")
+            wanted = Wanted.of(self._locate(), self._asked())
+            if omitted := tla.omissions(wanted.spec):
+                raise SpecError(list(omitted))
             if not (wanted.picked or wanted.flaws or self.spec.is_dir()):
-                hint = "add one of :machine:, :map:, :chain:, :graph:, :by:, :flaw:, :reach:, :property: and :trace:"
+                hint = (
+                    "add :machine:, :map:, :chain:, :graph:, :by:, :flaw:, :reach:, :property:, :scenario: or :trace:"
+                )
                 raise error("E0809", "no option selects a diagram", hint=hint)
             first, *others = Maker(wanted).pictures()
             if others:
