@@ -21,7 +21,7 @@ def list_blocks(page: str) -> list[str]:
     return re.findall(r"^```pspec[a-z-]*\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
 
 
-(TOKENS,) = list_blocks(SCENARIOS)
+TOKENS, POLL = list_blocks(SCENARIOS)
 (CERTIFICATE,) = ("protocol example\n" + block for block in list_blocks(LANGUAGE) if "message Certificate" in block)
 
 
@@ -57,6 +57,10 @@ def test_the_table_of_results(tmp_path: Path, head, options, verdict, exit_code,
     result = check(tmp_path, TOKENS.replace("is impossible unless no_fence", head), **options)
     assert (read_verdicts(result)["late_write"], result.exit_code) == (verdict, exit_code)
     assert shown in result.text
+
+
+def test_the_scenario_with_lanes_holds(tmp_path: Path) -> None:
+    assert read_verdicts(check(tmp_path, POLL))["normal_run"] == "holds"
 
 
 @pytest.mark.library
