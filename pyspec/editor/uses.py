@@ -404,6 +404,8 @@ class Walk:
                     for one in (one for one in items if isinstance(one, s.Name)):
                         self._note(one.span, one.name, "member", inside.setdefault(one.name, one.span))
             if isinstance(model, s.ScenarioDecl):
+                lanes = (line.name for line in model.lines if isinstance(line, s.ScenarioLane))
+                inside |= {f"lane {lane.name}": lane.span for lane in lanes}  # no expression can name these
                 default = "ci" if "ci" in models else next(iter(models), "")
                 model = models.pop(model.model.name if model.model else default, None)
             else:
@@ -428,14 +430,19 @@ class Walk:
                 self._note(state.span, state.name, "member", home)
 
     def _scenario_condition(self, line: s.ScenarioCondition, here: Scope) -> None:
-        if line.lane is not None and line.lane.name in here:
-            self._named(line.lane, here)
+        if line.lane is not None:
+            self._lane_name(line.lane, here)
         self._visit(line.cond, here)
 
     def _scenario_lane(self, lane: s.ScenarioLane, here: Scope) -> None:
-        if lane.name.name in here or self.top.get(lane.name.name, (None, ""))[1] in ("sort", "role"):
-            self._named(lane.name, here)
+        self._lane_name(lane.name, here)
         self._listed(lane.members)
+
+    def _lane_name(self, name: s.Name, here: Scope) -> None:
+        if name.name in here or self.top.get(name.name, (None, ""))[1] in ("sort", "role"):
+            self._named(name, here)
+        elif home := here.get(f"lane {name.name}"):
+            self._note(name.span, name.name, "member", home)
 
     def _listed(self, names: tuple[s.Name, ...]) -> None:
         """The variables, fields, records and actions after `lane` and `show`."""

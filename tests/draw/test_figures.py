@@ -164,7 +164,9 @@ def test_the_formatter_keeps_the_lines() -> None:
     assert format_text(Source("poll.pspec", POLL)).endswith(POLL.removeprefix(PLAIN))
 
 
-@pytest.mark.parametrize(("name", "count"), [("open", 3), ("tally", 6), ("log", 7), ("Voter", 5), ("Yes", 4)])
+@pytest.mark.parametrize(
+    ("name", "count"), [("open", 3), ("tally", 6), ("log", 7), ("Voter", 5), ("Yes", 4), ("clerk", 2)]
+)
 def test_the_editor_finds_the_listed_names(tmp_path: Path, name: str, count: int) -> None:
     answers, paths = opened(tmp_path, poll=POLL)
     homes = [use.home for use in answers.known(paths["poll"]).uses if use.name == name]
