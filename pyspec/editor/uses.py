@@ -20,6 +20,7 @@ from pyspec.lang.core.machines import find_enum
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules import scopes
 from pyspec.lang.modules.edit_sites import list_places
+from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.modules.scopes import LASTING, NAMES, dotted
 from pyspec.lang.text.tokens import Words
 from pyspec.lang.typing.builtins import BUILTINS
@@ -415,6 +416,17 @@ class Walk:
     def _scenario_step(self, step: s.ScenarioStep, here: Scope) -> None:
         """A step names its action as `enabled` does."""
         self._enabled(step.action, here)
+        if not isinstance(step.action, s.CallExpr) or not isinstance(step.action.func, s.Name | s.Attr):
+            return
+        action = step.action.func.name
+        declaration = dict(list_places(self.decls)).get(action)
+        for arg in step.action.named:
+            place = self.word(arg.name, arg.span)
+            if isinstance(declaration, s.ActionDecl):  # a parameter or a choice is declared where it first occurs
+                if home := self.word(arg.name, declaration.span):
+                    self._note(place, arg.name, self.out[home].kind if home in self.out else "parameter", home)
+            elif home := self.types.find_field(f"{action.partition('_')[2]}.{arg.name}"):
+                self._note(place, arg.name, "field", home)
 
     def _machine(self, d: s.MachineDecl, here: Scope) -> None:
         """The states of a variable's machine are the members of its enum. Others are declared by their first line."""
@@ -433,6 +445,9 @@ class Walk:
         if line.lane is not None:
             self._lane_name(line.lane, here)
         self._visit(line.cond, here)
+        for node in list_nodes((line.cond,)):  # a name with no other meaning is that of a property
+            if isinstance(node, s.Name) and (found := self.tables.get("properties", {}).get(node.name)):
+                self._note(node.span, node.name, found[1], found[0])
 
     def _scenario_lane(self, lane: s.ScenarioLane, here: Scope) -> None:
         self._lane_name(lane.name, here)

@@ -171,3 +171,11 @@ def test_the_editor_finds_the_listed_names(tmp_path: Path, name: str, count: int
     answers, paths = opened(tmp_path, poll=POLL)
     homes = [use.home for use in answers.known(paths["poll"]).uses if use.name == name]
     assert len(homes) == count and len(set(homes)) == 1
+
+
+@pytest.mark.parametrize("name", ["r", "round", "small"])
+def test_the_editor_finds_named_arguments_and_properties(tmp_path: Path, name: str) -> None:
+    lines = "    open(r = 1)\n    a.on_Ask(round = 1)\n    when small\n"
+    answers, paths = opened(tmp_path, poll=PLAIN.replace("model", "invariant small: tally < 3\nmodel") + lines)
+    *earlier, last = (use for use in answers.known(paths["poll"]).uses if use.name == name)
+    assert last.span.line > PLAIN.count("\n") + 1 and last.home in [use.span for use in earlier if use.declares]
