@@ -30,7 +30,7 @@ from pyspec.lang.desugar.clocks import (
 from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.enabled import add_functions, note_actions
 from pyspec.lang.desugar.fairness import declared_fairness, with_fairness
-from pyspec.lang.desugar.faults import crashes, network_faults, pools, role_vars
+from pyspec.lang.desugar.faults import add_harmless_crashes, crashes, network_faults, pools, role_vars
 from pyspec.lang.desugar.initial import lower_field, lower_var, settle
 from pyspec.lang.desugar.lower import (
     MAX_ERRORS,
@@ -168,6 +168,8 @@ def lowered(decls: tuple[s.Decl, ...], names: Names) -> Lowered:
     _lower_behaviour(decls, list(names.functions), out)
     for role in names.roles.values():
         out.attempt(partial(crashes, role, out))
+    if not out.found:
+        add_harmless_crashes(decls, out)
     network_faults(out)
     forget_ages(out)
     out.found.extend(constant_calls(out.functions, names))

@@ -417,7 +417,7 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
     if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{module_path.name} is not a module: a module begins with `module NAME`", d.span)
     decls = tuple(decl for decl in _expand(file, module_path, files, above) if not isinstance(decl, s.MachineDecl))
-    if header.kind != "module" and (claims := _name_claims(decls)):
+    if header.kind != "module" and (claims := name_claims(decls)):
         files.unimported[header.name] = claims
     if header.kind != "module":
         flaws = {decl.name for decl in own if isinstance(decl, s.FlawDecl)}
@@ -455,7 +455,7 @@ def _list_binding_patterns(module: tuple[s.Decl, ...]) -> list[Span]:
     return [pattern.span for pattern in patterns if pattern.name not in matched]
 
 
-def _name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
+def name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
     """The names of the properties that a search of these declarations decides."""
     names = []
     for d in decls:

@@ -154,6 +154,7 @@ class ConstDeclaration(Decl):
     type: Expr
     default: Expr | None
     doc: str | None
+    edits: tuple[FlawEdit, ...] = ()  # those of a variant, until the linker applies them
 
 
 @tree_node

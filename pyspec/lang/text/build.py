@@ -320,13 +320,18 @@ def _settings(sp: Span, c: Items) -> tuple[s.SettingDecl, ...]:
     return tuple(x for item in c for x in (item if isinstance(item, list) else [item]))
 
 
-def _flaw(sp: Span, c: Items) -> s.Decl:
-    name, *violates, model, settings, string, lines = c
+def _split_edits(string: Any, lines: Items | None) -> tuple[str | None, tuple[s.FlawEdit, ...]]:
+    """The description and the edits of a flaw or a constant."""
     edits = tuple(line for line in lines or () if isinstance(line, s.FlawEdit))
     doc = unquote(string)
     if doc is None:
         doc = next((line.text for line in lines or () if isinstance(line, s.Doc)), None)
-    return s.FlawDecl(name.name, tuple(violates), model, settings or (), doc, edits, span=sp)
+    return doc, edits
+
+
+def _flaw(sp: Span, c: Items) -> s.Decl:
+    name, *violates, model, settings, string, lines = c
+    return s.FlawDecl(name.name, tuple(violates), model, settings or (), *_split_edits(string, lines), span=sp)
 
 
 def _model(sp: Span, c: Items) -> s.Decl:
@@ -376,7 +381,7 @@ DECLARATIONS: dict[str, Rule] = {
     "union_block": lambda sp, c: s.UnionDecl(c[0].name, tuple(c[1:]), None, span=sp),
     "case_": _case,
     "alias": lambda sp, c: s.AliasDecl(c[0].name, c[1], unquote(c[2]), span=sp),
-    "const": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], unquote(c[3]), span=sp),
+    "const": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], *_split_edits(c[3], c[4]), span=sp),
     "quorum": _quorum,
     "quorum_kind": lambda sp, c: (c[0].name, None),
     "quorum_sets": lambda sp, c: (None, c[0]),

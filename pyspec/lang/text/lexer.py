@@ -2,7 +2,7 @@
 
 A logical line continues while brackets are open, over lines that start with `and`, `or` or `implies`, and over lines
 that are indented further. The last rule does not apply if the line opens a block, that is, starts with a word of
-`OPENERS` and ends with a colon. Nor does it apply to the first edit of a flaw.
+`OPENERS` and ends with a colon. Nor does it apply to the first edit of a flaw or a constant.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ class Line:
     indent: int
     tokens: list[Token]
     opens: bool = False
-    is_edit: bool = False  # it stands directly below a flaw
+    is_edit: bool = False  # it stands directly below a flaw or a constant
 
 
 @dataclass
@@ -350,7 +350,7 @@ def lex(source: Source, first: int = 1) -> Lexed:
 
 
 def _is_first_edit(above: Line, raw: list[Token]) -> bool:
-    if above.indent > 0 or above.tokens[0].text != "flaw":
+    if above.indent > 0 or above.tokens[0].text not in ("flaw", "const"):
         return False
     return begins_edit(above.tokens, raw) and not _ends_with_binder([*above.tokens, raw[0]])
 
