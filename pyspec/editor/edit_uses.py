@@ -15,7 +15,7 @@ from pyspec.lang.modules.refined import list_nodes
 
 
 def _list_edits(decls: tuple[s.Decl, ...]) -> Iterator[s.FlawEdit]:
-    return (edit for d in decls if isinstance(d, s.FlawDecl) for edit in d.edits)
+    return (edit for d in decls if isinstance(d, s.FlawDecl | s.ConstDeclaration) for edit in d.edits)
 
 
 def place_declarations(decls: tuple[s.Decl, ...]) -> tuple[s.Decl, ...]:

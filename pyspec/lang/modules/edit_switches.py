@@ -78,10 +78,14 @@ def plan_edit(edit: s.BodyEdit, site: EditSite, flaw: s.Name) -> list[NodeRewrit
 
 
 def guard_declaration(item: s.Node, flaw: s.Name) -> s.Decl:
-    """A declaration of a flaw. An action or a handler begins with `when flaw`."""
+    """A declaration of a flaw. An action or a handler begins with `when flaw`, or `when flaw and ...`."""
     assert isinstance(item, s.Decl)
     if not isinstance(item, s.ActionDecl | s.HandlerDecl):
         return item
+    _, statements = suite_doc(item.body)
+    if statements and isinstance(first := statements[0], s.WhenStmt):
+        guard = replace(first, cond=s.Logic("and", (flaw, *_list_operands("and", first.cond)), span=first.cond.span))
+        return replace(item, body=tuple(guard if statement is first else statement for statement in item.body))
     return replace(item, body=_prepend(s.WhenStmt(flaw, span=flaw.span), item.body))
 
 

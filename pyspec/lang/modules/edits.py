@@ -1,10 +1,13 @@
-"""Applies the edits of a file's flaws to its declarations, before any name is resolved.
+"""Applies the edits of a file's flaws and variants to its declarations, before any name is resolved.
 
 The result is the file as it would be with inline flaws, so imports, mappings and all engines need to know nothing of
 edits. All edits are matched first, against the original tree, and then applied in one pass from the leaves up.
 
 A flaw with an edit that does not fit is stale. It keeps its name, and cannot be turned on. Its declarations and its
 `volatile` fields stay as far as they fit, since properties may name the former, and models count on crashes.
+
+A variant is a Boolean constant with edits. It is never stale: a model, an importer or a mapping may set it, and a proof
+covers both values, so an edit that does not fit is an error. Once applied, its edits are text of the protocol.
 """
 
 from __future__ import annotations
@@ -57,10 +60,13 @@ class EditSelection:
 def apply_edits(decls: Decls, selection: EditSelection) -> Decls:
     """The declarations of one file, in which each flaw has `applied` in place of `edits`."""
     flaws = [d for d in decls if isinstance(d, s.FlawDecl) and d.edits]
-    if not flaws:
+    variants = [d for d in decls if isinstance(d, s.ConstDeclaration) and d.edits]
+    if not flaws and not variants:
         return decls
     editor = _FileEditor(decls, selection)
-    planned = {id(flaw): editor.plan(flaw) for flaw in flaws}
+    # Variants come first, so that a flaw which replaces the same text wins.
+    planned: dict[int, s.Decl] = {id(variant): editor.plan_variant(variant) for variant in variants}
+    planned |= {id(flaw): replace(flaw, edits=(), applied=editor.plan(flaw.name, flaw.edits)) for flaw in flaws}
     editor.keep_crashes()
     edited = tuple(new for d in decls for new in editor.rewrite_declaration(planned.get(id(d), d)))
     return insert_declarations(edited, editor.declared)
@@ -71,7 +77,7 @@ def refuse_hiding(unedited: Decls, outer: Decls, selection: EditSelection) -> No
 
     It exists also while the flaw is off, so it would take over the protocol's own uses of that name.
     """
-    edits = [edit for d in unedited if isinstance(d, s.FlawDecl) for edit in d.edits]
+    edits = [edit for d in unedited if isinstance(d, s.FlawDecl | s.ConstDeclaration) for edit in d.edits]
     for edit in edits:
         if not isinstance(edit, s.DeclareEdit) or edit.span in selection.ill_typed:
             continue
@@ -113,14 +119,27 @@ class _FileEditor:
         self._losing: list[s.Name] = []
         self.declared: list[s.DeclareEdit] = []
 
-    def plan(self, flaw: s.FlawDecl) -> s.FlawDecl:
-        """Note the changes of a flaw, and return it with the outcome of each edit."""
+    def plan_variant(self, variant: s.ConstDeclaration) -> s.ConstDeclaration:
+        """Note the changes of a constant, and return it without them. Raises SpecError if one does not fit."""
+        if variant.type != s.Name("bool"):
+            raise misfit("only a constant of type `bool` can have edits", variant.type.span)
+        for edit in variant.edits:
+            if isinstance(edit, s.VolatileEdit):
+                raise misfit("only a flaw can make a field volatile", edit.span, "declare a `restart action` instead")
+        problems = [edit.problem for edit in self.plan(variant.name, variant.edits) if edit.problem]
+        if problems:
+            prefix = f"an edit of `{variant.name}` does not fit: "
+            raise SpecError([replace(problem, message=prefix + problem.message) for problem in problems])
+        return replace(variant, edits=())
+
+    def plan(self, name: str, edits: tuple[s.FlawEdit, ...]) -> tuple[AppliedEdit, ...]:
+        """Note the changes that the flaw or constant `name` turns on, and return the outcome of each edit."""
         applied = []
         rewrites: list[NodeRewrite] = []
-        for edit in flaw.edits:
+        for edit in edits:
             outcome = AppliedEdit(edit.span, edit.difference, declares=isinstance(edit, s.DeclareEdit))
             # No local name or field hides the flaw.
-            switch = s.Name(flaw.name, is_outer=True, span=edit.span)
+            switch = s.Name(name, is_outer=True, span=edit.span)
             try:
                 if edit.span in self._selection.ill_typed:
                     outcome = replace(outcome, problem=self._selection.ill_typed[edit.span])
@@ -143,7 +162,7 @@ class _FileEditor:
         if not any(outcome.problem for outcome in applied):
             for rewrite in rewrites:
                 self._rewrites[id(rewrite.node)].append(rewrite)
-        return replace(flaw, edits=(), applied=tuple(applied))
+        return tuple(applied)
 
     def _plan_declarations(self, edit: s.DeclareEdit, switch: s.Name) -> None:
         neighbours = self._decls
