@@ -64,6 +64,13 @@ def test_fates_and_score(tmp_path: Path) -> None:
     assert (found["killed"], found["total"]) == (len(killed), len(found["mutants"]))
 
 
+def test_a_note_apart_explains_the_one_line_that_it_quotes(tmp_path: Path) -> None:
+    notes = {"look: seen  =  true": "nobody asks", "up: when x <= 2": "of another action", "idle: seen =": "a part"}
+    text = SPEC + "".join(f"# in {quoted}\n#     survives: {why}\n" for quoted, why in notes.items())
+    explained = {m["line"]: m["explained"] for m in mutate(tmp_path, text=text)["mutants"] if m["explained"]}
+    assert explained == {8: "to look again changes nothing", 9: "nobody asks"}
+
+
 #: Without its assignment, `repair` fires as often as before, and `spread` still reaches every state.
 SHORTCUT = """protocol shortcut
 var x: 0..2 = 0

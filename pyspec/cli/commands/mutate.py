@@ -7,11 +7,11 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.check.mutation.survivors import EXPLAINED
 from pyspec.cli.running import options, shards
 from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.search.mutation import (
-    EXPLAINED,
     FATES,
     FEW,
     GROWTH,
@@ -74,6 +74,8 @@ def command(spec: str, as_json: bool, **given: Any) -> int:
     and equivalent mutants, which have exactly the original's behaviours in the searched models. Behaviours are compared
     in models of up to 50,000 states, counted without symmetry. In a larger one, a mutant with the same counts of states
     and steps as the original is listed as "same counts", and counts as not killed.
+
+    The comment may also stand elsewhere in the file, below a comment `# in ACTION: LINE` that quotes the whole line.
 
     A mutant is unfinished, and counts as not killed, if its search exceeds twenty times the original's states or
     time and random walks find no violation.

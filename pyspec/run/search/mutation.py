@@ -7,7 +7,6 @@ for one processor.
 from __future__ import annotations
 
 import math
-import re
 import time
 from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
@@ -20,7 +19,9 @@ from pyspec.base.deadline import OutOfTime, is_overdue, seconds_left
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.processes import as_completed, worker_pool
 from pyspec.base.resources import processors
-from pyspec.base.text import lines_of, read_text
+from pyspec.base.source import Source
+from pyspec.base.text import read_text
+from pyspec.check.mutation.survivors import list_survivor_notes
 from pyspec.check.options import SearchOptions
 from pyspec.run.search.runner import Request, choose_engines, execute, load
 from pyspec.run.search.shards import Shard
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
     from pyspec.model.traces.result import CheckResult
     from pyspec.native.search.engine import Compiled
 
-#: A comment that says why mutants of its line survive.
-EXPLAINED = re.compile(r"#\s*survives:\s*(\S.*)")
 #: A mutant may have this many times the states of the specification itself, and never less than FEW.
 GROWTH, FEW = 20, 100_000
 #: It may take this much longer, and never less than LEAST seconds.
@@ -109,7 +108,7 @@ def search_mutants(
                     pool, workers, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
                 )
                 fates |= {i: _worse(fates.get(i), fate) for i, fate in zip(left, found, strict=True)}
-    return [_explain(fates[i]) for i in range(len(every))]
+    return _explain([fates[i] for i in range(len(every))])
 
 
 def _worse(one: MutantResult | None, other: MutantResult) -> MutantResult:
@@ -284,10 +283,11 @@ def _name_bound(result: CheckResult) -> str:
     return "limit" if result.limited else "view" if result.viewed else ""
 
 
-def _explain(fate: MutantResult) -> MutantResult:
-    """Adds the reason that a `# survives:` comment on the mutant's line gives."""
-    if fate.fate == "killed" or not Path(fate.file).is_file():
-        return fate
-    lines = lines_of(read_text(fate.file))
-    found = EXPLAINED.search(lines[fate.line - 1]) if 0 < fate.line <= len(lines) else None
-    return replace(fate, explained=found.group(1)) if found else fate
+def _explain(results: list[MutantResult]) -> list[MutantResult]:
+    """Adds the reasons that `# survives:` comments give for the lines of the mutants that were not killed."""
+    files = [Source(file, read_text(file)) for file in {result.file for result in results} if Path(file).is_file()]
+    reasons = {(file.path, note.line): note.reason for file in files for note in list_survivor_notes(file)}
+    return [
+        result if result.fate == "killed" else replace(result, explained=reasons.get((result.file, result.line), ""))
+        for result in results
+    ]
