@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from pyspec.check.mutation.survivors import list_survivor_notes
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import read
 from pyspec.lang.modules.refined import list_nodes
@@ -14,8 +15,8 @@ from pyspec.refine.loading import find, protocols
 from tests.library import library_spec
 
 FOLDER = Path(__file__).resolve().parents[2] / "specs"
-#: With edits in it, the solver left one obligation of proofs/zab_agreement undecided.
-INLINE = {"zab.pspec"}
+#: The Boolean constants that stand for a setting of the real system, and so belong to its protocol.
+SETTINGS = {"CHAINING", "FENCING", "REPLICAS_ACK", "SNAPSHOT_ISOLATION"}
 
 pytestmark = pytest.mark.library
 
@@ -24,12 +25,23 @@ def list_flaws(path: Path) -> list[s.FlawDecl]:
     return [d for d in parse(read(path)).decls if isinstance(d, s.FlawDecl)]
 
 
-def test_no_implemented_protocol_mentions_a_flaw() -> None:
-    for file in {"paxos.pspec", *(find(name).spec for name in protocols())} - INLINE:
+def test_no_implemented_protocol_mentions_a_flaw_or_a_variant() -> None:
+    for file in {"paxos.pspec", *(find(name).spec for name in protocols())}:
         decls = parse(read(FOLDER / file)).decls
-        protocol = tuple(d for d in decls if not isinstance(d, s.FlawDecl | s.PropertyDecl | s.ScenarioDecl))
+        claims = (s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.ScenarioDecl)
+        protocol = tuple(d for d in decls if not isinstance(d, claims))
         named = {node.name for node in list_nodes(protocol) if isinstance(node, s.Name)}
         assert named.isdisjoint(flaw.name for flaw in list_flaws(FOLDER / file)), file
+        switches = {d.name for d in decls if isinstance(d, s.ConstDeclaration) and d.type == s.Name("bool")}
+        assert named & switches <= SETTINGS, file
+
+
+def test_the_notes_on_survivors_stand_apart_and_none_is_stale() -> None:
+    notes = [(file, note) for file in map(read, FOLDER.rglob("*.pspec")) for note in list_survivor_notes(file)]
+    assert notes
+    for file, note in notes:
+        assert note.line is not None, (file.path, note.reason)
+        assert "survives:" not in file.text.split("\n")[note.line - 1], (file.path, note.reason)
 
 
 def test_no_flaw_is_stale() -> None:
