@@ -9,6 +9,8 @@ from typing import Any, Literal, TypedDict
 Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
 #: The reason for a property that a model's `check` or `skip` lines exclude.
 NOT_CHOSEN = "left out by the model"
+#: The reason for a property that the constants of a model make true, whatever the protocol does.
+SETTLED = "true by the settings alone"
 
 
 @dataclass(frozen=True)

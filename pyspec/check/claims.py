@@ -24,6 +24,7 @@ from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.chosen import list_unchosen
 from pyspec.model.instances.given import DEFAULT_CAPACITY
 from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
+from pyspec.model.instances.settled import list_settled
 from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.model.traces.vacuity import NO_STATE_WITHIN
 
@@ -60,7 +61,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     evidence, extent = _coverage(instance, result)
     checked = []
     skipped = []
-    vacuous = {omission.claim: omission for omission in list_vacuous(instance.spec)}
+    vacuous = _find_vacuous(instance, result)
     for prop in result.properties:
         if prop.name in vacuous:
             skipped.append(vacuous[prop.name])
@@ -101,6 +102,13 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     )
 
 
+def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedClaim]:
+    """The properties that claim nothing in this instance. One that the search left undecided gets no excuse."""
+    passed = {prop.name for prop in result.properties if prop.verdict == "holds" or prop.evidence.startswith("sampled")}
+    settled = [omission for omission in list_settled(instance) if omission.claim in passed]
+    return {omission.claim: omission for omission in (*settled, *list_vacuous(instance.spec))}
+
+
 def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:
     """Adds what `--recheck` audited. Only a native search that saw every state needs it."""
     if not result.rechecked:
@@ -132,7 +140,7 @@ def scope_of_cover(instance: Instance, result: CheckResult) -> VerdictScope:
 def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, extent: str, rest: str) -> VerdictScope:
     checked = []
     skipped = []
-    vacuous = {omission.claim: omission for omission in list_vacuous(instance.spec)}
+    vacuous = _find_vacuous(instance, result)
     for prop in result.properties:
         if prop.kind in LIVENESS:
             skipped.append(SkippedClaim(prop.name, "liveness needs `pyspec check`", excused=True))

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.scope import SETTLED, CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
 from pyspec.prove.conditions.obligations import Obligation
 from pyspec.prove.conditions.smtlib import GOAL
@@ -107,9 +107,13 @@ def scope_of(
     """The three lists of a proof, from the name and `Fate` of each property. A recheck adds the fate "unconfirmed"."""
     checked = []
     unproved = []
+    skipped = tuple(skipped)
+    settled = {omission.claim for omission in skipped if omission.reason == SETTLED}
     for name, fate in outcomes:
         if fate in _UNPROVED:
             unproved.append(SkippedClaim(name, _UNPROVED[fate]))
+        elif name in settled:
+            continue
         elif fate == "proved":
             checked.append(CheckedClaim(name, "inductive", setting))
         else:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import SETTLED, VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
 
@@ -288,6 +288,10 @@ def _is_unfinished(report: Report) -> bool:
 def _of_property(report: Report, prop: PropertyReport) -> Outcome:
     passed = replace(_at(report, suite_of(report), prop["name"], prop), code=prop["kind"])
     verdict = prop["verdict"]
+    if any(
+        omission["claim"] == prop["name"] and omission["reason"] == SETTLED for omission in report.get("skipped", ())
+    ):
+        return replace(passed, skipped=SETTLED)
     if verdict == "holds" or (verdict == "violated" and prop["name"] in expected_violations(report)):
         return passed
     problem = f"{prop['kind']} {prop['name']} is {verdict}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from pyspec.base.scope import NOT_CHOSEN, VerdictScope
+from pyspec.base.scope import NOT_CHOSEN, SETTLED, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -84,6 +84,12 @@ def reductions(report: Report) -> list[str]:
     if report["collision_probability"] > 1e-9:
         out.append(f"probability of a fingerprint collision: {report['collision_probability']:.1e}")
     return out
+
+
+def list_unsettled(report: Report) -> list[PropertyReport]:
+    """The properties that get a line. Those that are true by the settings alone are named as skipped instead."""
+    settled = {omission.claim for omission in VerdictScope.from_json(report).skipped if omission.reason == SETTLED}
+    return [prop for prop in report["properties"] if prop["name"] not in settled]
 
 
 def property_line(prop: PropertyReport, width: int, spec: str | None = None) -> Line:
@@ -307,7 +313,7 @@ def write(out: Printer, report: Report, *, strict: bool = False, untried: str = 
     # The line SKIPPED names the undecided ones, with the reason.
     undecided = {claim.claim for claim in VerdictScope.from_json(report).unexcused}
     repeated = [p for p in report["properties"] if p["verdict"] == "incomplete" and p["name"] in undecided]
-    for prop in report["properties"]:
+    for prop in list_unsettled(report):
         if len(repeated) > MAX_NAMED and prop in repeated:
             continue
         out.print(wrap(property_line(prop, width, report["file"])))

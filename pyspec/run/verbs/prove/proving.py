@@ -214,6 +214,7 @@ def _prove_as_written(
     from pyspec.check.claims import list_stepless_roles, list_untried_values
     from pyspec.lang.queries.vacuous import list_vacuous
     from pyspec.model.instances.instance import instantiate
+    from pyspec.model.instances.settled import list_settled
     from pyspec.prove.capacities import discharge_capacities
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import prove, prove_instance
@@ -229,7 +230,7 @@ def _prove_as_written(
         spec = _keep_tried(spec, result)
         instance = instance and replace(instance, spec=_keep_tried(instance.spec, result))
     vacuous = [*list_vacuous(instance.spec), *list_stepless_roles(instance)] if instance else list_vacuous(spec)
-    untried = list_untried_values(instance) if instance else ()
+    untried = [*list_untried_values(instance), *list_settled(instance)] if instance else []
     result = replace(result, skipped=(*result.skipped, *vacuous, *untried))
     return discharge_capacities(spec, instance, result, replace(options, max_seconds=until - cpu_time())), instance
 

@@ -130,7 +130,7 @@ def _list_runs(found: StoredRuns) -> Html:
 def _show_verdicts(report: Report) -> Html:
     """What `pyspec check` says of the original text, without the times, so that a site is reproducible."""
     rows = []
-    for prop in report["properties"]:
+    for prop in story.list_unsettled(report):
         label, _, verdict = story.property_line(prop, 0).strip().partition("  ")
         rows.append(tag("li", tag("span", label), tag("strong" if prop["verdict"] == "violated" else "span", verdict)))
     scope = Transcript()

@@ -1,0 +1,51 @@
+"""A property that the settings of a model make true is skipped, not checked. The exit code stays 0."""
+
+import json
+
+import pytest
+
+COUNTER = """protocol p
+const ON: bool = false
+var n: 0..3 = 0
+fair action up:
+    when n < 3
+    n += 1
+invariant small: n * n <= 9
+model ci
+"""
+
+
+def list_claims(done, field):
+    assert done.code == 0
+    return [entry["claim"] for entry in json.loads(done.out)[field]]
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "invariant it: ON implies n != 4",
+        "invariant it: all k in 0..n: k <= n or not ON",
+        "step it: not ON or n' >= n",
+        "reachable it: not ON or n == 2",
+        "liveness it: ON and n == 1 leads to n == 2",
+        "liveness it: (always ON) implies eventually n == 3",
+    ],
+)
+def test_a_property_is_checked_only_where_its_switch_is_on(pyspec_command, claim):
+    off = pyspec_command("check spec.pspec --json", f"{COUNTER}{claim}\n")
+    assert (list_claims(off, "checked"), list_claims(off, "skipped")) == (["small", "evaluation"], ["it"])
+    assert "it" in list_claims(pyspec_command("check spec.pspec --json -c ON=true"), "checked")
+    lines = [line for line in pyspec_command("check spec.pspec").out.splitlines() if " it " in line]
+    assert "  skipped: it (true by the settings alone)" in lines
+    assert not [line for line in lines if "holds" in line or "reached" in line]
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("command", ["simulate spec.pspec --runs 3", "prove spec.pspec -m ci"])
+def test_walks_and_proofs_of_a_model_skip_it_too(pyspec_command, command):
+    done = pyspec_command(f"{command} --json", COUNTER + "invariant it: ON implies n < 2\n")
+    assert ("it" in list_claims(done, "checked"), "it" in list_claims(done, "skipped")) == (False, True)
+
+
+def test_a_claim_about_the_constants_is_checked(pyspec_command):
+    assert "it" in list_claims(pyspec_command("check spec.pspec --json", COUNTER + "invariant it: not ON\n"), "checked")
