@@ -40,20 +40,26 @@ model ci: Worker = 2
 @click.option(
     "--from", "source", metavar="SPEC", help="The specification to copy: a name from `pyspec list`, or a file."
 )
-def command(name: str, source: str | None) -> int:
+@click.option("--bare", is_flag=True, help="Copy only the protocol, its guarantees and two small models.")
+def command(name: str, source: str | None, bare: bool = False) -> int:
     """Create NAME.pspec from a small template, or as a copy of another specification with its imports.
 
     A copy has no pinned counts. No file is overwritten.
+
+    A bare copy has no flaws, variants, lemmas, goals, scenarios or refinements. If the file has a comment heading
+    `# --- guarantees`, it has only the properties between that heading and the next.
     """
     name = name.removesuffix(".pspec")
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name):
         raise click.UsageError(f"{name!r} is not a valid protocol name: use letters, digits and _")
+    if bare and source is None:
+        raise click.UsageError("--bare needs --from")
     if source is None:
         files = {f"{name}.pspec": _FIRST.format(name=name)}
     else:
         from pyspec.run.verbs.copying import copy_specification
 
-        files = copy_specification(name, locate(source, folders=False))
+        files = copy_specification(name, locate(source, folders=False), bare=bare)
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
         raise click.UsageError(f"{', '.join(taken)} already exists; nothing was written")

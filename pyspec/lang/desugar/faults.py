@@ -131,14 +131,27 @@ def _empty_channels(role: Role, node: c.Expr, out: Lowered, span: Span) -> list[
     return stmts
 
 
-def crashes(role: Role, out: Lowered) -> None:
+def add_harmless_crashes(decls: tuple[s.Decl, ...], out: Lowered) -> None:
+    """Let the roles whose fields are all stable crash, if a model has a budget that no other crash would spend.
+
+    Such a model stays valid whichever fields are `stable`, and finds the bug when one no longer is.
+    """
+    named = {setting.name for d in decls if isinstance(d, s.ModelDecl) for setting in d.settings}
+    unspent = {name for name in named if f"budget.{name}" not in out.names.consts and name not in out.names.consts}
+    for role in out.names.roles.values():
+        has_stable_field = any(var.role == role.name and var.stable for var in out.vars)
+        if has_stable_field and unspent & {"crashes", f"{role.name}.crashes"}:
+            crashes(role, out, even_if_harmless=True)
+
+
+def crashes(role: Role, out: Lowered, *, even_if_harmless: bool = False) -> None:
     """Add the action `crash`, which loses volatile state, and for `restart later` the action `restart`."""
     span = role.decl.span
     node = c.Local(role.sort, role.node, span=span)
     lost = reset_fields(role, out)
     cut = _empty_channels(role, node, out, span)
     # Such a crash would change nothing but its budget.
-    if not lost and not cut and not role.separate_restart:
+    if not lost and not cut and not role.separate_restart and not even_if_harmless:
         return
     everyone = c.Domain(t.Set(role.sort), role.sort, span=span)
     params = (c.Param(role.node, role.sort, everyone),)

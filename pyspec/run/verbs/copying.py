@@ -12,9 +12,10 @@ from pyspec.lang import load_spec
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import find, read
 from pyspec.lang.text.parser import parse
+from pyspec.run.verbs.bare.stripping import make_bare
 
 
-def copy_specification(name: str, source: str) -> dict[str, str]:
+def copy_specification(name: str, source: str, *, bare: bool = False) -> dict[str, str]:
     """The text of each file of a copy called `name`, by its relative path. Raises SpecError."""
     load_spec(source)
     library = (home() / "specs").resolve()
@@ -24,8 +25,8 @@ def copy_specification(name: str, source: str) -> dict[str, str]:
     while pending := [target for target in originals if target not in texts]:
         target = pending[0]
         file = read(originals[target])
-        texts[target] = remove_counts(file)
-        for needed in _list_imports(file):
+        texts[target] = file.text if bare else remove_counts(file)
+        for needed in _list_imports(file, with_refined=not bare):
             path = find(needed, originals[target])
             if path.resolve().is_relative_to(library) and not main.is_relative_to(library):
                 continue  # the copy finds the library's modules as its original does
@@ -34,15 +35,15 @@ def copy_specification(name: str, source: str) -> dict[str, str]:
                 hint = "choose another name" if originals[place] == main else "rename one of them"
                 raise error("E0004", f"both {originals[place]} and {path} would be copied to {place}", hint=hint)
     texts[f"{name}.pspec"] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {name}", texts[f"{name}.pspec"], count=1)
-    return texts
+    return make_bare(texts, main.stem) if bare else texts
 
 
-def _list_imports(file: Source) -> list[s.Import]:
+def _list_imports(file: Source, *, with_refined: bool) -> list[s.Import]:
     imports = []
     for decl in parse(file).decls:
         if isinstance(decl, s.Import):
             imports.append(decl)
-        elif isinstance(decl, s.RefinesDecl):
+        elif with_refined and isinstance(decl, s.RefinesDecl):
             imports.append(s.Import(tuple(decl.other.split(".")), (), None, span=decl.span))
     return imports
 

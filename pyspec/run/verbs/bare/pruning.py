@@ -1,0 +1,63 @@
+"""Removes the declarations that nothing uses. Names are compared without their scopes, so in doubt one stays."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from pyspec.lang import syntax as s
+from pyspec.lang.modules.refined import list_nodes
+from pyspec.lang.modules.rename import declared
+from pyspec.run.verbs.bare.folding import get_truth, simplify
+from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
+
+_DEFINITIONS = (s.ConstDeclaration, s.AliasDecl, s.RecordDecl, s.EnumDecl, s.MessageDecl, s.DefDecl, s.ProcedureDecl)
+
+
+def prune(files: list[ParsedText]) -> list[ParsedText]:
+    """The files of one specification, without what none of them uses."""
+    while True:
+        uses = Counter(name for file in files for name in _list_uses(file.decls))
+        pruned = [simplify(file.apply(_remove_unused(file, uses))) for file in files]
+        if pruned == files:
+            return files
+        files = pruned
+
+
+def _remove_unused(file: ParsedText, uses: Counter[str]) -> Iterator[TextSplice]:
+    nodes = list(list_nodes(file.decls))
+    for decl in (node for node in nodes if isinstance(node, s.Decl) and _is_optional(node)):
+        names = declared(decl)
+        stores = [node for node in nodes if isinstance(node, s.AssignStmt) and _name_target(node.target) in names]
+        if not isinstance(decl, s.VarDecl):
+            stores = []
+        own = Counter(_list_uses((decl, *stores)))
+        if all(uses[name] == own[name] for name in names):
+            yield file.remove_lines(decl)
+            yield from (file.replace(store, "pass") for store in stores)
+
+
+def _is_optional(decl: s.Decl) -> bool:
+    """Whether a declaration has no effect unless something names it."""
+    if isinstance(decl, s.ActionDecl):
+        return any(isinstance(line, s.WhenStmt) and get_truth(line.cond) is False for line in decl.body)
+    if isinstance(decl, s.PropertyDecl) and decl.kind != "terminal":
+        return [line for line in decl.body if not isinstance(line, s.Doc)] == [s.ReturnStmt(s.Literal(True))]
+    return type(decl) is s.VarDecl or isinstance(decl, _DEFINITIONS)
+
+
+def _name_target(target: s.Expr) -> str | None:
+    """The last name of a target such as `x[k]` or `node.x`."""
+    if isinstance(target, s.Index):
+        return _name_target(target.item)
+    return target.name if isinstance(target, s.Name | s.Attr) else None
+
+
+def _list_uses(tree: object) -> Iterator[str]:
+    for node in list_nodes(tree):
+        if isinstance(node, s.Name | s.Attr | s.SettingDecl | s.NamedArg):
+            yield from node.name.split(".")
+        elif isinstance(node, s.Pattern):
+            yield from (node.case or node.name or "").split(".")
+        if isinstance(node, s.SettingDecl):
+            yield from node.words

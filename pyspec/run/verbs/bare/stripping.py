@@ -1,0 +1,114 @@
+"""Chooses the declarations of a bare copy.
+
+The guarantees are the claims under a comment heading "guarantees", or all claims if the file has no such heading.
+Flaws are off in the copy. Variants, and the Boolean constants below the guarantees, have their defaults.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.files import write_all
+from pyspec.lang import load_spec
+from pyspec.lang import syntax as s
+from pyspec.lang.modules.link import name_claims
+from pyspec.lang.modules.rename import declared
+from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
+from pyspec.run.verbs.bare.models import write_models
+from pyspec.run.verbs.bare.pruning import prune
+from pyspec.run.verbs.bare.splices import HEADING, ParsedText, TextSplice
+
+_PROTOCOL = (
+    s.Header, s.DocDecl, s.Import, s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.ConstDeclaration,
+    s.QuorumDecl, s.MessageDecl, s.NetworkDecl, s.VarDecl, s.ClocksDecl, s.DelayDecl, s.InitDecl, s.DefDecl,
+    s.ActionDecl, s.HandlerDecl, s.FairDecl, s.ProcedureDecl, s.RoleDecl,
+)  # fmt: skip
+_GUARANTEES = ("invariant", "initially", "step", "law")
+_MODELS = f"# {'-' * 94} models\n\n"
+
+
+def make_bare(texts: Mapping[str, str], original: str) -> dict[str, str]:
+    """Strip a specification and its imports, given by path with the main file first. Raises SpecError."""
+    files = [ParsedText(path, text + "\n") for path, text in texts.items()]
+    switches = {name: value for file in files for name, value in _list_switches(file)}
+    try:
+        bare = {file.path: _tidy(file) for file in prune([_strip(file, switches) for file in files])}
+        with TemporaryDirectory() as folder:
+            write_all((Path(folder, path), text) for path, text in bare.items())
+            load_spec(Path(folder, files[0].path))
+    except SpecError as wrong:
+        message = f"a bare copy of {original} would have an error: {wrong.diagnostics[0].message}"
+        raise error("E0004", message, hint="copy it without --bare") from None
+    remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
+    return bare | {files[0].path: remark + bare[files[0].path]}
+
+
+def _locate_guarantees(file: ParsedText) -> range:
+    """The offsets from the heading of the guarantees to the next heading. Without it, those of the whole file."""
+    for heading in HEADING.finditer(file.text):
+        if heading[1].startswith("guarantees"):
+            following = HEADING.search(file.text, heading.end())
+            return range(heading.start(), following.start() if following else len(file.text))
+    return range(len(file.text))
+
+
+def _list_switches(file: ParsedText) -> Iterator[tuple[str, bool]]:
+    """Yield each flaw and constant that the copy does not declare, with its value."""
+    guarantees = _locate_guarantees(file)
+    for decl in file.decls:
+        if isinstance(decl, s.FlawDecl):
+            yield decl.name, False
+        elif isinstance(decl, s.ConstDeclaration) and (default := get_truth(decl.default)) is not None:
+            # The edits of a variant that is on by default belong to the protocol.
+            is_switch = not default if decl.edits else file.locate(decl)[0] >= guarantees.stop
+            if is_switch:
+                yield decl.name, default
+
+
+def _strip(file: ParsedText, switches: Mapping[str, bool]) -> ParsedText:
+    guarantees = _locate_guarantees(file)
+    own_switches = dict(_list_switches(file))
+    claims_no_deadlock = any(isinstance(d, s.DeadlockDecl) and file.locate(d)[0] in guarantees for d in file.decls)
+
+    def is_kept(decl: s.Decl) -> bool:
+        match decl:
+            case s.PropertyDecl(kind="terminal"):
+                return claims_no_deadlock
+            case s.PropertyDecl() if decl.kind not in _GUARANTEES:
+                return decl.kind == "assume"
+            case s.PropertyDecl() | s.LivenessDecl() | s.DeadlockDecl():
+                return file.locate(decl)[0] in guarantees
+            case s.ConstDeclaration():
+                return decl.name not in own_switches
+        return isinstance(decl, _PROTOCOL)
+
+    kept = [decl for decl in file.decls if is_kept(decl)]
+    dropped = [decl for decl in file.decls if not is_kept(decl)]
+    # A declaration of this file hides a switch of another.
+    hiding = {name for decl in kept if not isinstance(decl, s.ActionDecl | s.PropertyDecl) for name in declared(decl)}
+    values = {name: value for name, value in switches.items() if name not in hiding} | own_switches
+    splices = [file.remove_lines(decl) for decl in dropped]
+    for decl in kept:
+        if isinstance(decl, s.PropertyDecl) and decl.premises:
+            splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
+    splices += [
+        TextSplice(*comment.span()) for comment in re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees.stop)
+    ]
+    text = _cut_closing_comments(file.apply(splices))
+    if models := write_models(file, {*values, *name_claims(tuple(dropped))}):
+        text += f"\n{_MODELS}{models}"
+    return fix_switches(ParsedText(file.path, text), values)
+
+
+def _cut_closing_comments(file: ParsedText) -> str:
+    return "\n".join(file.text.split("\n")[: file.decls[-1].span.end_line]) + "\n"
+
+
+def _tidy(file: ParsedText) -> str:
+    """The text without the headings of empty sections, and without runs of blank lines."""
+    text = re.sub(r"(?m)^# --+ .*\n(#.*\n|\n)*(?=# --+ )", "", _cut_closing_comments(file))
+    return re.sub(r"\n{3,}", "\n\n", text)
