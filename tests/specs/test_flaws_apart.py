@@ -40,8 +40,8 @@ def test_the_notes_on_survivors_stand_apart_and_none_is_stale() -> None:
     notes = [(file, note) for file in map(read, FOLDER.rglob("*.pspec")) for note in list_survivor_notes(file)]
     assert notes
     for file, note in notes:
-        assert note.line is not None, (file.path, note.reason)
-        assert "survives:" not in file.text.split("\n")[note.line - 1], (file.path, note.reason)
+        assert note.line is not None, (file.file, note.reason)
+        assert "survives:" not in file.text.split("\n")[note.line - 1], (file.file, note.reason)
 
 
 def test_no_flaw_is_stale() -> None:

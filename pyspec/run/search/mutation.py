@@ -286,7 +286,7 @@ def _name_bound(result: CheckResult) -> str:
 def _explain(results: list[MutantResult]) -> list[MutantResult]:
     """Adds the reasons that `# survives:` comments give for the lines of the mutants that were not killed."""
     files = [Source(file, read_text(file)) for file in {result.file for result in results} if Path(file).is_file()]
-    reasons = {(file.path, note.line): note.reason for file in files for note in list_survivor_notes(file)}
+    reasons = {(file.file, note.line): note.reason for file in files for note in list_survivor_notes(file)}
     return [
         result if result.fate == "killed" else replace(result, explained=reasons.get((result.file, result.line), ""))
         for result in results
