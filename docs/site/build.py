@@ -44,6 +44,7 @@ NAVIGATION = {
         "refinement", "clusters", "databases", "large-models", "diagrams", "sphinx-and-mkdocs",
         "tla-import", "tla-export",
     ],
+    "Systems": [f"systems/{page.stem}" for page in sorted(ROOT.glob("docs/systems/*.md"))],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
     "Reference": ["glossary", "language", "timers", "scenarios", "cli", "python", "errors", "formats", "performance", "api"],
     "Releases": ["changelog", "upgrading", "compatibility"],

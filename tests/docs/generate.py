@@ -93,7 +93,8 @@ def figures(page: Path) -> dict[str, Callable[[], str]]:
 
         return Block(found["spec"], options_of(found), ROOT, ROOT).figure().svg
 
-    return {f"docs/{one['image']}": partial(drawn, one) for one in FIGURE.finditer(page.read_text(encoding="utf-8"))}
+    found = FIGURE.finditer(page.read_text(encoding="utf-8"))
+    return {f"docs/{figure['image'].removeprefix('../')}": partial(drawn, figure) for figure in found}
 
 
 def state_picture() -> str:
@@ -156,9 +157,10 @@ def write_architecture_page() -> str:
     return re.sub(r"(^\| `pyspec/.*\n)+", "".join(rows), text, count=1, flags=re.MULTILINE)
 
 
-#: The diagrams of the README, docs/diagrams.md and docs/exploring.md.
+#: The diagrams of the README, docs/systems, docs/diagrams.md and docs/exploring.md.
 PICTURES: dict[str, Callable[[], str]] = {
     **figures(ROOT / "docs" / "diagrams.md"),
+    **{name: draw for page in sorted(ROOT.glob("docs/systems/*.md")) for name, draw in figures(page).items()},
     "docs/images/raft-state.svg": state_picture,
     "docs/images/lock-counterexample.svg": draw_readme_counterexample,
 }

@@ -1,0 +1,42 @@
+"""Each system has its diagrams, and the commands on its page do what the page says."""
+
+import re
+
+import pytest
+
+from pyspec.draw.machines import MachineDrawer, choose_machines
+from pyspec.model.instances.instance import instantiate
+from pyspec.refine.loading import find, protocols
+from tests.docs.test_commands import ROOT, run
+from tests.library import library_spec
+
+PAGES = sorted(ROOT.glob("docs/systems/*.md"))
+
+
+@pytest.mark.library
+def test_every_implemented_system_has_a_machine_and_a_normal_run():
+    for name in protocols():
+        own, tested = (library_spec(ROOT / "specs" / file) for file in (f"{name}.pspec", find(name).spec))
+        assert own.machines and tested.machines, name
+        assert "normal_run" in [scenario.name for scenario in own.scenarios], name
+
+
+@pytest.mark.slow
+@pytest.mark.compiler
+@pytest.mark.parametrize("path", [p for p in sorted(ROOT.glob("specs/*.pspec")) if b"\nmachine " in p.read_bytes()])
+def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
+    spec = library_spec(path)
+    drawer, machines = MachineDrawer(has_own_models=True), choose_machines(spec, (), None)
+    for machine, diagram in zip(machines, drawer.draw(instantiate(spec), machines), strict=True):
+        labels = {text for edge in diagram.content.edges for text in edge.label}
+        assert labels <= {words.text for words in machine.words}
+    assert drawer.notes == []
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
+def test_the_commands_of_a_system(page, tmp_path):
+    *lines, cluster = re.findall(r"^(pyspec .*?) +#", page.read_text(encoding="utf-8"), re.MULTILINE)
+    assert [run(line, tmp_path).returncode for line in lines] == [0, 1, 0]
+    assert cluster.split()[-1] in protocols()
