@@ -53,7 +53,7 @@ def draw_observed(observed: Observed) -> Graph:
     graph = _build_graph(spec, machine, reached, {state for state in reached if not observed.depths[state]}, arrows)
     model = describe_model(explored.instance)
     if explored.complete:
-        limit = ", within its limit" if explored.beyond else ""
+        limit = ", within a limit" if explored.instance.limits else ""
         note = f"Exactly the transitions of {model}{limit}."
         has_crashes = any(spec.actions[step.action].fault == "crash" for step in observed.steps)
         if has_crashes and all(edge.ink != "bad" for edge in graph.edges):
