@@ -94,6 +94,7 @@ def implements(
     timescale: float | None = None,
     timer_only: Sequence[str] | str = (),
     services: Mapping[str, str | Deployment] | None = None,
+    rule_out: Sequence[str] | str = (),
     **settings: Any,
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
@@ -135,6 +136,7 @@ def implements(
         settings,
         timer_only,
         services,
+        rule_out,
     )
     if isinstance(spec, type):
         raise declared.invalid("`pyspec.implements` needs parentheses", 'write @pyspec.implements("my.pspec")')

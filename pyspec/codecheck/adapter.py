@@ -21,6 +21,7 @@ from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.leftovers import measure_variables
 from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
+from pyspec.judge.record import LENIENCIES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import find_actions
@@ -69,6 +70,7 @@ class Declaration:
     settings: Mapping[str, Any]
     timer_only: Any = ()
     services: Any = None
+    rule_out: Any = ()
 
     def invalid(self, message: str, hint: str | None = None) -> SpecError:
         """Returns the error for a wrong argument."""
@@ -142,6 +144,8 @@ def prepare(cls: type) -> Adapter:
         raise SpecError(spec.origin.omissions)
     if spec is not None and not spec.messages and (method := getattr(cls, "view_message", None)):
         raise error("E0872", f"{spec.name} declares no message for `view_message`", _place_of(method, given.place))
+    if "late_sends" in _read_ruled_out(given) and not hasattr(cls, "view_message"):
+        raise given.invalid("late sends can be ruled out only with a method `view_message`")
     roles = _roles(given, spec)
     checker = _checker(given, spec, roles)
     services = _read_services(given, [node for nodes in roles.values() for node in nodes])
@@ -288,18 +292,28 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
     if not isinstance(flaws, list | tuple | set) or not all(isinstance(flaw, str) for flaw in flaws):
         raise given.invalid(f"flaws= must be a list of names, not {given.flaws!r}")
     if spec is None:
-        if unused := [*given.settings, *(name for name in ("flaws", "model", "timer_only") if getattr(given, name))]:
+        if unused := [
+            *given.settings,
+            *(name for name in ("flaws", "model", "timer_only", "rule_out") if getattr(given, name)),
+        ]:
             near = difflib.get_close_matches(unused[0], vars(given).keys() - {unused[0], "place", "settings"}, 1, 0.85)
             hint = f"did you mean {near[0]}=?" if near else None
             raise given.invalid(f"{unused[0]}= is no option, or needs a specification", hint)
         return None
     try:
-        return Checker(spec, roles=roles, settings=dict(given.settings), model=given.model, flaws=tuple(sorted(flaws)))
+        return Checker(spec, roles, dict(given.settings), given.model, tuple(sorted(flaws)), _read_ruled_out(given))
     except SpecError as wrong:
         first = wrong.diagnostics[0]
         if first.span.line:
             raise
         raise error(first.code, first.message, given.place, first.hint) from None
+
+
+def _read_ruled_out(given: Declaration) -> frozenset[str]:
+    names = (given.rule_out,) if isinstance(given.rule_out, str) else given.rule_out
+    if not isinstance(names, list | tuple | set) or not all(name in list(LENIENCIES) for name in names):
+        raise given.invalid(f"rule_out= cannot be {given.rule_out!r}", f"list some of {', '.join(LENIENCIES)}")
+    return frozenset(names)
 
 
 def _read_timer_actions(given: Declaration, spec: core.Spec | None) -> frozenset[str]:

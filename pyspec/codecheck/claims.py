@@ -51,7 +51,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
     )
     return VerdictScope(
         (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
-        (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments),
+        (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments, *totals.reach.leniencies.describe()),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
 

@@ -118,6 +118,8 @@ class Run:
         self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
+        self._answered = -1  # the latest step in which a call of a client returned
+        self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
         self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
@@ -237,6 +239,8 @@ class Run:
             if self.adapter.has("client"):
                 sim.call(arguments[0], partial(self._client, arguments[1]))
         elif action in ("kill", "power_loss"):
+            if arguments[1] is None:
+                self._killed_idle.add(arguments[0])
             sim.kill(arguments[0], power_loss=action == "power_loss", after_writes=arguments[1])
         elif action in SERVICE_ACTIONS:
             self.services.inject(event)
@@ -333,6 +337,7 @@ class Run:
             task = asyncio.ensure_future(self._await_client(index, result))
             task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
         else:
+            self._answered = len(self.steps)
             self.work.end_call(index in self.sim.dialed)
 
     async def _await_client(self, index: int, call: Awaitable[Any]) -> None:
@@ -341,6 +346,7 @@ class Run:
         except Exception as problem:  # noqa: BLE001 - the user's code
             self._client_raised(index, problem)
         else:
+            self._answered = len(self.steps)
             self.work.end_call(index in self.sim.dialed)
 
     def _client_raised(self, index: int, problem: Exception) -> None:
@@ -406,8 +412,18 @@ class Run:
         )
         barred = self._timers.list_barred(step, has_view=view is not None)
         observation = Observation(
-            node, view, step.kind, step.causes, bool(step.sent_to), step.sent_to, messages, barred
+            node,
+            view,
+            step.kind,
+            step.causes,
+            bool(step.sent_to),
+            step.sent_to,
+            messages,
+            barred,
+            answered=self._answered == step.index,
+            between_steps=node in self._killed_idle,
         )
+        self._killed_idle.discard(node)
         self.observations.append(self.services.bypass(observation))
         return signature
 

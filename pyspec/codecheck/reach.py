@@ -10,6 +10,7 @@ from pyspec.codecheck.exceptions import refuses_connection
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference.patterns import is_exact
+from pyspec.judge.record import LeniencyTally
 
 
 @dataclass
@@ -36,6 +37,7 @@ class Reach:
     writes: Counter[str] = field(default_factory=Counter)  # those of them that changed its data
     after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
     has_real_sqlite: bool = False  # as in `Simulation`
+    leniencies: LeniencyTally = field(default_factory=LeniencyTally)
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -54,6 +56,7 @@ class Reach:
             writes=run.services.writes,
             after_start=run.services.after_start,
             judged=run.judged,
+            leniencies=run.outcome.leniencies if run.outcome else LeniencyTally(),
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
             default_commits=sim.default_commits,
@@ -87,6 +90,7 @@ class Reach:
         self.commands += other.commands
         self.writes += other.writes
         self.after_start += other.after_start
+        self.leniencies.add(other.leniencies)
         self.work.add(other.work)
 
 

@@ -22,6 +22,7 @@ from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.verdict import EFFORT, Budget, RunCheck
 from pyspec.inference.views import View, Views, WireMessage
+from pyspec.judge.replay import JudgeRules
 from pyspec.lang import core
 from pyspec.lang.queries.phrases import load_vocabulary
 
@@ -42,7 +43,9 @@ class Checker:
     """Checks runs of a program against a specification.
 
     `roles` gives the names of the program's nodes for each role or sort. `settings` gives sizes and constants; bounds
-    that it leaves out are lifted. Raises SpecError for a wrong specification, role or setting.
+    that it leaves out are lifted. `rule_out` names leniencies that no run may need.
+
+    Raises SpecError for a wrong specification, role or setting.
     """
 
     def __init__(
@@ -52,6 +55,7 @@ class Checker:
         settings: Mapping[str, object] | None = None,
         model: str | None = None,
         flaws: Sequence[str] = (),
+        rule_out: Collection[str] = (),
     ) -> None:
         self.spec = spec if isinstance(spec, core.Spec) else load_vocabulary(find(spec, folders=False)).spec
         self._arguments = (roles, settings, model)
@@ -61,6 +65,7 @@ class Checker:
         for sort in named.keys() & (settings or {}).keys():
             self._require_same_nodes(sort, (settings or {})[sort], named[sort])
         self._models = Models(self.spec, Instances(self.spec, {**(settings or {}), **named}, model, self.flaws), sorts)
+        self._models.rules = JudgeRules(self._models.nodes, self._list_durable(), rule_out)
         if not self._models.smallest.initial_states:
             raise error("E0832", f"{self.spec.name} has no initial state with these nodes and settings")
         self._views = Views(self.spec, self._models.smallest.model.instance, self._models.nodes)
@@ -75,6 +80,13 @@ class Checker:
         if not lists_them and setting != len(nodes):
             message = f"{sort}={setting!r} contradicts the nodes of that sort: {', '.join(nodes)}"
             raise error("E0838", message, hint="leave it out; with roles=, give a node outside the sort another role")
+
+    def _list_durable(self) -> set[str]:
+        """Return the variables of which the specification says that only its own restarts may lose them."""
+        if self.unmarked_restarts:  # W0879 asks for the mark, and a pass lists what these explained
+            return set()
+        has_restarts = any(action.restarts for action in self.spec.actions)
+        return {var.name for var in self.spec.vars if var.stable and (var.kind == "field" or has_restarts)}
 
     def _sort_of(self, role: str) -> str | None:
         """Return the sort of a role; None for a node whose variables are declared outside any role."""
@@ -222,7 +234,7 @@ class Checker:
         The other searches give up when `time.monotonic()` passes `deadline`.
         """
         self._models.trim()
-        return RunCheck(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).outcome()
+        return RunCheck(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).decide()
 
     def examine(self, observations: Sequence[Observation], outcome: Outcome, losses: Collection[int]) -> Exposure:
         """Return what finds the flaws that the run which was just accepted would have exposed."""
@@ -259,7 +271,14 @@ class Checker:
     ) -> bool:
         roles, settings, model = self._arguments
         try:
-            other = Checker(self.spec, roles, {**(settings or {}), **changes}, model, (*self.flaws, *flaws))
+            other = Checker(
+                self.spec,
+                roles,
+                {**(settings or {}), **changes},
+                model,
+                (*self.flaws, *flaws),
+                self._models.rules.ruled_out,
+            )
         except SpecError:
             return False
         return RunCheck(other._models, other._showable, observations, Budget(tries=TRIES // 8)).follow(index)[0] is None

@@ -27,8 +27,8 @@ from pyspec.inference.views import View, WireMessage
 from pyspec.inference.wire import Deliveries, WrongMessage, is_in_pool, read_pool
 from pyspec.model.data.values import Rec
 
-#: The most steps that receive no message and change a view without coming closer to the next one. The count starts
-#: again after each message that does not come closer either.
+#: The most steps that receive no message, come no closer to the next view, and exceed a variable's headroom
+#: (headroom.py). The count starts again after each message that does not come closer either.
 #: This limit is part of the definition of the check (docs/your-code.md), so reaching it is not giving up.
 DETOURS = 2
 #: The most states that the exact form visits for one change, and that it keeps afterwards.
@@ -122,6 +122,10 @@ class Exhaustive:
         self._gave_up: str | None = None
         self._index = -1
         self._bounded = True
+        #: For each node that has taken no step yet, its own entries that others could write.
+        self._unborn: dict[str, Target] = {}
+        self._span = 0  # the distance at the start of the present change
+        self._change: Change | None = None
         #: The node that restarted during the present change, if any.
         self._restarted: str | None = None
 
@@ -133,6 +137,13 @@ class Exhaustive:
             for state in stepper.initial_states
         ]
         self._views |= {change.node: change.view for change in reversed(changes)}
+        for node, view in self._views.items():
+            entries = (shown for shown in view if shown.key is not None and shown.exact)
+            if writable := tuple(shown for shown in entries if shown.variable in stepper.foreign_writes):
+                target = Target(stepper, node, writable)
+                # If its first view is no initial one, a step of another node may be the reason.
+                if any(not target.distance(state.owns[0], state.shared) for state in initial):
+                    self._unborn[node] = target
         self._groups = {self._group(actor): initial for actor in self._actors}
         self._shared = list(dict.fromkeys(state.shared for state in initial))
         for change in changes:
@@ -162,6 +173,7 @@ class Exhaustive:
         self._tokens.begin(change.index)
         changed = change.view is not self._views[node] or change.crash or change.unseen or node in self._unseen
         self._arrived = {}
+        self._unborn.pop(node, None)
         self._barred = change.barred
         if self._clocks is not None:
             self._known[node] = self._past(self._clocks()[change.index], node)
@@ -254,6 +266,7 @@ class Exhaustive:
         # The state of an unseen node need not lie on the way to its nearest view.
         self._bounded = change is not None and not change.unseen
         self._restarted = node if change is not None and change.crash else None
+        self._change = change
         self._reached = self._explore(starts, target, silent=change is None)
         unseen = change is None or change.unseen
         matching: dict[object, list[_State]] = {}
@@ -336,6 +349,7 @@ class Exhaustive:
                 heapq.heappush(heap, (added.detours, distance(added), next(order), added))
 
         actors = list(self._actors) if self._coupled else [target.node]
+        self._span = min(map(distance, starts), default=0)
         for state in starts:
             push(state)
         for visits in itertools.count():
@@ -411,10 +425,14 @@ class Exhaustive:
             yield crashed._replace(must_crash=False, detours=0)
         shown = target.values(state.owns[at], state.shared)
         far = distance(state)
+        unborn = [other for name, other in self._unborn.items() if name != node]
         for actor in actors:
             for after, received in self._steps(state, actor, target):
                 self._tokens.work += 1
                 if actor not in (node, ENVIRONMENT) and not self._same_view(actor, state, after):
+                    continue
+                old, new = (state.owns[at], state.shared), (after.owns[at], after.shared)
+                if target.changes_others(*new) or any(other.values(*old) != other.values(*new) for other in unborn):
                     continue
                 matching = not far and not state.must_crash
                 if distance(after) == far and (matching or target.values(after.owns[at], after.shared) == shown):
@@ -426,6 +444,8 @@ class Exhaustive:
                     yield after
                 elif received:
                     yield after._replace(detours=0)
+                elif self._bounded and not target.is_detour(old, new, self._span):
+                    yield after
                 elif after.detours < DETOURS:
                     yield after._replace(detours=after.detours + 1)
 
@@ -447,7 +467,8 @@ class Exhaustive:
                 at = self._actors[target.node]
                 if target.shows_change((state.owns[at], state.shared), (after.owns[at], after.shared)):
                     continue
-            yield after, move.rule.action.kind == "handler"
+            if not self._only_loses(target, state, after):
+                yield after, move.rule.action.kind == "handler"
         if self._restarted is not None:
             for taker, rule in self._stepper.restarting[self._restarted]:
                 if taker == actor:
@@ -457,7 +478,14 @@ class Exhaustive:
             if messages & available:
                 for number, gone in self._tokens.choices(self._select_arrived(actor, messages & available)):
                     trail = _Trail(state.trail, self._index, position, None, effect, number)
-                    yield self._apply(state, actor, effect, gone, trail), True
+                    after = self._apply(state, actor, effect, gone, trail)
+                    if not self._only_loses(target, state, after):
+                        yield after, True
+
+    def _only_loses(self, target: Target, before: _State, after: _State) -> bool:
+        at = self._actors[target.node]
+        old, new = (before.owns[at], before.shared), (after.owns[at], after.shared)
+        return self._change is not None and target.only_loses(self._change, old, new)
 
     def _apply_all(self, state: _State, actor: str, moves: list[Move]) -> _State:
         for move in moves:

@@ -382,7 +382,7 @@ class Greedy:
 
     def _end_and_restart(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
         """Try a restart after each ending. Distances mislead here: a restart undoes most of what the ending did."""
-        if not start.must_crash:
+        if not start.must_crash or change.lost:
             return None
         cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
         for ending in list_endings(self._stepper, self.messages, cut)[: tries // SLICE]:
@@ -495,6 +495,9 @@ class Greedy:
         before = (path.owns[target.node], path.shared)
         after = (owns[target.node], shared)
         if option and option[0][1].rule.action.name in change.barred and target.shows_change(before, after):
+            return None
+        is_restart = all(move.rule.is_crash or move.rule.action.restarts for _, move, _ in option if change.lost)
+        if not is_restart and target.only_loses(change, before, after):
             return None
         taken = (*path.taken, *option)
         key = (must_crash, shared, *owns.values(), *(self._outgoing.mark_sent(taken) if self._outgoing else ()))

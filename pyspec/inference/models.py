@@ -11,6 +11,8 @@ from pyspec.inference.diagnosis import unguarded
 from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties
 from pyspec.inference.stepper import Stepper
 from pyspec.inference.targets import Witness
+from pyspec.judge.replay import JudgeRules
+from pyspec.judge.steps import ReferenceSteps, keep_behaviour
 from pyspec.lang import core
 from pyspec.lang.core.walk import descendants_through_calls
 from pyspec.model.data.domains import values_of
@@ -36,6 +38,8 @@ class Models:
         self._flawed: dict[tuple[str, Stepper], Stepper | None] = {}
         self._monitors: dict[object, Monitor] = {}
         self._unguarded: dict[Stepper, FastModel] = {}
+        self._references: dict[Stepper, ReferenceSteps] = {}
+        self.rules = JudgeRules(self.nodes)
 
     def stepper(self, needs: Mapping[str, int]) -> Stepper:
         """Return a stepper whose bounds exceed `needs`."""
@@ -44,6 +48,14 @@ class Models:
         if key not in self._steppers:
             self._steppers[key] = Stepper(self.instances.instance(self.instances.actions_only, sizes), self.nodes)
         return self._steppers[key]
+
+    def reference(self, needs: Mapping[str, int]) -> ReferenceSteps:
+        """Return the judge's model with the bounds of that stepper."""
+        stepper = self.stepper(needs)
+        if stepper not in self._references:
+            sizes = self.instances.sizes(self._listed[0], needs)
+            self._references[stepper] = ReferenceSteps(self.instances.instance(keep_behaviour(self.spec), sizes))
+        return self._references[stepper]
 
     @cached_property
     def constants_read(self) -> dict[str, set[str]]:

@@ -30,6 +30,8 @@ class Observation(NamedTuple):
     barred: frozenset[str] = frozenset()
     begun: tuple[WireMessage, ...] = ()  #: it wrote a part of these, and a later step completed them
     unread: tuple[str, ...] = ()  #: the nodes to which it wrote a part of something that was never completed
+    answered: bool = False  #: a call of a client returned in this step
+    between_steps: bool = False  #: of a crash: it is known to have cut no step short
 
 
 @dataclass(slots=True)
@@ -54,6 +56,9 @@ class Change:
     receivers: tuple[str, ...] = ()
     messages: tuple[WireMessage, ...] = ()
     barred: frozenset[str] = frozenset()
+    #: The stable variables that a crash has put back to an earlier value, and those that have a new one after it.
+    lost: frozenset[str] = frozenset()
+    renewed: frozenset[str] = frozenset()
 
 
 def changes(observations: Sequence[Observation]) -> list[Change]:
@@ -63,7 +68,7 @@ def changes(observations: Sequence[Observation]) -> list[Change]:
     received: dict[str, tuple[int, ...]] = {}
     down: set[str] = set()
     senders = {cause for observation in observations for cause in observation.causes or ()}
-    for index, (node, view, kind, causes, sent, receivers, messages, barred, _, _) in enumerate(observations):
+    for index, (node, view, kind, causes, sent, receivers, messages, barred, *_) in enumerate(observations):
         if causes:
             received[node] = received.get(node, ()) + causes
         if kind == "crash":

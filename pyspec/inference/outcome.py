@@ -8,6 +8,7 @@ from typing import Literal
 
 from pyspec.inference.diagnosis import describe
 from pyspec.inference.targets import Step
+from pyspec.judge.record import LeniencyTally
 
 
 @dataclass(frozen=True)
@@ -29,6 +30,9 @@ class Outcome:
     #: Of an accepted run: the state in which `steps` begin, and the bounds of the instance to which they belong.
     initial: object = field(default=None, repr=False, compare=False)
     needs: Mapping[str, int] = field(default_factory=dict, repr=False, compare=False)
+    #: Of an accepted run: the observations whose changes a crash took back, and the leniencies that it needs.
+    undone: frozenset[int] = frozenset()
+    leniencies: LeniencyTally = field(default_factory=LeniencyTally, repr=False, compare=False)
 
     @property
     def actions(self) -> list[tuple[int, str]]:

@@ -1,7 +1,7 @@
-"""Steps that a crash undid.
+"""What a crash lost, and steps that it undid.
 
-A program may change its state in memory and write it to disk later. If it crashes in between, and no other node
-depends on the change, the run is as correct as one in which those steps never happened.
+A program may change its state in memory and write it to disk later. If it crashes in between, and has neither sent
+anything nor answered a client, the run is as correct as one in which those steps never happened.
 """
 
 from __future__ import annotations
@@ -14,16 +14,17 @@ from pyspec.inference.views import View
 
 
 class Rollback(NamedTuple):
-    """A run without the steps that a crash undid. It is `unnoticed` if the node sent nothing in those steps."""
+    """A run without the steps that a crash undid."""
 
     observations: list[Observation]
-    unnoticed: bool
+    undone: frozenset[int]
 
 
 def rolled_back(observations: Sequence[Observation], crash: Change, stable: set[str]) -> Rollback | None:
     """Return the run in which the node stayed at its last view that agrees best with what survived the crash.
 
-    Return None if that is its last view anyway. `stable` names the variables that survive a crash.
+    Return None if that is its last view anyway, or if it has been heard of since. `stable` names the variables that
+    survive a crash.
     """
     survived = {shown.variable: shown.pattern for shown in crash.view if shown.variable in stable}
 
@@ -39,7 +40,28 @@ def rolled_back(observations: Sequence[Observation], crash: Change, stable: set[
     if not views or lost(view) == lost(views[0][1]):
         return None
     undone = [index for index, _ in views if index > kept]
+    since = (seen for seen in observations[undone[-1] : crash.index + 1] if seen.node == crash.node)
+    if any(seen.sent or seen.answered for seen in since):
+        return None
     changed = list(observations)
     for index in undone:
         changed[index] = changed[index]._replace(view=view)
-    return Rollback(changed, not any(observations[index].sent for index in undone))
+    return Rollback(changed, frozenset(undone))
+
+
+def mark_losses(observations: Sequence[Observation], crash: Change, stable: set[str], durable: set[str]) -> None:
+    """Note what a crash has lost of the `durable` variables, unless the node may have taken a step unseen."""
+    earlier = [seen.view for seen in observations[: crash.index] if seen.node == crash.node]
+    if not earlier or earlier[-1] is None:
+        return
+    for seen in (seen for seen in observations[crash.index :] if seen.node == crash.node):
+        if seen.causes or (seen.kind == "crash" and not seen.between_steps):
+            return
+        if seen.view is not None and seen.kind != "crash":
+            break
+    last = {shown.variable: shown.pattern for shown in earlier[-1]}
+    now = {shown.variable: shown.pattern for shown in crash.view if shown.variable in stable}
+    if changed := {name: pattern for name, pattern in now.items() if pattern != last.get(name, pattern)}:
+        past = (shown for view in earlier for shown in view or () if shown.variable in changed)
+        crash.lost = frozenset({old.variable for old in past if old.pattern == changed[old.variable]} & durable)
+        crash.renewed = frozenset(changed) - crash.lost

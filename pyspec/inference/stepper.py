@@ -17,6 +17,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.inference.access import Access, Analysis, only_awaited
 from pyspec.inference.arguments import NO_HINTS, Hints, arguments
 from pyspec.inference.flat import flat_model
+from pyspec.inference.headroom import Headroom, find_headroom
 from pyspec.inference.monotone import never_decreasing
 from pyspec.inference.network import Network
 from pyspec.lang import core
@@ -163,6 +164,12 @@ class Stepper:
         self._values: dict[tuple[Any, ...], Values] = {}
         self._positions: dict[tuple[str, Values, Values], Position] = {}
         self._sends: dict[tuple[Any, ...], Lazy[Move]] = {}
+
+    @cached_property
+    def headroom(self) -> dict[str, Headroom]:
+        """For the variables whose change an action can take back without a message or a crash."""
+        actions = (rule.action for rules in self.changing.values() for rule in rules)
+        return find_headroom(self.model.instance.spec, (action for action in actions if action.kind == "action"))
 
     def _rules(self, spec: core.Spec) -> list[Rule]:
         analysis = Analysis(spec)

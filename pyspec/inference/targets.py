@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from pyspec.inference.arguments import numbers_in
+from pyspec.inference.headroom import measure
 from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.patterns import distance, size
 from pyspec.inference.stepper import Move, Position, Stepper, Values
@@ -45,10 +46,7 @@ class Targets:
         if not change.unseen:
             writable = self._stepper.foreign_writes
             pinned.update({place: (change.node, shown) for place, shown in own.items() if place[0] in writable})
-        # A translation has no roles, so any action might seem to change another node's variables and change them back.
-        translated = self._stepper.model.instance.spec.origin is not None
-        fixed = len(others) if translated else 0
-        return Target(self._stepper, change.node, change.view + others, fixed, change.crash)
+        return Target(self._stepper, change.node, change.view + others, len(others), change.crash)
 
 
 class Target:
@@ -114,10 +112,37 @@ class Target:
             self.distances(*before) != self.distances(*after)
         )
 
+    def only_loses(self, change: Change, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
+        """Return whether a step changes what a crash has lost, and nothing that is new after the restart."""
+        if not change.lost:
+            return False
+        values = zip(self.view, self.values(*before), self.values(*after), strict=True)
+        changed = {shown.variable for shown, old, new in values if old != new}
+        return bool(changed & change.lost) and not changed & change.renewed
+
+    def changes_others(self, own: Values, shared: Values) -> bool:
+        """Return whether a fixed variable differs from the view."""
+        return bool(self._fixed) and any(self.distances(own, shared)[-self._fixed :])
+
+    def is_detour(self, before: tuple[Values, Values], after: tuple[Values, Values], span: int) -> bool:
+        """Return whether a step that comes no closer counts against the limit. `span` is the distance at the start."""
+        for shown, old, new in zip(self.view, self.values(*before), self.values(*after), strict=True):
+            if old == new:
+                continue
+            room = self._stepper.headroom.get(shown.variable)
+            if room is None:  # only a message or a crash can take this back
+                if distance(new, shown.pattern) >= distance(old, shown.pattern):
+                    return True
+                continue
+            compared = (measure(other.pattern) for other in self.view if other.variable in room.variables)
+            if measure(new) > max(measure(old), measure(shown.pattern), span, room.number, *compared):
+                return True
+        return False
+
     def is_past(self, own: Values, shared: Values, before_crash: bool) -> bool:
         """Return whether a variable that only grows is above its value in the view, in the state after any crash,
         or a fixed one differs from it."""
-        if self._fixed and any(self.distances(own, shared)[-self._fixed :]):
+        if self.changes_others(own, shared):
             return True
         if before_crash:
             for move in reboot(self._stepper, self._stepper.position(self.node, own, shared)):

@@ -1,7 +1,8 @@
 """Decide one run: try the fast search, and confirm what it cannot explain by the exhaustive ones.
 
-Each search is trusted for one thing. A run from the fast or the exact search proves acceptance. Only an exhaustive
-search that cut nothing off proves rejection. Everything else is "unknown", unless the views violate an invariant.
+Each search is trusted for one thing. A run from the fast or the exact search is accepted if the judge confirms it.
+Only an exhaustive search that cut nothing off proves rejection. Everything else is "unknown", unless the views violate
+an invariant.
 """
 
 from __future__ import annotations
@@ -20,12 +21,15 @@ from pyspec.inference.models import Models
 from pyspec.inference.observations import Change, Observation, changes, clocks
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.properties import TooSmall
-from pyspec.inference.rollback import rolled_back
+from pyspec.inference.proposal import propose
+from pyspec.inference.rollback import mark_losses, rolled_back
 from pyspec.inference.stepper import Rule
 from pyspec.inference.targets import Target, Witness
 from pyspec.inference.tokens import Tokens
 from pyspec.inference.views import Shown, View, WireMessage
 from pyspec.inference.wire import Deliveries, NeedlessSend
+from pyspec.judge.record import Objection
+from pyspec.judge.replay import judge_run
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
 EFFORT = 600_000
@@ -62,7 +66,10 @@ class RunCheck:
         self._needs: dict[str, int] = {}
         whole: dict[str, set[str]] = {}
         last: dict[str, View] = {}
+        self._stable = {var.name for var in models.spec.vars if var.stable}
         for change in self.changes:
+            if change.crash and observations[change.index].between_steps:
+                mark_losses(observations, change, self._stable, set(models.rules.durable))
             for message in change.messages:
                 for name, size in message.needs:
                     self._needs[name] = max(size, self._needs.get(name, 0))
@@ -75,7 +82,7 @@ class RunCheck:
                 for name, size in shown.needs:
                     self._needs[name] = max(size, self._needs.get(name, 0))
         stepper = self._stepper = models.stepper(self._needs)
-        self._deliveries = Deliveries(stepper, observations)
+        self._deliveries = Deliveries(stepper, observations, "late_sends" in models.rules.ruled_out)
         inferred = stepper.network.variables | {var.name for var in models.spec.vars if var.kind == "up"}
         #: The variables that some view leaves out, or shows only in part.
         self._hidden = set(stepper.model.attributes).difference(inferred, *whole.values())
@@ -113,6 +120,32 @@ class RunCheck:
             failed = later
         return failed, greedy
 
+    def decide(self) -> Outcome:
+        """Return the verdict, which is "accepted" only if the judge agrees."""
+        outcome = self.outcome()
+        if outcome.verdict != "accepted":
+            return outcome
+        models = self._models
+        proposal = propose(models.stepper(outcome.needs), outcome)
+        try:
+            tally = judge_run(models.reference(outcome.needs), models.rules, self._observations, proposal)
+        except Objection as objection:
+            return self._report_objection(objection, outcome)
+        return replace(outcome, leniencies=tally)
+
+    def _report_objection(self, objection: Objection, accepted: Outcome) -> Outcome:
+        steps = [step for step in accepted.steps if step.observation < objection.index]
+        if objection.leniency is None:
+            reason = (f"the replay does not confirm the inferred steps: {objection}", "no verdict: other steps may fit")
+            return Outcome("unknown", objection.index, reason, steps=steps)
+        first = f"{objection}, and {objection.leniency} is ruled out"
+        # The judge has seen one explanation. Only if the views leave no choice of states is there no better one.
+        changing = [step for step in accepted.steps if step.observation == objection.index and step.move.rule.writes]
+        if (self._hidden & self._stepper.written) - self._stepper.awaited or len(changing) > 1:
+            reason = (first, "no verdict: other steps may do without it")
+            return Outcome("unknown", objection.index, (*reason, *self._advise()), steps=steps)
+        return Outcome("rejected", objection.index, (first,), steps=steps)
+
     def outcome(self) -> Outcome:
         """Return the verdict. Where only the exhaustive search finds an explanation, the fast one goes on from it."""
         prefix = None
@@ -122,8 +155,8 @@ class RunCheck:
             before = self._check_properties(greedy.witness(), failed)
             if failed is None or before.verdict == "violated":
                 return before
-            undone, unnoticed = self._check_after_rollback(failed)
-            if undone and (undone.verdict == "accepted" or (unnoticed and (undone.index or 0) > failed.index)):
+            undone = self._check_after_rollback(failed)
+            if undone and (undone.verdict == "accepted" or (undone.index or 0) > failed.index):
                 return undone
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
             decided = self._decide(failed, until, greedy.wrong_message.sent if greedy.wrong_message else None)
@@ -147,15 +180,16 @@ class RunCheck:
         later, _ = self.follow(prefix=prefix)
         return later is None or later.index > failed.index
 
-    def _check_after_rollback(self, failed: Change) -> tuple[Outcome | None, bool]:
-        """Return the verdict without the steps that a crash may have undone, and whether those sent nothing."""
-        # A single node has no witness but its clients, whose replies are not seen.
-        if not failed.crash or len(self._showable) == 1:
-            return None, False
-        earlier = rolled_back(self._observations, failed, {var.name for var in self._models.spec.vars if var.stable})
+    def _check_after_rollback(self, failed: Change) -> Outcome | None:
+        """Return the verdict without the steps that a crash may have undone."""
+        # A single node has no witness but its clients, who may learn of a step in ways that are not seen.
+        if not failed.crash or len(self._showable) == 1 or "undone_steps" in self._models.rules.ruled_out:
+            return None
+        earlier = rolled_back(self._observations, failed, self._stable)
         if earlier is None:
-            return None, False
-        return RunCheck(self._models, self._showable, earlier.observations, self._budget).outcome(), earlier.unnoticed
+            return None
+        outcome = RunCheck(self._models, self._showable, earlier.observations, self._budget).outcome()
+        return replace(outcome, undone=outcome.undone | earlier.undone)
 
     def _decide(self, failed: Change, until: int, doubted: WireMessage | None) -> Witness | Stuck:
         """Search exhaustively for an explanation of the observations up to `until`, which include a failed change."""
@@ -268,6 +302,9 @@ class RunCheck:
         arrived = [message for message in likely if self._deliveries.may_change(change.node, message, change.index)]
         lines = diagnosis.lines(arrived, change.crash)
         lines += diagnosis.describe_undelivered([message for message in likely if message not in arrived])
+        if change.lost:
+            names = ", ".join(shown.name for shown in change.view if shown.variable in change.lost)
+            lines.append(f"the crash put {names} back to an earlier value; only a `restart action` may do that")
         if barred := [rule.action.name for rule in stepper.changing[change.node] if rule.action.name in change.barred]:
             lines.append(f"only a timer takes {', '.join(barred)}, and no timer began this step")
         return lines

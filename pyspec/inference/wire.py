@@ -28,11 +28,11 @@ class NeedlessSend(NamedTuple):
 
 
 class Deliveries:
-    """Which of the compared messages have reached each node, and when."""
+    """Which of the compared messages have reached each node, and when. With `shows_all`, every type is compared."""
 
-    def __init__(self, stepper: Stepper, observations: Sequence[Observation]) -> None:
+    def __init__(self, stepper: Stepper, observations: Sequence[Observation], shows_all: bool = False) -> None:
         self._nodes = {atom: node for node, atom in stepper.nodes.items() if atom is not None}
-        self._first_seen: dict[str, int] = {}
+        self._first_seen: dict[str, int] = dict.fromkeys(stepper.network.tracked, -1) if shows_all else {}
         self._stepper = stepper
         self._whole: dict[tuple[str, object], int] = {}
         self._partial: dict[tuple[str, str], dict[object, int]] = defaultdict(dict)

@@ -1,0 +1,92 @@
+"""What the judge reads: the recorded run and the proposed steps. And what it answers."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final, Literal, NamedTuple
+
+from pyspec.model.data.values import Rec, Value
+from pyspec.model.persistent.values import plain
+
+Leniency = Literal["late_sends", "undone_steps", "steps_at_crash", "skipped_messages", "repeated_messages"]
+#: What a pass assumes if it needs a leniency.
+LENIENCIES: Final[Mapping[Leniency, str]] = {
+    "late_sends": "the program may send a message later than the specification does",
+    "undone_steps": "a crash may undo steps of which no node or client is known to have heard",
+    "steps_at_crash": "a node may take ordinary steps, unseen, as it crashes or restarts",
+    "skipped_messages": "a node may pass over a message of a channel that loses none",
+    "repeated_messages": "a node may handle a message that has left the network",
+}
+#: A variable, and the node if it has a value for each.
+Cell = tuple[str, Value]
+#: An `Observation` of the inference, of which only fields are read.
+Recorded = Any
+
+
+class ProposedStep(NamedTuple):
+    """A step during an observation; -1 is before the first.
+
+    `list_outcome` and `sent` only choose among the results of an action that has several, so they need no trust.
+    """
+
+    observation: int
+    action: str
+    args: tuple[Value, ...]
+    received: Rec | None = None
+    sent: tuple[Rec, ...] = ()
+    list_outcome: Callable[[], Mapping[Cell, Value]] = dict
+
+
+class Proposal(NamedTuple):
+    """An explanation of a run. `undone` has the observations whose changes a crash took back."""
+
+    initial: Mapping[str, Value]
+    steps: Sequence[ProposedStep]
+    undone: Collection[int] = ()
+
+
+@dataclass
+class LeniencyTally:
+    """How often each leniency was needed, and its first case."""
+
+    counts: Counter[Leniency] = field(default_factory=Counter)
+    examples: dict[Leniency, str] = field(default_factory=dict)
+
+    def add(self, other: LeniencyTally) -> None:
+        """Counts another run."""
+        self.counts += other.counts
+        self.examples = other.examples | self.examples
+
+    def describe(self) -> list[str]:
+        """The lines for `assumed`."""
+        return [
+            f"{meaning} ({name}: {self.counts[name]:,}; as when {self.examples[name]})"
+            for name, meaning in LENIENCIES.items()
+            if self.counts[name]
+        ]
+
+
+class Objection(Exception):
+    """Why the proposal does not explain the observation `index`. With `leniency`, it needs one that is ruled out."""
+
+    def __init__(self, reason: str, leniency: Leniency | None = None) -> None:
+        super().__init__(reason)
+        self.leniency = leniency
+        self.index = 0
+
+
+def fits(value: Any, pattern: Any) -> bool:
+    """Whether a value is what a program showed, in which `...` stands for any value."""
+    if pattern is ... or value == pattern:
+        return True
+    if isinstance(pattern, Rec) or not hasattr(pattern, "parts"):
+        return bool(value == plain(pattern))
+    if value is None:
+        return False
+    if pattern.kind == "map":
+        return all(plain(key) in value and fits(value[plain(key)], part) for key, part in pattern.parts)
+    if pattern.kind == "record":
+        return value._name == pattern.name and all(map(fits, value._values, pattern.parts))
+    return len(value) == len(pattern.parts) and all(map(fits, value, pattern.parts))

@@ -1,0 +1,174 @@
+"""The judge's rules on states: what views show, whose variables a step may change, and what a crash may do."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from pyspec.judge.record import Cell, Leniency, LeniencyTally, Objection, Proposal, ProposedStep, Recorded, fits
+from pyspec.judge.steps import ReferenceSteps, Variables, read_cell
+from pyspec.judge.traffic import Traffic
+from pyspec.model.data.values import Rec, Value, show
+
+
+@dataclass(frozen=True)
+class JudgeRules:
+    """`nodes` has the element for each node of the program, if it has one. Only a crash or a `restart action` explains
+    that one of the `durable` variables was lost."""
+
+    nodes: Mapping[str, Value]
+    durable: Collection[str] = ()
+    ruled_out: Collection[str] = ()
+
+
+def judge_run(steps: ReferenceSteps, rules: JudgeRules, run: Sequence[Recorded], proposal: Proposal) -> LeniencyTally:
+    """Returns the leniencies with which the proposal explains the run. Raises Objection if it does not."""
+    return _Trial(steps, rules, run, proposal).replay()
+
+
+@dataclass
+class _Outage:
+    """From a crash of a node to its next view. It is `watched` if no step of the node can have gone unseen.
+    `changes` has the ordinary steps, each with the shown and stable cells that it changed."""
+
+    watched: bool
+    changes: list[tuple[str, set[Cell]]] = field(default_factory=list)
+
+
+class _Trial:
+    def __init__(self, steps: ReferenceSteps, rules: JudgeRules, run: Sequence[Recorded], proposal: Proposal) -> None:
+        self.steps, self.rules, self.run, self.proposal = steps, rules, run, proposal
+        self.names = {element: node for node, element in rules.nodes.items() if element is not None}
+        self.traffic = Traffic(steps, run, self.names, self.allow, "late_sends" in rules.ruled_out)
+        self.tally = LeniencyTally()
+        self.stable = {var.name for var in steps.spec.vars if var.stable}
+        self.state: Variables = {}
+        self.views: dict[str, list[dict[Cell, Any]]] = defaultdict(list)  # all that each node has shown
+        self.current: dict[str, object] = {}  # the view of each node whose latest step had one
+        self.outages: dict[str, _Outage] = {}
+        self.undoing: set[str] = set()  # the nodes with steps that their next crash is to take back
+        self.refused = ""
+
+    def allow(self, leniency: Leniency, example: str) -> None:
+        if leniency in self.rules.ruled_out:
+            raise Objection(example, leniency)
+        self.tally.counts[leniency] += 1
+        self.tally.examples.setdefault(leniency, example)
+
+    def replay(self) -> LeniencyTally:
+        wanted = self.proposal.initial
+        starts = [state for state in self.steps.initial if all(fits(state[var], wanted.get(var, ...)) for var in state)]
+        if not starts:
+            raise Objection("the run does not begin in an initial state")
+        self.state = starts[0]
+        waiting = deque(self.proposal.steps)
+        for index, seen in enumerate(self.run):
+            due = []
+            while waiting and waiting[0].observation <= index:
+                due.append(waiting.popleft())
+            try:
+                self.judge_observation(seen, due, index in self.proposal.undone)
+            except Objection as objection:
+                objection.index = index
+                raise
+        if self.undoing:
+            raise Objection("steps are undone without a crash")
+        return self.tally
+
+    def judge_observation(self, seen: Recorded, due: Sequence[ProposedStep], is_undone: bool) -> None:
+        node = seen.node
+        if is_undone and node not in self.undoing:
+            self.allow("undone_steps", f"{node} lost its last steps")
+            self.undoing.add(node)
+        if node in self.undoing and (seen.sent or seen.answered):
+            raise Objection(f"a step of {node} is undone although it has been heard of")
+        if seen.kind == "crash":
+            self.undoing.discard(node)
+            self.outages.setdefault(node, _Outage(node in self.current)).watched &= seen.between_steps
+        elif node in self.outages and seen.causes:
+            self.outages[node].watched = False
+        self.traffic.begin(seen)
+        states = [self.state]
+        for step in due:
+            self.take(step, seen)
+            states.append(self.state)
+        self.traffic.check_sent(seen, states)
+        if seen.view is None or seen.kind == "crash":
+            self.current.pop(node, None)
+        elif not is_undone:
+            self.check_view(node, seen.view)
+
+    def check_view(self, node: str, view: Any) -> None:
+        if self.current.get(node) is not view:
+            self.current[node] = view
+            self.views[node].append({(shown.variable, shown.key): shown.pattern for shown in view})
+        for cell, pattern in self.views[node][-1].items():
+            if not fits(value := read_cell(self.state, cell), pattern):
+                raise Objection(f"{cell[0]} is {show(value)}, which {node} does not show{self.refused}")
+        if node in self.outages:
+            self.check_recovery(node, self.outages.pop(node))
+
+    def check_recovery(self, node: str, outage: _Outage) -> None:
+        """A value is lost if it is back to one that the node had shown. No ordinary step only does that."""
+        *earlier, now = self.views[node]
+        for action, cells in outage.changes:
+            changed = {cell for cell in cells if cell in now and now[cell] != earlier[-1][cell]}
+            is_loss = bool(changed) and all(
+                any(view.get(cell, ...) == now[cell] for view in earlier) for cell in changed
+            )
+            example = f"{action} explained the state of {node} after a crash"
+            if is_loss and outage.watched and all(variable in self.rules.durable for variable, _ in changed):
+                raise Objection(example)
+            # A step that a crash cut short may well have saved its new values.
+            if is_loss or (changed and outage.watched):
+                self.allow("steps_at_crash", example)
+
+    def take(self, step: ProposedStep, seen: Recorded) -> None:
+        call = step.action, step.args
+        before = self.state if step.received is None else self.traffic.offer(self.state, step.received)
+        results = self.steps.take(before, call)
+        if not results:  # leaving a step out is safe: the others must then explain the run
+            self.refused = f"; {step.action} was not enabled"
+            return
+        after = self.state = results[0] if len(results) == 1 else self.choose(step, before, results)
+        action = self.steps.actions[step.action]
+        subject = step.args[0] if step.args else None
+        if isinstance(subject, Rec) and action.kind == "handler":
+            subject = subject["to"] if "to" in subject._names else None
+        is_restart = action.restarts or action.fault in ("crash", "restart")
+        if is_restart and subject in self.names and self.names[subject] not in self.outages:
+            raise Objection(f"{step.action} is taken although {subject} did not crash")
+        if changed := self.steps.list_changed(before, after, step.action):
+            if received := self.steps.find_received(before, call):
+                self.traffic.check_effect(received, subject if action.role else None)
+            self.check_changes(step.action, is_restart, before, changed, seen)
+        self.traffic.note_step(before, after, call)
+
+    def choose(self, step: ProposedStep, before: Variables, results: list[Variables]) -> Variables:
+        outcome = step.list_outcome()
+
+        def count_misses(after: Variables) -> int:
+            sent = self.steps.list_sent(before, after, (step.action, step.args))
+            misses = sum(not fits(read_cell(after, cell), value) for cell, value in outcome.items() if cell[0] in after)
+            return misses * (len(results) + 1) + len(set(sent) ^ set(step.sent))
+
+        return min(results, key=count_misses)
+
+    def check_changes(
+        self, action: str, is_restart: bool, before: Variables, changed: list[str], seen: Recorded
+    ) -> None:
+        """A step changes no view but that of the observed node."""
+        own = self.views[seen.node][-1] if self.views[seen.node] else {}
+        shared = {(shown.variable, shown.key) for shown in seen.view or ()} | own.keys()
+        for node in self.current.keys() - {seen.node}:
+            for cell, pattern in self.views[node][-1].items():
+                is_theirs = cell[0] in changed and cell not in shared and fits(read_cell(before, cell), pattern)
+                if is_theirs and not fits(read_cell(self.state, cell), pattern):
+                    raise Objection(f"{action} changes {cell[0]} of {node} in a step of {seen.node}")
+        cells = {cell for cell in own if cell[0] in changed and read_cell(before, cell) != read_cell(self.state, cell)}
+        if action in seen.barred and any(not fits(read_cell(self.state, cell), own[cell]) for cell in cells):
+            raise Objection(f"{action} changes the view, but no timer began this step")
+        if seen.node in self.outages and not is_restart:
+            self.outages[seen.node].changes.append((action, {cell for cell in cells if cell[0] in self.stable}))

@@ -1,0 +1,146 @@
+"""The judge's rules on messages: which may be received, and which the program may send."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import chain, islice
+from typing import Any, Final
+
+from pyspec.judge.record import Leniency, Objection, Recorded, fits
+from pyspec.judge.steps import Call, ReferenceSteps, Variables, address
+from pyspec.model.data.values import Bag, Rec, Value
+
+#: So many steps are tried for a message that seems late, unless the verdict depends on it.
+MOST_TRIED: Final = 8
+
+
+class Traffic:
+    """The messages of one run. `names` has the name of each node of the program; `allow` counts a leniency."""
+
+    def __init__(
+        self,
+        steps: ReferenceSteps,
+        run: Sequence[Recorded],
+        names: Mapping[Value, str],
+        allow: Callable[[Leniency, str], None],
+        is_strict: bool,
+    ) -> None:
+        self._steps, self._run, self._names, self._allow, self._is_strict = steps, run, names, allow, is_strict
+        #: For each type, the messages that the specification has sent, each with the latest step that did.
+        self._sent: dict[str, dict[Rec, Call]] = defaultdict(dict)
+        self._fresh: list[Rec] = []  # those of this observation
+        #: For each bag and channel, the copies that have not changed their receiver yet, in order.
+        self._unused: dict[object, list[Rec]] = defaultdict(list)
+        self._items: dict[Rec, Rec] = {}  # a message as it stands in its channel
+        self._arrived: dict[tuple[str, str], dict[Any, None]] = defaultdict(dict)
+        self._unread: set[tuple[str, str]] = set()
+        self._shown = {message.name for seen in run for message in seen.messages}
+        self._shown_so_far: set[str] = set()
+
+    def begin(self, seen: Recorded) -> None:
+        """Notes what reaches a node in an observation."""
+        self._fresh = []
+        for sending in (self._run[cause] for cause in seen.causes or ()):
+            if seen.node in sending.unread:
+                self._unread.add((seen.node, sending.node))
+            for message in (*sending.messages, *sending.begun):
+                if message.receiver == seen.node:
+                    self._arrived[seen.node, message.name][message.pattern] = None
+
+    def offer(self, state: Variables, message: Rec) -> Variables:
+        """The state in which a message that has been sent is the next to be received."""
+        carrier = self._steps.carriers[message._name]
+        held = state[carrier.var]
+        if carrier.network == "set" or message not in self._sent[message._name]:
+            return state
+        ends = message._values[-2:]
+        item = self._items.get(message, message)
+        queue = held[ends] if carrier.network == "fifo" else held
+        if item not in queue:
+            if not carrier.duplicating:
+                self._allow("repeated_messages", f"{message} was handled")
+            again = held.put(ends, (item, *queue)) if carrier.network == "fifo" else held + Bag([item])
+            return state | {carrier.var: again}
+        while carrier.network == "fifo" and queue[0] != item:
+            passed = address(queue[0], (ends[0], ends[1]))
+            if not self._steps.carriers[passed._name].lossy and not self._is_idle(state, passed):
+                self._allow("skipped_messages", f"{message} was handled, and not {passed} before it")
+            queue = queue[1:]
+            state = state | {carrier.var: held.put(ends, queue)}
+        return state
+
+    def _is_idle(self, state: Variables, head: Rec) -> bool:
+        """Whether the head of a channel can be handled without a change."""
+        handlers = (action for action in self._steps.actions.values() if action.message == head._name)
+        for name in (action.name for action in handlers if action.kind == "handler"):
+            results = self._steps.take(state, (name, (head["to"], head["from"])))
+            if any(not self._steps.list_changed(state, after, name) for after in results):
+                return True
+        return False
+
+    def note_step(self, before: Variables, after: Variables, call: Call) -> None:
+        """Notes what a step sends."""
+        for message in self._steps.list_sent(before, after, call):
+            self._sent[message._name][message] = call
+            self._fresh.append(message)
+            carrier = self._steps.carriers[message._name]
+            if carrier.network != "set":
+                self._unused[self._find_way(message)].append(message)
+            if carrier.network == "fifo":
+                ends: Any = message._values[-2:]
+                queue = reversed(after[carrier.var][ends])
+                self._items[message] = next(item for item in queue if address(item, ends) == message)
+
+    def _find_way(self, message: Rec) -> object:
+        carrier = self._steps.carriers[message._name]
+        return (carrier.var, message._values[-2:]) if carrier.network == "fifo" else message
+
+    def check_effect(self, message: Rec, receiver: Value) -> None:
+        """A message has changed its receiver. So it has arrived, and in a bag or channel once and in order."""
+        carrier = self._steps.carriers[message._name]
+        # A message that no step sent counts as forged, and the interpreter has allowed that.
+        if carrier.network != "set" and not carrier.duplicating and message in self._sent[message._name]:
+            unused = self._unused[self._find_way(message)]
+            if message not in unused:
+                raise Objection(f"{message} takes effect twice, or out of order")
+            del unused[: unused.index(message) + 1]
+        node = self._names.get(receiver)
+        sender = self._names.get(message["from"]) if "from" in message._names else None
+        if node is None or sender in (None, node) or (node, sender) in self._unread or message._name not in self._shown:
+            return
+        arrived = self._arrived[node, message._name]
+        if message in arrived or any(fits(message, pattern) for pattern in reversed(arrived)):
+            return
+        reason = f"{message} changed {node} before it arrived"
+        if message._name in self._shown_so_far:
+            raise Objection(reason)
+        self._allow("late_sends", reason)
+
+    def check_sent(self, seen: Recorded, states: Sequence[Variables]) -> None:
+        """The specification has sent each message of an observation, which passed through these states."""
+        for shown in seen.messages:
+            self._shown_so_far.add(shown.name)
+            if any(fits(message, shown.pattern) for message in self._fresh):
+                continue
+            sent = self._sent[shown.name]
+            fitting = (message for message in reversed(sent) if fits(message, shown.pattern))
+            message = shown.pattern if shown.pattern in sent else next(fitting, None)
+            if message is None:
+                raise Objection(f"no step sends the {shown.name} of {seen.node}")
+            if not any(self._can_send(state, shown, message) for state in reversed(states)):
+                self._allow("late_sends", f"{seen.node} sent {message}")
+
+    def _can_send(self, state: Variables, shown: Any, earlier: Rec) -> bool:
+        """Whether a step from this state sends such a message again. A proposal leaves out such steps."""
+        steps = self._steps
+        carrier = steps.carriers[shown.name]
+        if carrier.network == "set":
+            state = state | {carrier.var: state[carrier.var] - {earlier}}
+        others = (call for name in steps.list_writers(carrier.var) for call in steps.list_calls(state, name))
+        calls: Iterable[Call] = chain([self._sent[shown.name][earlier]], others)
+        for call in calls if self._is_strict else islice(calls, MOST_TRIED):
+            for after in steps.take(state, call):
+                if any(fits(message, shown.pattern) for message in steps.list_sent(state, after, call)):
+                    return True
+        return False
