@@ -8,7 +8,8 @@ LAYERS: dict[str, set[str]] = {
     "check": {"base", "lang", "model"},
     "native": {"base", "lang", "model", "check"},
     "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
-    "inference": {"base", "lang", "model"},
+    "judge": {"base", "lang", "model"},  # never inference, whose results it checks
+    "inference": {"base", "lang", "model", "judge"},
     "conform": {"base", "lang", "model", "check", "inference"},
     "histories": {"base", "native"},  # native compiles its search in C
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
@@ -17,11 +18,11 @@ LAYERS: dict[str, set[str]] = {
     "runtime": {"base"},
     "sim": {"base"},
     "services": {"base", "sim", "runtime"},
-    "codecheck": {"base", "lang", "model", "inference", "conform", "histories", "draw", "sim", "services"},
+    "codecheck": {"base", "lang", "model", "judge", "inference", "conform", "histories", "draw", "sim", "services"},
     "refine": {"base", "lang", "model", "inference", "conform", "histories", "runtime"},
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
     "tla": {"base", "lang", "model", "check", "native"},
 }
 LAYERS["run"] = set(LAYERS)
 LAYERS["lsp"] = LAYERS["mcp"] = LAYERS["ext"] = set(LAYERS)
-LAYERS["cli"] = set(LAYERS) - {"refine", "histories", "codecheck"}  # their verdicts come through pyspec.run
+LAYERS["cli"] = set(LAYERS) - {"refine", "histories", "codecheck", "judge"}  # their verdicts come through pyspec.run

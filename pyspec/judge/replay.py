@@ -95,6 +95,7 @@ class _Trial:
             self.take(step, seen)
             states.append(self.state)
         self.traffic.check_sent(seen, states)
+        self.state = states[-1]
         if seen.view is None or seen.kind == "crash":
             self.current.pop(node, None)
         elif not is_undone:

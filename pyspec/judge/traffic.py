@@ -32,6 +32,9 @@ class Traffic:
         self._fresh: list[Rec] = []  # those of this observation
         #: For each bag and channel, the copies that have not changed their receiver yet, in order.
         self._unused: dict[object, list[Rec]] = defaultdict(list)
+        #: The messages of steps that changed nothing, which a proposal does not repeat for each copy. For each,
+        #: whether it is no answer and is not compared, so that it may have been sent more often, or never.
+        self._repeatable: dict[Rec, bool] = {}
         self._items: dict[Rec, Rec] = {}  # a message as it stands in its channel
         self._arrived: dict[tuple[str, str], dict[Any, None]] = defaultdict(dict)
         self._unread: set[tuple[str, str]] = set()
@@ -58,13 +61,14 @@ class Traffic:
         item = self._items.get(message, message)
         queue = held[ends] if carrier.network == "fifo" else held
         if item not in queue:
-            if not carrier.duplicating:
+            if not carrier.duplicating and not (carrier.network == "bag" and self._repeatable.get(message)):
                 self._allow("repeated_messages", f"{message} was handled")
             again = held.put(ends, (item, *queue)) if carrier.network == "fifo" else held + Bag([item])
             return state | {carrier.var: again}
         while carrier.network == "fifo" and queue[0] != item:
             passed = address(queue[0], (ends[0], ends[1]))
-            if not self._steps.carriers[passed._name].lossy and not self._is_idle(state, passed):
+            may_be_absent = self._steps.carriers[passed._name].lossy or self._repeatable.get(passed)
+            if not may_be_absent and not self._is_idle(state, passed):
                 self._allow("skipped_messages", f"{message} was handled, and not {passed} before it")
             queue = queue[1:]
             state = state | {carrier.var: held.put(ends, queue)}
@@ -87,6 +91,9 @@ class Traffic:
             carrier = self._steps.carriers[message._name]
             if carrier.network != "set":
                 self._unused[self._find_way(message)].append(message)
+                if not self._steps.list_changed(before, after, call[0]):
+                    is_answer = self._steps.actions[call[0]].kind == "handler"
+                    self._repeatable[message] = not is_answer and message._name not in self._shown
             if carrier.network == "fifo":
                 ends: Any = message._values[-2:]
                 queue = reversed(after[carrier.var][ends])
@@ -100,7 +107,8 @@ class Traffic:
         """A message has changed its receiver. So it has arrived, and in a bag or channel once and in order."""
         carrier = self._steps.carriers[message._name]
         # A message that no step sent counts as forged, and the interpreter has allowed that.
-        if carrier.network != "set" and not carrier.duplicating and message in self._sent[message._name]:
+        is_single = carrier.network != "set" and not carrier.duplicating and message not in self._repeatable
+        if is_single and message in self._sent[message._name]:
             unused = self._unused[self._find_way(message)]
             if message not in unused:
                 raise Objection(f"{message} takes effect twice, or out of order")
@@ -117,8 +125,11 @@ class Traffic:
             raise Objection(reason)
         self._allow("late_sends", reason)
 
-    def check_sent(self, seen: Recorded, states: Sequence[Variables]) -> None:
-        """The specification has sent each message of an observation, which passed through these states."""
+    def check_sent(self, seen: Recorded, states: list[Variables]) -> None:
+        """The specification has sent each message of an observation, which passed through these states.
+
+        A step that only sends a message again is added to them.
+        """
         for shown in seen.messages:
             self._shown_so_far.add(shown.name)
             if any(fits(message, shown.pattern) for message in self._fresh):
@@ -128,12 +139,12 @@ class Traffic:
             message = shown.pattern if shown.pattern in sent else next(fitting, None)
             if message is None:
                 raise Objection(f"no step sends the {shown.name} of {seen.node}")
-            if not any(self._can_send(state, shown, message) for state in reversed(states)):
+            if not any(self._send_again(states, at, shown, message) for at in reversed(range(len(states)))):
                 self._allow("late_sends", f"{seen.node} sent {message}")
 
-    def _can_send(self, state: Variables, shown: Any, earlier: Rec) -> bool:
-        """Whether a step from this state sends such a message again. A proposal leaves out such steps."""
-        steps = self._steps
+    def _send_again(self, states: list[Variables], at: int, shown: Any, earlier: Rec) -> bool:
+        """Whether a step from one of the states sends such a message again. A proposal leaves out such steps."""
+        steps, state = self._steps, states[at]
         carrier = steps.carriers[shown.name]
         if carrier.network == "set":
             state = state | {carrier.var: state[carrier.var] - {earlier}}
@@ -142,5 +153,9 @@ class Traffic:
         for call in calls if self._is_strict else islice(calls, MOST_TRIED):
             for after in steps.take(state, call):
                 if any(fits(message, shown.pattern) for message in steps.list_sent(state, after, call)):
+                    is_plain = steps.actions[call[0]].kind == "action" and not steps.list_changed(state, after, call[0])
+                    if carrier.network != "set" and is_plain and state is states[-1]:
+                        self.note_step(state, after, call)
+                        states.append(after)
                     return True
         return False

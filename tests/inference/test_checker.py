@@ -52,12 +52,12 @@ def make(tmp_path):
     return make
 
 
-def check(checker, *steps, **more):
-    """Check steps (node, view, causes); a view "crash" is a crash, and every step sends."""
+def check(checker, *steps, sends=True, **more):
+    """Check steps (node, view, causes); a view "crash" is a crash, and by default every step sends."""
     run = [
         Observation(node, None, "crash")
         if view == "crash"
-        else Observation(node, checker.snapshot(node, view), "step", causes, True)
+        else Observation(node, checker.snapshot(node, view), "step", causes, sends)
         for node, view, causes in steps
     ]
     return checker.check(run, **more)
@@ -129,17 +129,16 @@ def test_a_program_may_recover_more_than_it_must(make):
     assert check(make(), client(1), server(1, 1, 0), ("s", "crash", ()), server(1, 1)).verdict == "accepted"
 
 
-def test_a_crash_may_undo_steps_that_nobody_depends_on(make):
+def test_a_crash_may_undo_steps_that_nobody_has_heard_of(make):
     steps = [client(1), server(0, 0), server(1, 1, 0), ("s", "crash", ()), server(0, 0)]
-    assert check(make(), *steps).verdict == "accepted"
+    assert check(make(), *steps, sends=False).leniencies.counts == {"undone_steps": 1}
+    assert check(make(), *steps).verdict == "rejected"
 
 
 def test_a_crash_may_undo_what_an_earlier_crash_left(make):
     crash = ("s", "crash", ())
-    assert (
-        check(make(), client(1), server(0, 0), server(1, 1, 0), crash, server(1, 0), crash, server(0, 0)).verdict
-        == "accepted"
-    )
+    steps = [client(1), server(0, 0), server(1, 1, 0), crash, server(1, 0), crash, server(0, 0)]
+    assert check(make(), *steps, sends=False).verdict == "accepted"
 
 
 def test_a_step_may_end_in_a_crash(make):
