@@ -27,6 +27,7 @@ class EarlySend(NamedTuple):
     transmission: Transmission
     variables: frozenset[str]
     precedes_write: bool  # the same step went on to write or sync
+    follows_write: bool  # the same step had written or synced already
 
 
 def find_early_sends(run: Run) -> Iterator[EarlySend]:
@@ -50,7 +51,7 @@ def find_early_sends(run: Run) -> Iterator[EarlySend]:
             precedes_write = mark.operations < after.operations
             is_unwritten = bool(unsaved[node]) and mark.operations == before
             if (unsaved[node] or not view) and (precedes_write or is_unwritten or not mark.is_synced):
-                yield EarlySend(step, transmission, unsaved[node], precedes_write)
+                yield EarlySend(step, transmission, unsaved[node], precedes_write, mark.operations > before)
         if after.is_synced and after.operations > before:
             unsaved[node] = frozenset()
 
@@ -63,12 +64,15 @@ def aim_crashes(run: Run) -> dict[Hashable, Event]:
     action = "power_loss" if "power_loss" in faults else "kill"
     margin = INSTANT * run.schedule.timescale / 4  # other events keep a whole instant away from their step
     crashes: dict[Hashable, Event] = {}
-    for step, transmission, variables, precedes_write in find_early_sends(run):
+    for step, transmission, variables, precedes_write, follows_write in find_early_sends(run):
         signature = run.signatures[step.index]
         changes = frozenset(name for name, _ in signature.changes) if signature else frozenset()
         role = run.adapter.roles[step.node]
         types = frozenset(message.name for message in run.observations[step.index].messages)
-        kind = (role, step.kind, transmission.lines, types, variables, changes & variables, precedes_write)
+        # One line may send after a sync on its usual path and before it on a rare one. As one kind, the harmless sends
+        # would use up all tries.
+        disk = (follows_write, transmission.disk.is_synced, precedes_write)
+        kind = (role, step.kind, transmission.lines, types, variables, changes & variables, disk)
         if kind in crashes or not margin < step.time < run.schedule.until:
             continue
         if not precedes_write:

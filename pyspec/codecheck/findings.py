@@ -187,7 +187,7 @@ def findings(
     )
     if verdict != "passed" or is_replay:
         return result
-    exposed = totals.sightings.confirm_flaws(adapter)
+    exposed = totals.sightings.confirm_flaws(adapter, reaches_files=not totals.reach.out_of_reach)
     return replace(
         result,
         exposed_flaws=tuple(flaw for flaw in exposed if exposed[flaw]),

@@ -35,17 +35,23 @@ def list_flaws(adapter: Adapter) -> list[str]:
     return [flaw.name for flaw in checker.spec.flaws if flaw.name not in checker.flaws and not flaw.is_stale]
 
 
-def _examine(run: Run) -> Exposure | None:
+def _examine(run: Run, reaches_files: bool) -> Exposure | None:
     checker = run.adapter.checker
     if checker is None or run.outcome is None or run.failure is not None:
         return None
-    return checker.examine(run.compared, run.outcome, run.sim.losses)
+    # A power loss tests a missing sync only if the simulated disk holds what the node has stored.
+    losses = [index for index in run.sim.losses if reaches_files and _has_written(run, index)]
+    return checker.examine(run.compared, run.outcome, losses)
+
+
+def _has_written(run: Run, index: int) -> bool:
+    return index < len(run.disk_marks) and run.disk_marks[index].operations > 0
 
 
 def find_sightings(run: Run, sought: tuple[Sought, ...]) -> dict[Sought, float]:
     """Returns when a checked run first seemed to expose each of some flaws, or made each of some guards false."""
     checker = run.adapter.checker
-    if checker is None or not sought or (exposure := _examine(run)) is None:
+    if checker is None or not sought or (exposure := _examine(run, not run.sim.out_of_reach)) is None:
         return {}
     guards = exposure.find_false_guards({span: name for span, name in checker.guards.items() if span in sought})
     times: dict[Sought, float] = {span: run.steps[index].time for span, index in guards.items()}
@@ -77,15 +83,20 @@ class Sightings:
         """Returns the lines of the guards that no message was seen to make false."""
         return tuple(_quote(span) for span in self.list_missing(adapter) if isinstance(span, Span))
 
-    def confirm_flaws(self, adapter: Adapter) -> dict[str, bool]:
-        """Returns the flaws with which a run would have failed (True), or might have (False)."""
+    def confirm_flaws(self, adapter: Adapter, reaches_files: bool = True) -> dict[str, bool]:
+        """Returns the flaws with which a run would have failed (True), or might have (False).
+
+        `reaches_files` says that no run had a file which is out of the reach of faults.
+        """
         flaws = list_flaws(adapter)
         exposed: dict[str, bool] = {}
         results: Counter[str] = Counter()
         for schedule in dict.fromkeys(schedule for flaw in flaws for schedule in self.schedules[flaw]):
             unsure = [flaw for flaw in flaws if not exposed.get(flaw) and results[flaw] < MOST_DOUBTS]
             if left := [flaw for flaw in unsure if schedule in self.schedules[flaw]]:
-                confirmed = _confirm(Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left)
+                confirmed = _confirm(
+                    Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left, reaches_files
+                )
                 exposed |= confirmed
                 results.update(confirmed.keys())
         return {flaw: exposed[flaw] for flaw in flaws if flaw in exposed}
@@ -96,9 +107,9 @@ def _quote(span: Span) -> str:
     return f"{os.path.basename(span.file)}:{span.line}: {text}"
 
 
-def _confirm(run: Run, flaws: list[str]) -> dict[str, bool]:
+def _confirm(run: Run, flaws: list[str], reaches_files: bool) -> dict[str, bool]:
     checker = run.adapter.checker
-    exposure = _examine(run)
+    exposure = _examine(run, reaches_files)
     if checker is None or exposure is None:
         return {}
     # All are listed first, since a check may empty the caches in which the examined run lives.
