@@ -102,6 +102,7 @@ def implements(
     The class has the methods `start(self, me)` and `view(self, node)`, and may have `client(self, node, random)`,
     `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
     is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
+    Among them, `bounds=[...]` lists the constants that only keep a model finite, if the specification marks none.
     docs/your-code.md and docs/services.md describe the rest. Wrong arguments are reported when the test runs.
     """
     import os

@@ -11,6 +11,7 @@ from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker
+from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
 DISK_FAULTS = ("crash_in_write", "power_loss", "sqlite_rollback")
@@ -49,11 +50,12 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
     deployments = (
         f"{name} is {deployment}, with {deployment.assumption}" for name, deployment in adapter.services.items()
     )
-    return VerdictScope(
+    scope = VerdictScope(
         (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
         (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments, *totals.reach.leniencies.describe()),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
+    return totals.reach.guesses.amend(scope, "`implements`")
 
 
 def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str]:
@@ -62,6 +64,7 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
     if checker is None:
         return {}
     reasons = {}
+    left_open = list_open_properties(checker.spec, totals.reach.gaps)
     for name in checker.evaluated:
         read = checker.messages_read[name]
         if inferred := [kind for kind in read if not totals.reach.messages[kind]]:
@@ -71,6 +74,8 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
         elif hidden := sorted(checker.variables_read[name] - totals.reach.shown):
             names = ", ".join(variable.rpartition(".")[2] for variable in hidden)
             reasons[name] = f"it reads {names}, which no view shows"
+        elif name in left_open:
+            reasons[name] = left_open[name]
     return reasons | checker.unevaluated
 
 

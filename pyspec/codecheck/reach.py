@@ -9,6 +9,8 @@ from dataclasses import dataclass, field, replace
 from pyspec.codecheck.exceptions import refuses_connection
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.work import WorkDone
+from pyspec.inference.gaps import ViewGap
+from pyspec.inference.guesses import GuessReport
 from pyspec.inference.patterns import is_exact
 from pyspec.judge.record import LeniencyTally
 
@@ -38,6 +40,8 @@ class Reach:
     after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
     has_real_sqlite: bool = False  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
+    guesses: GuessReport = field(default_factory=GuessReport)
+    gaps: set[ViewGap] = field(default_factory=set)
 
     @classmethod
     def of(cls, run: Run) -> Reach:
@@ -57,6 +61,8 @@ class Reach:
             after_start=run.services.after_start,
             judged=run.judged,
             leniencies=run.outcome.leniencies if run.outcome else LeniencyTally(),
+            guesses=run.outcome.guesses if run.outcome else GuessReport(),
+            gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
             default_commits=sim.default_commits,
@@ -91,6 +97,8 @@ class Reach:
         self.writes += other.writes
         self.after_start += other.after_start
         self.leniencies.add(other.leniencies)
+        self.guesses.add(other.guesses)
+        self.gaps |= other.gaps
         self.work.add(other.work)
 
 

@@ -72,7 +72,9 @@ HEADS: Final[Mapping[type, Callable[[Any, str], str]]] = {
     s.TimeoutDecl: lambda d, name: f"on timeout {d.timer.name}",
     s.RecordDecl: lambda d, name: f"record {d.name}({_fields(d.fields)})",
     s.MessageDecl: _message,
-    s.ConstDeclaration: lambda d, name: f"const {d.name}: {text_of(d.type)}{_given(d.default)}",
+    s.ConstDeclaration: lambda d, name: (
+        f"{'bound' if d.is_bound else 'const'} {d.name}: {text_of(d.type)}{_given(d.default)}"
+    ),
     s.AliasDecl: lambda d, name: f"type {d.name}{_given(d.type)}",
     s.EnumDecl: lambda d, name: f"enum {d.name}: {', '.join(m.name for m in d.members)}",
     s.SortDecl: lambda d, name: f"{'ordered ' if d.ordered else ''}sort {name}",

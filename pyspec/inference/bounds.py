@@ -1,13 +1,20 @@
 """Instantiate a specification without the bounds and fault budgets that make its models finite.
 
 A real run goes beyond any model, and a step that only a model's bound forbids is no fault of the program.
+Bounds are declared. Where none is, `guess_bounds` guesses them, and `guesses.py` keeps a wrong guess from doing harm.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, NamedTuple
 
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.lazy import cached_property
+from pyspec.base.source import NOWHERE, Span
 from pyspec.inference.assumptions import TraceConstants
+from pyspec.inference.guesses import OwnValue, select
 from pyspec.inference.rewrite import for_inference
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
@@ -15,6 +22,8 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import children, descendants, expressions
 from pyspec.model.data.recursion import MOST_DEPTH
+from pyspec.model.instances.concrete import Concretizer
+from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance, choose_model, instantiate
 
 #: The value of a bound whose range is never enumerated.
@@ -71,22 +80,105 @@ def _other_uses(node: object, off: set[str], limit: bool = False) -> Iterator[st
             yield from _other_uses(child, off)
 
 
-def model_bounds(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
+def guess_bounds(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
     """Return the constants that bound a type and appear in actions only as an upper limit."""
-    integers = {decl.name for decl in spec.consts if isinstance(decl.type, ty.Int) and "." not in decl.name}
+    integers = {decl.name for decl in spec.consts if isinstance(decl.type, ty.Int) and not decl.is_budget}
     bounds = {name for of in (*spec.types.values(), *(var.type for var in spec.vars)) for name in _bounds_of(of)}
+    return (bounds & integers) - _find_computed_with(spec, flaws)
+
+
+def _find_computed_with(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
     off = {flaw.name for flaw in spec.flaws} - set(flaws)
-    for root in (*spec.actions, *spec.functions, *spec.vars, *spec.init_where):
-        bounds -= set(_other_uses(root, off))
-    return bounds & integers
+    return set(_other_uses((*spec.actions, *spec.functions, *spec.vars, *spec.init_where), off))
+
+
+def _find_unliftable(spec: core.Spec, flaws: tuple[str, ...]) -> set[str]:
+    """Return the constants that keep their values in inference even if they are bounds, as the size of a batch does.
+
+    An enumerated bound gets an arbitrary size, and so would the result of an action that computes with it.
+    """
+    return _find_computed_with(spec, flaws) & find_enumerated(spec)
+
+
+class ModelBounds(NamedTuple):
+    """The constants that only keep a model finite, and those of which nobody has said whether they do."""
+
+    declared: frozenset[str]
+    guessed: frozenset[str]
+    unmarked: frozenset[str]
+
+
+def pop_named_bounds(spec: core.Spec, settings: dict[str, Any], place: Span = NOWHERE) -> frozenset[str] | None:
+    """Remove the setting `bounds` and return its names, if it is there. Raises SpecError."""
+    if "bounds" not in settings or "bounds" in (*spec.sorts, *(decl.name for decl in spec.consts)):
+        return None
+    names = settings.pop("bounds")
+    if isinstance(names, str):
+        names = names.replace(",", " ").split()
+    integers = [decl.name for decl in spec.consts if isinstance(decl.type, ty.Int) and not decl.is_budget]
+    if not isinstance(names, list | tuple | set | frozenset) or not all(name in integers for name in names):
+        hint = f"{spec.name} has: {', '.join(integers) or 'none'}"
+        raise error("E0708", f"`bounds` must list constants of type int, not {names!r:.80}", place, hint)
+    return frozenset(names)
+
+
+def find_bounds(spec: core.Spec, flaws: tuple[str, ...], named: frozenset[str] | None) -> ModelBounds:
+    """Return the bounds of a `followed` specification. `named` are those that an adapter or mapping lists."""
+    declared = {decl.name for decl in spec.consts if decl.is_bound}
+    likely = guess_bounds(spec, flaws)
+    if flaws:  # one that computes with a bound, as by wrapping around at it, needs its value
+        declared -= guess_bounds(spec, ()) - likely
+    if named is not None:
+        return ModelBounds(named | declared, frozenset(), frozenset())
+    marking = {decl.span.file for decl in spec.consts if decl.is_bound}
+    unmarked = frozenset(decl.name for decl in spec.consts if decl.span.file not in marking)
+    return ModelBounds(frozenset(declared), unmarked & likely, unmarked)
 
 
 def bounds_of(spec: core.Spec) -> set[str]:
     """Return the constants that inference lifts unless they are set."""
-    return model_bounds(followed(for_inference(spec)), ())
+    steps = followed(for_inference(spec))
+    bounds = find_bounds(steps, (), None)
+    return {*bounds.declared, *bounds.guessed} - _find_unliftable(steps, ())
 
 
-def _enumerated(spec: core.Spec) -> set[str]:
+def evaluate_constants(spec: core.Spec, constants: TraceConstants, names: Iterable[str]) -> dict[str, int]:
+    """Return the values of those of some integer constants that have one."""
+    maker = Concretizer(spec, Given(spec, constants.model, constants.values), constants.flaws, MOST_NAMES)
+    values: dict[str, Any] = {}
+    for name in sorted(names):
+        with suppress(SpecError):
+            values[name] = maker.const(name)
+    return values
+
+
+def find_doubtful(spec: core.Spec) -> set[str]:
+    """Return the constants of which a greater value may forbid a run, as in `if tries < RETRIES`.
+
+    The others appear only as in `when term < TERMS`. A run that fails with them lifted fails with any value.
+    """
+
+    def list_uses(node: object, is_guard: bool) -> Iterator[str]:
+        if isinstance(node, core.Const):
+            yield node.name
+        for at, child in enumerate(children(node)):
+            operator = node.op if is_guard and isinstance(node, core.Op) else ""
+            if not (isinstance(child, core.Const) and _UPPER_LIMITS.get(operator) == at):
+                yield from list_uses(child, isinstance(node, core.When) or operator in ("and", "or"))
+
+    claims = [prop for prop in spec.properties if prop.kind in ("invariant", "lemma", "initially", "step")]
+    settings = [line for model in spec.models for line in model.settings if line.kind in ("size", "const")]
+    roots = (*spec.actions, *spec.functions, *spec.vars, *spec.init_where, *spec.consts, *claims, *settings)
+    lower_ends = (constants_in(of.lo) for of in _list_types(spec) if isinstance(of, ty.Range))
+    return find_enumerated(spec).union(list_uses(roots, is_guard=False), *lower_ends)
+
+
+def _list_types(spec: core.Spec) -> Iterator[ty.Type]:
+    for of in (*spec.types.values(), *(var.type for var in spec.vars), *(info.type for info in spec.messages)):
+        yield from _types_in(of)
+
+
+def find_enumerated(spec: core.Spec) -> set[str]:
     """Return the constants that bound a range whose values are listed, as a domain or as the keys of a map."""
     enumerated: set[str] = set()
     maps = [of for var in spec.vars for of in _types_in(var.type)]
@@ -114,6 +206,9 @@ class Instances:
     def __init__(
         self, spec: core.Spec, settings: Mapping[str, object], model: str | None, flaws: tuple[str, ...]
     ) -> None:
+        self._arguments = (spec, settings, model)
+        settings = dict(settings)
+        named = pop_named_bounds(spec, settings)
         block = choose_model(spec, model)
         kept = [setting for setting in block.settings if setting.kind in ("size", "const")]
         self._model = core.Model(block.name, (*kept, *_integers(spec, block)))
@@ -123,22 +218,48 @@ class Instances:
         self._settings: dict[str, object] = {**capacities, "capacity recursion": MOST_DEPTH, **given}
         #: The specification without ghost variables and properties.
         self.actions_only = followed(for_inference(spec))
-        #: The constants that only bound a model, and those of them that are lifted.
-        self.bounds = frozenset(model_bounds(self.actions_only, flaws))
-        self.lifted = self.bounds - set(settings)
+        bounds = find_bounds(self.actions_only, flaws, named)
+        unliftable = _find_unliftable(self.actions_only, flaws)
+        self.lifted = (bounds.declared | bounds.guessed) - set(settings) - unliftable
+        ends = [end for end in map(upper_bound, _list_types(spec)) if not isinstance(end, core.Const)]
+        # The `needs` of a view may overstate a constant with which a type computes.
+        self._overstated = {name for end in ends for name in constants_in(end)}
+        #: The constants that only bound a model. A guessed one that the user sets is a fact.
+        self.bounds = (bounds.declared - (unliftable & self._overstated)) | self.lifted
+        unlifted = TraceConstants(self._model, self._settings, flaws, frozenset())
+        self._own_values = evaluate_constants(spec, unlifted, self.lifted)
+        #: The constants that are lifted by a guess, with their own values.
+        self.guessed = select(self._own_values, bounds.guessed & self._own_values.keys())
+
+    @cached_property
+    def doubtful(self) -> set[str]:
+        """The guessed bounds whose own values may allow a run that fails without them."""
+        return find_doubtful(self._arguments[0]) & self.guessed.keys()
+
+    def find_too_small(self, needs: Mapping[str, int]) -> set[str]:
+        """Return the guessed bounds whose own values are certainly too small for some views."""
+        return {name for name, value in self.guessed.items() if needs.get(name, 0) > value} - self._overstated
+
+    def keeping(self, kept: Iterable[str]) -> Instances:
+        """Return the instances in which some guessed bounds have their own values."""
+        spec, settings, model = self._arguments
+        return Instances(spec, {**settings, **select(self.guessed, kept)}, model, self._flaws)
+
+    def read_own_value(self, name: str) -> OwnValue:
+        """Return what rewrites properties to read a guessed bound at its own value."""
+        return OwnValue(self._arguments[0], self._model, {*self._settings, *self.lifted}, name, self.guessed[name])
 
     def enumerated(self, spec: core.Spec) -> frozenset[str]:
         """Return the lifted constants whose ranges a variant of the specification enumerates."""
-        return self.lifted & _enumerated(spec)
+        return self.lifted & find_enumerated(spec)
 
     def sizes(self, listed: frozenset[str], needs: Mapping[str, int], least: int = LEAST_ENUMERATED) -> dict[str, int]:
         """Return a value above `needs` for each lifted constant. Powers of two let runs share instances."""
-        return {
-            name: min(MOST_ENUMERATED, max(least, 1 << (needs.get(name, 0) + 2).bit_length()))
-            if name in listed
-            else UNLIMITED
-            for name in sorted(self.lifted)
-        }
+        sizes = dict.fromkeys(sorted(self.lifted), UNLIMITED)
+        for name in self.lifted & listed:
+            needed = 1 << (needs.get(name, 0) + 2).bit_length()
+            sizes[name] = min(MOST_ENUMERATED, max(least, needed, self._own_values.get(name, 0)))
+        return sizes
 
     def constants(self, guessed_sorts: frozenset[str]) -> TraceConstants:
         """Return the settings for evaluating assumptions, which may enumerate a lifted range."""

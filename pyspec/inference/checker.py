@@ -16,10 +16,12 @@ from pyspec.base.library import find
 from pyspec.base.source import Span
 from pyspec.inference.bounds import Instances
 from pyspec.inference.exposure import Exposure, list_guards
+from pyspec.inference.gaps import ViewGap
 from pyspec.inference.greedy import TRIES
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
+from pyspec.inference.readings import RunReadings
 from pyspec.inference.verdict import EFFORT, Budget, RunCheck
 from pyspec.inference.views import View, Views, WireMessage
 from pyspec.judge.replay import JudgeRules
@@ -43,7 +45,8 @@ class Checker:
     """Checks runs of a program against a specification.
 
     `roles` gives the names of the program's nodes for each role or sort. `settings` gives sizes and constants; bounds
-    that it leaves out are lifted. `rule_out` names leniencies that no run may need.
+    that it leaves out are lifted, and its entry `bounds` may name them.
+    `rule_out` names leniencies that no run may need.
 
     Raises SpecError for a wrong specification, role or setting.
     """
@@ -194,6 +197,11 @@ class Checker:
         """The variables that some view has shown."""
         return self._views.shown
 
+    @property
+    def gaps(self) -> Collection[ViewGap]:
+        """What some view has left open in a variable that it shows."""
+        return self._views.gaps
+
     @cached_property
     def variables_read(self) -> dict[str, frozenset[str]]:
         """The variables that each property reads, of those that a node could show."""
@@ -234,11 +242,11 @@ class Checker:
         The other searches give up when `time.monotonic()` passes `deadline`.
         """
         self._models.trim()
-        return RunCheck(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).decide()
+        return RunReadings(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).decide()
 
     def examine(self, observations: Sequence[Observation], outcome: Outcome, losses: Collection[int]) -> Exposure:
         """Return what finds the flaws that the run which was just accepted would have exposed."""
-        return Exposure(self._models, observations, outcome, losses)
+        return Exposure(self._models.keeping(frozenset(outcome.guesses.kept)), observations, outcome, losses)
 
     def explaining_flaws(
         self, observations: Sequence[Observation], index: int | None = None, seconds: float = math.inf

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
-from pyspec.base.diagnostics import SpecError
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.lazy import cached_property
-from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances, model_bounds
+from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances, guess_bounds
 from pyspec.inference.diagnosis import unguarded
 from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties
 from pyspec.inference.stepper import Stepper
@@ -40,6 +41,20 @@ class Models:
         self._unguarded: dict[Stepper, FastModel] = {}
         self._references: dict[Stepper, ReferenceSteps] = {}
         self.rules = JudgeRules(self.nodes)
+        self._sorts = sorts
+        self._readings: dict[frozenset[str], Models] = {}
+        self._with_own_value: dict[str, core.Spec | None] = {}
+
+    def keeping(self, kept: frozenset[str]) -> Models:
+        """Return the models in which some guessed bounds have their own values. Raises SpecError."""
+        if not kept:
+            return self
+        if kept not in self._readings:
+            self._readings[kept] = Models(self.spec, self.instances.keeping(kept), self._sorts)
+            self._readings[kept].rules = self.rules
+        if not self._readings[kept].smallest.initial_states:
+            raise error("E0832", f"{self.spec.name} has no initial state with these nodes and settings")
+        return self._readings[kept]
 
     def stepper(self, needs: Mapping[str, int]) -> Stepper:
         """Return a stepper whose bounds exceed `needs`."""
@@ -75,7 +90,8 @@ class Models:
         if (flaw, usual) not in self._flawed:
             self._flawed[flaw, usual] = None
             instances = self.instances
-            if not instances.lifted <= model_bounds(instances.actions_only, (flaw,)):
+            computed_with = guess_bounds(instances.actions_only, ()) - guess_bounds(instances.actions_only, (flaw,))
+            if instances.lifted & computed_with:
                 return None
             try:
                 instance = instances.instance(instances.actions_only, instances.sizes(self._listed[0], needs), (flaw,))
@@ -90,6 +106,8 @@ class Models:
         """Empty the steppers' caches if they are large."""
         for stepper in (*self._steppers.values(), *filter(None, self._flawed.values())):
             stepper.trim()
+        for models in self._readings.values():
+            models.trim()
 
     def unguarded(self, stepper: Stepper) -> FastModel:
         """Return the model of a stepper without the guards of its actions."""
@@ -97,22 +115,58 @@ class Models:
             self._unguarded[stepper] = FastModel(unguarded(stepper.model.instance))
         return self._unguarded[stepper]
 
-    def monitor(self, needs: Mapping[str, int], least: int = LEAST_ENUMERATED) -> Monitor:
+    def monitor(
+        self, needs: Mapping[str, int], least: int = LEAST_ENUMERATED, variant: core.Spec | None = None
+    ) -> Monitor:
         """Return the monitor for a stepper's runs. Ranges that only properties enumerate have at least this size."""
         ours = self.instances.sizes(self._listed[0], needs)
         sizes = self.instances.sizes(self._listed[1], needs, least) | {name: ours[name] for name in self._listed[0]}
-        key = tuple(sizes.values())
+        spec = variant or self._with_properties
+        key = (id(spec), *sizes.values())  # every variant lives as long as these models
         if key not in self._monitors:
-            self._monitors[key] = Monitor(self.instances.instance(self._with_properties, sizes), self.stepper(needs))
+            self._monitors[key] = Monitor(self.instances.instance(spec, sizes), self.stepper(needs))
         return self._monitors[key]
 
-    def replay(self, witness: Witness, needs: Mapping[str, int], goals: bool, start_shown_at: int | None) -> Replay:
+    def replay(
+        self,
+        witness: Witness,
+        needs: Mapping[str, int],
+        goals: bool,
+        start_shown_at: int | None,
+        variant: core.Spec | None = None,
+    ) -> Replay:
         """Evaluate the properties on a run, in larger instances if hidden variables need them. Raises TooSmall."""
         least = LEAST_ENUMERATED
         while True:
             try:
-                return self.monitor(needs, least).replay(witness, goals, start_shown_at)
+                return self.monitor(needs, least, variant).replay(witness, goals, start_shown_at)
             except TooSmall:
                 if least >= MOST_ENUMERATED:
                     raise
                 least *= 8
+
+    def find_false_with_own_value(self, name: str, witness: Witness, needs: Mapping[str, int]) -> list[str]:
+        """Return the properties that an accepted run violates if they read a guessed bound at its own value."""
+        if name not in self._with_own_value:
+            self._with_own_value[name] = self._rewrite_properties(name)
+        variant = self._with_own_value[name]
+        if variant is None:
+            return []
+        try:
+            replay = self.replay(witness, needs, False, None if witness.steps else 0, variant)
+        except TooSmall:  # they are then not known to hold
+            return [predicate.name for predicate in self.monitor(needs, variant=variant).predicates]
+        names = {violation.predicate.name for violation in replay.violations}
+        if names and self.smallest.model.instance.flaws:  # a tolerated flaw may violate them with any value
+            names -= {violation.predicate.name for violation in self.replay(witness, needs, False, None).violations}
+        return sorted(names)
+
+    def _rewrite_properties(self, name: str) -> core.Spec | None:
+        own = self.instances.read_own_value(name)
+        safety = (prop for prop in self.spec.properties if prop.kind in ("invariant", "initially", "step"))
+        reading = [prop for prop in safety if own.is_read_by(prop.body)]
+        if not reading:
+            return None
+        functions = (*self.spec.functions, *own.copy_functions(prop.body for prop in reading))
+        properties = tuple(replace(prop, body=own.rewrite(prop.body)) for prop in reading)
+        return with_properties(replace(self.spec, functions=functions, properties=properties))

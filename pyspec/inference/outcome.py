@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from pyspec.inference.diagnosis import describe
+from pyspec.inference.guesses import GuessReport
 from pyspec.inference.targets import Step
 from pyspec.judge.record import LeniencyTally
 
@@ -33,6 +34,7 @@ class Outcome:
     #: Of an accepted run: the observations whose changes a crash took back, and the leniencies that it needs.
     undone: frozenset[int] = frozenset()
     leniencies: LeniencyTally = field(default_factory=LeniencyTally, repr=False, compare=False)
+    guesses: GuessReport = field(default_factory=GuessReport, repr=False, compare=False)
 
     @property
     def actions(self) -> list[tuple[int, str]]:

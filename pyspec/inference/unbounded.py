@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pyspec.lang import core
 from pyspec.lang.core.slicing import Slice, sliced
 
-#: The default value of a constant that only makes a model finite (see `is_horizon`).
+#: The default value of a constant that only makes a model finite (see `bounds.py`).
 FAR = 1 << 20
 #: The most elements of a sort in a trace.
 MOST_NAMES = 1 << 20

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.inference.bounds import constants_in, upper_bound
 from pyspec.inference.flat import record
+from pyspec.inference.gaps import ViewGap, find_gaps
 from pyspec.inference.patterns import Partial, Pattern, is_exact
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -67,6 +68,8 @@ class Views:
         #: The variables that any view has shown, and those of them that one has shown with unknown parts.
         self.shown: set[str] = set()
         self.partly_shown: set[str] = set()
+        self.gaps: set[ViewGap] = set()
+        self._sized_types = {var.name: var.type for var in instance.spec.vars}
         self._declared = {var.name: var for var in spec.vars}
         self._whole: dict[str, tuple[dict[str, object], View]] = {}
         self._messages = {info.type.name: info.type for info in spec.messages}
@@ -157,6 +160,10 @@ class Views:
         key = (self._nodes[node] or self._keys[node][var.name]) if keyed else None
         if not (exact := is_exact(pattern)):
             self.partly_shown.add(var.name)
+            sized = self._sized_types[var.name]
+            if keyed and isinstance(sized, ty.Map):
+                sized = sized.value
+            self.gaps.update(find_gaps(var.name, pattern, sized))
         return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()))
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:

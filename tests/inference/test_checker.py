@@ -167,7 +167,7 @@ def test_giving_up_is_unknown(make):
 
 
 def test_a_bound_that_the_user_set_too_low_is_no_accusation(make):
-    outcome = check(make(settings={"MAX": 1}), client(1), client(2))
+    outcome = check(make(text=COUNTER.replace("const", "bound"), settings={"MAX": 1}), client(1), client(2))
     assert outcome.verdict == "unknown"
     assert "no verdict: `sent` needs MAX = 2 or more, and it is 1" in outcome.reason
 

@@ -46,7 +46,7 @@ def list_renamable(text: str) -> list[str]:
     """The locals, roles and fields of a text, without words that also stand for something else."""
     groups = " ".join(group for pattern in _DECLARATIONS for group in re.findall(pattern, text))
     others = " ".join(re.findall(r"\b(?:enum|union) .*|\b(?:record|message) \w+\(.*\)", text))
-    declared = re.findall(r"\b(?:action|def|procedure|var|const|invariant|lemma|step|liveness) (\w+)", text)
+    declared = re.findall(r"\b(?:action|def|procedure|var|const|bound|invariant|lemma|step|liveness) (\w+)", text)
     spared = {"_", "self", *declared, *re.findall(r"\w+", others), *re.findall(r"(\w+)\(", text)}
     return sorted(set(re.findall(r"\b[A-Za-z_]\w*", groups)) - spared)
 

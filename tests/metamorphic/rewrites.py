@@ -56,6 +56,11 @@ def _rename(subject: Subject, declaration: str, random: Random) -> Subject:
     return subject
 
 
+def swap_bounds(subject: Subject, random: Random) -> Subject:
+    """Declares all integer constants as bounds, or none. Only the checks of real runs tell them apart."""
+    return subject.substitute(r"\b(?:const|bound)(?= \w+: int\b)", random.choice(("const", "bound")))
+
+
 def add_dead_action(subject: Subject, random: Random) -> Subject:
     """Adds an unused variable, and an action that is never enabled."""
     atom = random.choice(subject.atoms)

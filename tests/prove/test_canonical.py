@@ -28,7 +28,7 @@ MOVABLE = re.compile(
     re.MULTILINE,
 )
 DECLARED = re.compile(
-    r"^ *(?:\w+ )*?(?:action|invariant|lemma|step|def|var|sort|const|enum|record) (\w+)", re.MULTILINE
+    r"^ *(?:\w+ )*?(?:action|invariant|lemma|step|def|var|sort|const|bound|enum|record) (\w+)", re.MULTILINE
 )
 
 

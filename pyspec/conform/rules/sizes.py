@@ -15,11 +15,20 @@ from pyspec.conform.log.lines import Line, Record, getter, tester
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
 from pyspec.conform.rules.typed import Slot, TypedMapping
+from pyspec.inference.assumptions import TraceConstants
+from pyspec.inference.bounds import (
+    MOST_ENUMERATED,
+    constants_in,
+    evaluate_constants,
+    find_bounds,
+    pop_named_bounds,
+    upper_bound,
+)
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
-from pyspec.lang.core.walk import descendants, expressions
+from pyspec.lang.core.walk import expressions
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.data.values import show
@@ -52,10 +61,12 @@ class Scanner:
         self._rules: dict[str, list[tuple[Any, list[_Note]]]] = {}
         self._compiled: dict[str, Callable[[Record], None]] = {}
         notes: dict[tuple[Any, ty.Type, ty.Type | None], _Note] = {}
+        bounds = find_bounds(typed.followed, (), None)
+        unlimited = {*bounds.declared, *bounds.guessed} - typed.enumerated
         for rule in typed.rules:
             own = []
             for slot in rule.slots:
-                if not slot.constant and _tells(slot, typed):
+                if not slot.constant and _tells(slot, unlimited):
                     key = (slot.path, slot.type, slot.declared)
                     own.append(notes.setdefault(key, _Note(slot.path, slot.type, slot.declared, seen)))
             for name in rule.rule.names:
@@ -123,12 +134,11 @@ class _Note:
                 self.known.add(value)
 
 
-def _tells(slot: Slot, typed: TypedMapping) -> bool:
+def _tells(slot: Slot, unlimited: set[str]) -> bool:
     """Whether the values of a slot can change a size."""
     if isinstance(slot.type, ty.Int | ty.Range):
-        constants = (decl.name for decl in typed.followed.consts)
-        bounding = [name for name in constants if slot.declared and _bound_by(slot.declared, name) is not None]
-        return not all(_is_lifted(name, typed) for name in bounding)
+        bounding = constants_in(upper_bound(slot.declared)) if slot.declared else set()
+        return not bounding <= unlimited
     return not isinstance(slot.type, ty.Bool | ty.Enum)
 
 
@@ -143,6 +153,7 @@ class Sizes:
     model: core.Model
     given: Mapping[str, Any]
     guessed: frozenset[str] = frozenset()  # the sorts and constants that are from the logs, or lifted
+    own_values: Mapping[str, int] = field(default_factory=dict)  # of the constants that are lifted by a guess
 
     def evaluate_bounds(self, spec: core.Spec, of: ty.Type) -> ty.Type:
         """Returns a type of the specification with the numbers that its bounds have in this instance."""
@@ -194,6 +205,7 @@ class _Sizer:
         self.spec = typed.followed
         self.given = {**dict(self.text.model), **overrides}
         self.base = self.given.pop("model", None)
+        self.named_bounds = pop_named_bounds(self.spec, self.given, self.text.place("bounds"))
         self.renames: dict[str, dict[str, str]] = {}
         self.values: dict[str, Any] = {}
         self.notes: list[str] = []
@@ -206,20 +218,24 @@ class _Sizer:
         self._original_names()
         for sort in self.spec.sorts:
             self._sort(sort)
-        self._constants({one.name for one in kept})
+        trace_model = core.Model(block.name, kept, span=block.span)
+        own_values = self._lift_bounds(trace_model, flaws)
         self._budgets()
         for name in ("capacity seq", "capacity set", "capacity bag", "capacity network"):
             self.values.setdefault(name, CAPACITY)
         if recursive(self.spec.functions):
             self.values.setdefault("capacity recursion", MOST_DEPTH)
-        values = {**self.values, **{name: _override(value) for name, value in self.given.items()}}
+        values = self._list_values()
         key = repr((block.name, flaws, sorted(values.items())))
-        trace_model = core.Model(block.name, kept, span=block.span)
-        if key in made:
-            return Sizes(made[key], key, self.renames, tuple(self.notes), trace_model, values, frozenset(self.guessed))
-        spec = dataclasses.replace(self.spec, functions=(*self.spec.functions, *self.typed.functions))
-        instance = instantiate(spec, trace_model, values, flaws, most_elements=MOST_NAMES)
-        return Sizes(instance, key, self.renames, tuple(self.notes), trace_model, values, frozenset(self.guessed))
+        instance = made.get(key)
+        if instance is None:
+            spec = dataclasses.replace(self.spec, functions=(*self.spec.functions, *self.typed.functions))
+            instance = instantiate(spec, trace_model, values, flaws, most_elements=MOST_NAMES)
+        guessed = frozenset(self.guessed)
+        return Sizes(instance, key, self.renames, tuple(self.notes), trace_model, values, guessed, own_values)
+
+    def _list_values(self) -> dict[str, Any]:
+        return {**self.values, **{name: _override(value) for name, value in self.given.items()}}
 
     # --------------------------------------------------------------------------------------------- names
 
@@ -271,22 +287,28 @@ class _Sizer:
 
     # ----------------------------------------------------------------------------------------- constants
 
-    def _constants(self, in_model: set[str]) -> None:
-        bounds = [decl for decl in self.spec.consts if isinstance(decl.type, ty.Int | ty.Range)]
-        for decl in bounds:
-            if decl.name in self.given or decl.name.startswith("budget.") or decl.quorum is not None:
-                continue
-            if _is_lifted(decl.name, self.typed):
-                self.values[decl.name] = FAR
-                self.guessed.add(decl.name)
-                self.notes.append(f"{decl.name} without limit")
-            elif (needed := self._needed(decl.name)) is not None and decl.name not in in_model:
-                at_least = decl.default.value if isinstance(decl.default, core.Lit) else 0
-                assert isinstance(at_least, int)
-                if needed > at_least:
-                    self.values[decl.name] = needed
-                    self.guessed.add(decl.name)
-                    self.notes.append(f"{decl.name} = {needed} from the logs")
+    def _lift_bounds(self, model: core.Model, flaws: tuple[str, ...]) -> dict[str, int]:
+        """Makes room for the trace. Returns the own values of the constants that are lifted by a guess."""
+        found = find_bounds(self.spec, flaws, self.named_bounds)
+        bounds = found.declared | found.guessed
+        integers = [decl for decl in self.spec.consts if isinstance(decl.type, ty.Int | ty.Range)]
+        names = [decl.name for decl in integers if decl.name not in self.given and not decl.is_budget]
+        own = evaluate_constants(self.spec, TraceConstants(model, self._list_values(), flaws, frozenset()), names)
+        in_model = {setting.name for setting in model.settings}
+        for name in names:
+            needed = self._needed(name) or 0
+            if name in in_model:
+                may_grow = name in bounds and needed <= MOST_ENUMERATED
+            else:
+                may_grow = name in bounds or name in found.unmarked
+            if name in bounds and name not in self.typed.enumerated:
+                self.values[name] = max(FAR, own.get(name, 0))
+                self.notes.append(f"{name} without limit")
+            elif may_grow and needed > max(0, own.get(name, 0)):
+                self.values[name] = needed
+                self.notes.append(f"{name} = {needed} from the logs")
+        self.guessed |= self.values.keys() & names
+        return {name: value for name, value in own.items() if name in self.values and name not in found.declared}
 
     def _needed(self, const: str) -> int | None:
         """The least value of a constant that makes the numbers in the logs fit the types it bounds."""
@@ -324,71 +346,3 @@ def natural_order(word: str) -> tuple[object, ...]:
     """`n2` before `n10`."""
     parts = filter(None, re.split(r"(\d{1,100})", word))
     return tuple((0, int(part), "") if part.isdecimal() else (1, 0, part) for part in parts)
-
-
-def _is_lifted(const: str, typed: TypedMapping) -> bool:
-    if const not in typed.horizons:
-        typed.horizons[const] = is_horizon(const, typed.followed)
-    return typed.horizons[const]
-
-
-def is_horizon(const: str, spec: core.Spec) -> bool:
-    """Whether a constant exists only to make a model finite, so that a trace needs no limit for it.
-
-    Such a constant bounds types that are never enumerated, and otherwise appears only as the upper limit of a
-    comparison.
-    """
-    for root in (*spec.actions, *spec.functions, *spec.vars, *spec.init_where):
-        for node in descendants(root):
-            if isinstance(node, core.Domain) and _mentions(node.of, const):
-                return False
-            if isinstance(node, core.MapComp) and _mentions(node.type, const, keys=True):
-                return False
-            if isinstance(node, core.Expr) and not isinstance(node, core.Const) and _uses(node, const):
-                return False
-    return not any(_mentions(var.type, const, keys=True) for var in spec.vars) and any(
-        _mentions(kind, const) for kind in (*spec.types.values(), *(var.type for var in spec.vars))
-    )
-
-
-def _uses(node: core.Expr, const: str) -> bool:
-    """Whether an expression has the constant as a direct part, other than as an upper limit."""
-    parts = [
-        part
-        for name in (f.name for f in dataclasses.fields(node) if f.name not in ("type", "span"))
-        for part in _direct(getattr(node, name))
-    ]
-    own = [part for part in parts if isinstance(part, core.Const) and part.name == const]
-    if not own:
-        return False
-    limit = isinstance(node, core.Op) and (
-        (node.op in ("lt", "le") and node.args[1] in own) or (node.op in ("gt", "ge") and node.args[0] in own)
-    )
-    return not limit
-
-
-def _direct(value: object) -> Iterable[object]:
-    return value if isinstance(value, tuple) else (value,)
-
-
-def _mentions(of: ty.Type, const: str, keys: bool = False) -> bool:
-    """Whether the bounds in a type depend on a constant; with `keys`, only those of map keys."""
-    if isinstance(of, ty.Map):
-        return _mentions(of.key, const) or _mentions(of.value, const, keys)
-    if isinstance(of, ty.Range) and not keys:
-        return any(_within(end, const) for end in (of.lo, of.hi))
-    if isinstance(of, ty.Option):
-        return _mentions(of.item, const, keys)
-    if isinstance(of, ty.Set | ty.Bag | ty.Seq):
-        return _mentions(of.item, const, keys) or (not keys and _within(of.capacity, const))
-    if isinstance(of, ty.Record):
-        return any(_mentions(kind, const, keys) for _, kind in of.fields)
-    if isinstance(of, ty.Union):
-        return any(_mentions(case, const, keys) for case in of.cases)
-    return isinstance(of, ty.Tuple) and any(_mentions(part, const, keys) for part in of.items)
-
-
-def _within(end: object, const: str) -> bool:
-    return isinstance(end, core.Expr) and any(
-        isinstance(node, core.Const) and node.name == const for node in expressions(end)
-    )

@@ -15,6 +15,7 @@ from pyspec.conform.rules.places import aliases, declared, read_names, sends, ta
 from pyspec.conform.rules.received import Received, received
 from pyspec.conform.rules.shared_names import select_actions, strip_action
 from pyspec.conform.rules.wording import worded
+from pyspec.inference.bounds import find_enumerated
 from pyspec.inference.unbounded import followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -124,13 +125,16 @@ class TypedMapping:
     functions: list[core.Function] = field(default_factory=list)
     end: tuple[Condition, ...] = ()
     silent: tuple[core.Action, ...] = ()
-    #: What `is_horizon` said of each constant. A diagnosis chooses sizes once for each flaw.
-    horizons: dict[str, bool] = field(default_factory=dict)
 
     @cached_property
     def followed(self) -> core.Spec:
         """The part of the specification that the steps and this mapping need."""
         return followed(self.known.spec, self.functions)
+
+    @cached_property
+    def enumerated(self) -> set[str]:
+        """The constants that cannot be left without limit, since the values up to them are listed."""
+        return find_enumerated(self.followed)
 
 
 #: How often a repeated step (`name*`) may be taken for one event.

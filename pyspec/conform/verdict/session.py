@@ -14,8 +14,10 @@ result = session.finish()
 
 from __future__ import annotations
 
+import copy
 import difflib
 import gc
+import math
 import time
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
@@ -50,6 +52,8 @@ from pyspec.conform.verdict.explain import Rejection, explain, make_rejection
 from pyspec.conform.verdict.result import TraceResult as TraceResult
 from pyspec.conform.verdict.states import Setting, as_states, validate_states
 from pyspec.inference.assumptions import TraceConstants, check_assumptions
+from pyspec.inference.bounds import find_doubtful
+from pyspec.inference.guesses import GuessReport, OwnValue, find_exceeded, list_readings, select
 from pyspec.lang.queries.phrases import Vocabulary, load_vocabulary
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.persistent.machine import FastModel
@@ -152,8 +156,19 @@ class TraceMapping:
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
         inferred = None if coverage else self._inferred(names, seen, (sizes or {}, model, flaws), left)
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
-        result = inferred or session.run(names, left, coverage)
+        result = inferred or _TraceReadings(session, names, seen, (sizes or {}, model, flaws), left).decide(coverage)
         return replace(result, warnings=(*result.warnings, *_perhaps_cut_off(names, self.text.log)))
+
+    def _with_own_value(self, own: OwnValue, names: set[str]) -> TraceMapping:
+        """Returns the mapping in which the conditions with some names read a guessed bound at its own value."""
+        functions = list(own.copy_functions(item.body for item in self.typed.functions if item.name in names))
+        for function in self.typed.functions:
+            functions.append(replace(function, body=own.rewrite(function.body)) if function.name in names else function)
+        variant = copy.copy(self)
+        variant.typed = copy.copy(self.typed)  # with the slice that it has computed
+        variant.typed.functions = functions
+        variant._models = {}
+        return variant
 
     def _inferred(self, files: list[str], seen: Seen, setting: Setting, seconds: float | None) -> TraceResult | None:
         """Returns the verdict of inference, if the events only list optional steps and a short search gives none."""
@@ -476,6 +491,79 @@ class Session:
             if not states:
                 message = f"the trace ends early: {condition.text} is false at its end"
                 raise error("E0829", message, search.history[-1].event.line.span)
+
+
+class _TraceReadings:
+    """Validates files by the rules for guessed bounds in `inference/guesses.py`. `lifted` has every bound lifted."""
+
+    def __init__(self, lifted: Session, files: list[str], seen: Seen, setting: Setting, seconds: float | None) -> None:
+        self._lifted, self._files, self._seen, self._setting = lifted, files, seen, setting
+        self._guessed = lifted.sizes.own_values
+        self._deadline = None if seconds is None else time.monotonic() + seconds
+
+    def decide(self, coverage: Coverage | None) -> TraceResult:
+        """Returns the result of the first reading that accepts the trace, or else of the one that explains most."""
+        kept = self._choose_reading()
+        session = self._open(kept) if kept else self._lifted
+        result = session.run(self._files, self._seconds_left(), coverage)
+        if not result.accepted:
+            return result
+        exceeded = find_exceeded(frozenset(self._guessed) - kept, lambda more: self._fits(kept | more))
+        report = GuessReport(select(self._guessed, exceeded))
+        for name, value in report.exceeded.items():
+            for claim in self._list_false_conditions(session.sizes, kept, name):
+                report.ambiguous.setdefault(claim, (name, value))
+        return replace(result, scope=report.amend(result.scope, "[model]"))
+
+    def _choose_reading(self) -> frozenset[str]:
+        typed = self._lifted.mapping.typed
+        spec = replace(typed.followed, functions=(*typed.followed.functions, *typed.functions))
+        if not self._guessed or not (doubtful := find_doubtful(spec) & self._guessed.keys()):
+            return frozenset()
+        progress: dict[frozenset[str], float] = {}
+        for kept in (frozenset[str](), *list_readings(doubtful)):
+            reached = self._reach(kept)
+            if reached is not None and reached.whole:
+                return kept
+            # A reading that is left open goes before every rejection.
+            progress[kept] = math.inf if reached is None else reached.events
+        return max(progress, key=progress.__getitem__)
+
+    def _list_false_conditions(self, sizes: Sizes, kept: frozenset[str], name: str) -> Iterator[str]:
+        mapping = self._lifted.mapping
+        own = OwnValue(mapping.typed.followed, sizes.model, sizes.given, name, self._guessed[name])
+        conditions = [item for rule in mapping.typed.rules for way in rule.ways for item in (*way.before, *way.after)]
+        functions: dict[str, set[str]] = {}
+        for condition in (*conditions, *mapping.typed.end):
+            if own.is_read_by(condition.function.body):
+                functions.setdefault(condition.text, set()).add(condition.function.name)
+        for text, names in functions.items():
+            if not self._fits(kept, mapping._with_own_value(own, names)):
+                yield text
+
+    def _open(self, kept: frozenset[str], mapping: TraceMapping | None = None) -> Session:
+        sizes, model, flaws = self._setting
+        sizes = {**sizes, **select(self._guessed, kept)}
+        return (mapping or self._lifted.mapping).session(sizes, self._seen, self._lifted.limits, model, flaws)
+
+    def _reach(self, kept: frozenset[str], mapping: TraceMapping | None = None) -> Reached | None:
+        session = None
+        try:
+            session = self._open(kept, mapping)
+            return session.reach(self._files, self._seconds_left())
+        except SpecError:  # if this reading is chosen all the same, its run reports the error
+            search = session._search if session else None
+            return Reached(search.events if search else 0, whole=False)
+
+    def _fits(self, kept: frozenset[str], mapping: TraceMapping | None = None) -> bool:
+        reached = self._reach(kept, mapping)
+        if reached is None and self._deadline is not None and time.monotonic() >= self._deadline:
+            message = "time ran out while the guessed bounds were tested: no verdict"
+            raise error("E0835", message, Span(self._files[0]), "declare them with `bound`")
+        return reached is not None and reached.whole
+
+    def _seconds_left(self) -> float | None:
+        return None if self._deadline is None else max(0.01, self._deadline - time.monotonic())
 
 
 class _Queue(Iterator[Line]):

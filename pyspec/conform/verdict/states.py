@@ -22,6 +22,7 @@ from pyspec.conform.verdict.result import TraceResult, TraceVerdict
 from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
+from pyspec.inference.gaps import list_open_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 
@@ -72,7 +73,7 @@ def validate_states(
         with limited(seconds):
             log = _StateLog(text, spec, files, *setting)
             assumptions = check_assumptions(declared or spec, log.checker.instances.constants(log.guessed))
-            events, rejection = log.check()
+            events, rejection, outcome = log.check()
     except OutOfTime:
         raise error("E0835", "time ran out: no verdict", Span(files[0])) from None
     verdict: TraceVerdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
@@ -83,10 +84,15 @@ def validate_states(
         # Without `declared` the actions are the specification's own, and not a list that the mapping chose.
         if declared is None and (names := ", ".join(checker.unmarked_restarts)):
             notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
-        properties = (checker.evaluated, checker.unevaluated)
+        evaluated, unevaluated = checker.evaluated, checker.unevaluated
+        for name, reason in list_open_properties(spec, checker.gaps).items():
+            if evaluated.pop(name, None):
+                unevaluated[name] = reason
         shown = events - log.tally.blank.total()
-        scope = extent.of_states(declared or spec, *properties, checker.hidden, shown, log.tally, text.log)
+        scope = extent.of_states(declared or spec, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
+        scope = dataclasses.replace(scope, assumed=(*scope.assumed, *outcome.leniencies.describe()))
+        scope = outcome.guesses.amend(scope, "[model]")
     else:
         scope = extent.of_rejection(rejection, events)
     return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
@@ -197,15 +203,15 @@ class _StateLog:
             message = "no line has any field of [state]: nothing was validated"
             raise error("E0830", message, self._text.place("state"), "compare the paths with a line of the log")
 
-    def check(self) -> tuple[int, Rejection | None]:
-        """Return how many lines are explained, and the rejection of the next one, if any."""
+    def check(self) -> tuple[int, Rejection | None, Outcome]:
+        """Return how many lines are explained, the rejection of the next one, if any, and the checker's verdict."""
         lines, observations = zip(*self._observations(), strict=True)
         outcome = self.checker.check(observations, goals=False)
         if outcome.index is None:
-            return len(self.lines), None
+            return len(self.lines), None, outcome
         line = lines[outcome.index]
         explained = next(at for at, one in enumerate(self.lines) if one is line)
-        return explained, self._rejection(line, explained, outcome, observations)
+        return explained, self._rejection(line, explained, outcome, observations), outcome
 
     def _rejection(self, line: Line, explained: int, outcome: Outcome, run: tuple[Observation, ...]) -> Rejection:
         flaws = self.checker.explaining_flaws(run, outcome.index) if outcome.verdict == "rejected" else []

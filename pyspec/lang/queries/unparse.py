@@ -266,7 +266,7 @@ def spec_lines(spec: c.Spec) -> Iterator[str]:
     yield f"protocol {spec.name}"
     yield ""
     yield from (line for of in spec.types.values() for line in _type_lines(of))
-    yield from (f"const {const_text(of)}" for of in spec.consts)
+    yield from (f"{'bound' if of.is_bound else 'const'} {const_text(of)}" for of in spec.consts)
     yield from (f"flaw {of.name} violates {', '.join(of.violates)}" for of in spec.flaws)
     yield ""
     yield from (var_text(of) for of in spec.vars)

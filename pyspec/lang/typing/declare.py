@@ -110,10 +110,12 @@ def _alias(d: s.AliasDecl, names: Names) -> None:
 
 def _const(d: s.ConstDeclaration, names: Names) -> None:
     kind = resolve_type(d.type, names)
+    if d.is_bound and not isinstance(kind, t.Int):
+        raise error("E0301", f"the bound {d.name} must have the type int", d.type.span, "write `int`, or use `const`")
     env = constant_env(names, "a default")
     default = check(d.default, env, value_type(kind), "the default") if d.default is not None else None
     names.declare(d.name, d.span)
-    names.consts[d.name] = c.ConstDecl(d.name, kind, default, doc=d.doc, span=d.span)
+    names.consts[d.name] = c.ConstDecl(d.name, kind, default, doc=d.doc, span=d.span, is_bound=d.is_bound)
 
 
 _QUORUM_KINDS = ("majority", "byzantine")
