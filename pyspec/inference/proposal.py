@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
+from typing import Any
 
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.stepper import Move, Stepper
@@ -25,7 +26,8 @@ def propose(stepper: Stepper, outcome: Outcome) -> Proposal:
         )
         for observation, actor, move in outcome.steps
     ]
-    return Proposal(stepper.model.values(outcome.initial), steps, outcome.undone)
+    initial: Any = outcome.initial
+    return Proposal(stepper.model.values(initial), steps, outcome.undone)
 
 
 def _list_outcome(stepper: Stepper, actor: str, move: Move) -> Mapping[Cell, Value]:

@@ -311,6 +311,8 @@ class ConstDecl:
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     is_budget: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Declared with `bound`. Only the checks of real runs read it, so digests of a model leave it out.
+    is_bound: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

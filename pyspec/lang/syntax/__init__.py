@@ -155,6 +155,7 @@ class ConstDeclaration(Decl):
     default: Expr | None
     doc: str | None
     edits: tuple[FlawEdit, ...] = ()  # those of a variant, until the linker applies them
+    is_bound: bool = False
 
 
 @tree_node

@@ -382,6 +382,7 @@ DECLARATIONS: dict[str, Rule] = {
     "case_": _case,
     "alias": lambda sp, c: s.AliasDecl(c[0].name, c[1], unquote(c[2]), span=sp),
     "const": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], *_split_edits(c[3], c[4]), span=sp),
+    "bound": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], unquote(c[3]), is_bound=True, span=sp),
     "quorum": _quorum,
     "quorum_kind": lambda sp, c: (c[0].name, None),
     "quorum_sets": lambda sp, c: (None, c[0]),

@@ -29,7 +29,7 @@ SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry when either send reply assert
-    pass match case return procedure hint disconnect initially clocks delay machine""".split()  # noqa: SIM905
+    pass match case return procedure hint disconnect initially clocks delay machine bound""".split()  # noqa: SIM905
 )
 _KEYWORDS = HARD | SOFT | {"free"}
 FOLLOW = {
@@ -173,6 +173,9 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
             following = tokens[i + 1] if i + 1 < len(tokens) else None
             if token.text in ("initially", "scenario", "signed", "clocks", "delay", "machine") and soft:
                 soft = token.span.column == 1  # a name, unless it begins a declaration
+            if token.text == "bound" and soft:  # a mapping's expression may begin with it too, as in `bound - 1`
+                precedes_name = following is not None and following.kind == "name" and following.text not in HARD
+                soft = token.span.column == 1 and precedes_name
             if token.text in HARD or (soft and not _used_as_name(token, following, first=i == 0)):
                 token = Token(token.text, token.text, token.span)
         out.append(token)
