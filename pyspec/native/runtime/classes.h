@@ -16,7 +16,8 @@ typedef struct { U key, first, states, member; } Class; /* its first state, and 
 /* `source`: the log position of the first such step. `marks`: a fingerprint of the successor's bits in Quotient.marks. */
 typedef struct { U from, to, action, source, marks; } Step;
 
-typedef struct Quotient {
+/* symmetry.h has a type called Classes. cx.h names the tag, and a change there would restart every saved search. */
+typedef struct Classes {
     Search *g;
     Cx *cx;
     Class *class;

@@ -120,7 +120,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor a 
     struct Orbits *orbits;
     Tap *tap; /* if set, receives each successor instead of the search */
     struct Live *live; /* ... to build the liveness graph */
-    struct Quotient *classes; /* ... or the classes */
+    struct Classes *classes; /* ... or the classes */
     U label[MOST_LABELS]; /* the fairness labels of the current step */
     uint8_t strong[MOST_LABELS];
     int labels;
