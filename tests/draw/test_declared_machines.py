@@ -113,6 +113,11 @@ def test_a_label_has_the_trigger_the_deciding_condition_and_what_is_sent(engine)
     assert labels["leader -> follower"] == ("Ask, Beat [t > term]",)
 
 
+def test_a_label_leaves_out_a_declared_bound():
+    text = ELECTION.replace("term < 2", "term < TERMS") + "bound TERMS: int = 2\n"
+    assert list_labels(text)["follower -> candidate"] == ("stand / Ask",)
+
+
 def test_a_label_has_each_branch_that_is_taken_and_no_other(engine):
     text = """protocol p
 enum Light: dark, lit

@@ -112,10 +112,12 @@ def _describe_condition(observed: Observed, step: ObservedStep, sites: list[Mark
     taken = {tested for other in sites for tested in other.branches}
     branches = list(takewhile(lambda tested: (tested[0], not tested[1]) not in taken, site.branches))
     flaws = {flaw.name for flaw in spec.flaws}
+    bounds = {const.name for const in spec.consts if const.is_bound}
     ghosts = {var.name for var in spec.vars if var.ghost}
     for group in (*([tested] for tested in reversed(branches)), [(cond, True) for cond in site.guards]):
         parts = [part for tested in group for part in _split(*tested) if not _is_implied(part, observed, step, site)]
         parts = [part for part in parts if not variables_named(part[0]) & ghosts]
+        parts = [part for part in parts if not (_looks_like_bound(*part) and _mentions(part[0], bounds))]
         parts = [part for part in parts if not _looks_like_bound(*part)] or parts[:1]
         around = written.SIGNS["and"] if len(parts) > 1 else written.LOOSE
         texts = [text for part in parts if (text := quote_condition(*part, flaws, around))]
@@ -144,6 +146,11 @@ def _looks_like_bound(cond: core.Expr, value: bool) -> bool:
         return False
     limit = cond.args[1]
     return isinstance(limit, core.Lit | core.Domain) and isinstance(cond.args[0].type, ty.Int | ty.Range)
+
+
+def _mentions(cond: core.Expr, names: set[str]) -> bool:
+    trees = (cond.written,) if isinstance(cond.written, syntax.Expr) else ()
+    return any(isinstance(node, syntax.Name) and node.name in names for node in list_nodes(trees))
 
 
 def _is_implied(tested: Tested, observed: Observed, step: ObservedStep, site: MarkedSite) -> bool:
@@ -180,9 +187,7 @@ def _find_shape(cond: core.Expr, value: bool) -> tuple[str, bool]:
 def quote_condition(cond: core.Expr, value: bool, flaws: set[str], around: int = written.LOOSE) -> str:
     """A condition, or its negation, as the author wrote it; empty if it is generated or names a flaw."""
     tree = cond.written
-    if not isinstance(tree, syntax.Expr):
-        return ""
-    if any(isinstance(node, syntax.Name) and node.name in flaws for node in list_nodes((tree,))):
+    if not isinstance(tree, syntax.Expr) or _mentions(cond, flaws):
         return ""
     if not value:
         # Of two sets, neither need contain the other.
