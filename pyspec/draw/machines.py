@@ -32,8 +32,9 @@ def choose_machines(spec: core.Spec, flaws: tuple[str, ...], names: str | Iterab
 
 @dataclass
 class MachineDrawer:
-    """Draws machines. With `has_own_models`, the `in` and `with` of each apply. `notes` collects what to tell the user,
-    and `is_complete` says whether every search finished."""
+    """Draws machines. With `has_own_models`, the `in` and `with` of each apply in any model.
+
+    `notes` collects what to tell the user, and `is_complete` says whether every search finished."""
 
     has_own_models: bool
     max_states: int = MOST_PROJECTED
@@ -50,7 +51,10 @@ class MachineDrawer:
         """The exact machines. Those of one model share a search. Raises SpecError."""
         groups: dict[object, list[StateMachine]] = {}
         for machine in machines:
-            if not self.has_own_models:
+            own = choose_model(instance.recipe.spec, machine.model).name if instance.recipe else None
+            if not self.has_own_models and own != instance.model.name:
+                if machine.overrides:
+                    self.notes.append(f"{machine.name} is drawn without its `with`, which is for the model {own}")
                 machine = replace(machine, model=None, overrides=())
             groups.setdefault((machine.model, machine.overrides), []).append(machine)
         is_as_declared = self.has_own_models and not instance.overridden and not instance.flaws

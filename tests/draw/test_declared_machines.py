@@ -118,6 +118,28 @@ def test_a_label_leaves_out_a_declared_bound():
     assert list_labels(text)["follower -> candidate"] == ("stand / Ask",)
 
 
+@pytest.mark.parametrize(
+    ("handler", "label"),
+    [
+        ("(ok):\n    if ok: stage = done", "Answer [ok]"),
+        ("(true): stage = done", "Answer [ok == true]"),
+        ("(ok): stage = waiting if ok else done", "Answer [not ok]"),
+        ("(ok):\n    stage = done\n    when ok", "Answer [ok]"),
+        (":\n    match n:\n        case 1: stage = done\n        case _: pass", "Answer [n == 1]"),
+    ],
+)
+def test_each_form_of_a_fork_gives_its_condition(handler, label):
+    text = "protocol p\nenum Stage: waiting, done\nvar stage: Stage = waiting\nvar n: 0..1 in {0, 1}\n"
+    text += f"message Answer(ok: bool)\naction answer(ok: bool): send Answer(ok)\non Answer{handler}\n"
+    assert list_labels(text)["waiting -> done"] == (label,)
+
+
+def test_naming_its_own_model_keeps_the_settings_of_a_machine(run):
+    text = ELECTION + WORDS + "model other from ci\n"
+    assert "crash" in run(text, machine=True, model="ci").printed
+    assert "without its `with`" in run(text, machine=True, model="other").notes[0]
+
+
 def test_a_label_has_each_branch_that_is_taken_and_no_other(engine):
     text = """protocol p
 enum Light: dark, lit

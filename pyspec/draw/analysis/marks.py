@@ -29,7 +29,7 @@ Tested = tuple[core.Expr, bool]
 
 @dataclass(frozen=True)
 class MarkedSite:
-    """An assignment with the `if`s around it, outermost first, and the author's guards before it. With `kept`, the
+    """An assignment with the `if`s around it, outermost first, and the author's guards that it needs. With `kept`, the
     mark says that it gave this member of an enum to an entry that had it before the step."""
 
     assign: core.Assign
@@ -69,10 +69,10 @@ class MarkedActions:
     def _mark_block(
         self, block: core.Block, branches: tuple[Tested, ...], guards: tuple[core.Expr, ...]
     ) -> Iterator[core.Stmt]:
+        # A run that completes has passed all guards of a block, also those after an assignment.
+        guards = (*guards, *filter(None, map(_find_guard, block)))
         for statement in block:
             match statement:
-                case core.When(cond=cond, purpose=None) | core.Any(cond=core.Expr() as cond):
-                    guards = (*guards, cond)
                 case core.Assign(var=name) if name in self._watched:
                     marks = tuple(self._mark_site(MarkedSite(statement, branches, guards)))
                     yield core.If(core.StateVar(BOOL, MARKING), marks, ())
@@ -88,6 +88,13 @@ class MarkedActions:
             yield statement
 
     def _mark_site(self, site: MarkedSite) -> Iterator[core.Stmt]:
+        if isinstance(choice := site.assign.value, core.IfExpr):
+            then, other = (
+                MarkedSite(replace(site.assign, value=part), (*site.branches, (choice.cond, truth)), site.guards)
+                for part, truth in ((choice.then, True), (choice.other, False))
+            )
+            yield core.If(choice.cond, tuple(self._mark_site(then)), tuple(self._mark_site(other)))
+            return
         yield self._add_mark(site)
         var = self._enum_vars.get(site.assign.var)
         enum = var and find_enum(var)
@@ -102,6 +109,13 @@ class MarkedActions:
         number = core.SetLit(_NUMBERS, (core.Lit(INT, len(self.sites[-1])),))
         self.sites[-1].append(site)
         return core.Assign(MARKS, (), core.Op(_NUMBERS, "set.union", (core.StateVar(_NUMBERS, MARKS), number)))
+
+
+def _find_guard(statement: core.Stmt) -> core.Expr | None:
+    match statement:
+        case core.When(purpose=None) | core.Any():
+            return statement.cond
+    return None
 
 
 def _read_old(var: core.Var) -> core.Local:

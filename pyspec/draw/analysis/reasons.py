@@ -30,7 +30,7 @@ from pyspec.model.data.values import Bag, Rec
 from pyspec.model.traces.charts.parties import action_text
 
 #: The most characters of a condition: two lines of a label.
-LONGEST: Final = 60
+LONGEST: Final = 70
 _OPPOSITE: Final = {"==": "!=", "<": ">=", ">": "<=", "in": "not in"}
 _OPPOSITE.update({second: first for first, second in _OPPOSITE.items()})
 
@@ -111,19 +111,27 @@ def _describe_condition(observed: Observed, step: ObservedStep, sites: list[Mark
     # A loop may take both branches, and the marks do not tell which of them was about this thing.
     taken = {tested for other in sites for tested in other.branches}
     branches = list(takewhile(lambda tested: (tested[0], not tested[1]) not in taken, site.branches))
+    branches = [(_name_subject(cond, spec.actions[step.action]), value) for cond, value in branches]
     flaws = {flaw.name for flaw in spec.flaws}
     bounds = {const.name for const in spec.consts if const.is_bound}
     ghosts = {var.name for var in spec.vars if var.ghost}
     for group in (*([tested] for tested in reversed(branches)), [(cond, True) for cond in site.guards]):
         parts = [part for tested in group for part in _split(*tested) if not _is_implied(part, observed, step, site)]
         parts = [part for part in parts if not variables_named(part[0]) & ghosts]
-        parts = [part for part in parts if not (_looks_like_bound(*part) and _mentions(part[0], bounds))]
-        parts = [part for part in parts if not _looks_like_bound(*part)] or parts[:1]
+        parts = [part for part in parts if not (_is_upper_limit(*part) and _mentions(part[0], bounds))]
         around = written.SIGNS["and"] if len(parts) > 1 else written.LOOSE
         texts = [text for part in parts if (text := quote_condition(*part, flaws, around))]
         if texts:
             return _shorten(list(dict.fromkeys(texts)))
     return ""
+
+
+def _name_subject(cond: core.Expr, action: core.Action) -> core.Expr:
+    """The test of a `case`, with what is matched in place of the local that holds it."""
+    if cond.written is not None or not isinstance(cond, core.Op):
+        return cond
+    values = {node.name: node.value for node in descendants(action) if isinstance(node, core.Let)}
+    return rewritten(cond, lambda part: values.get(part.name) if isinstance(part, core.Local) else None)
 
 
 def _split(cond: core.Expr, value: bool) -> Iterator[Tested]:
@@ -140,8 +148,8 @@ def _split(cond: core.Expr, value: bool) -> Iterator[Tested]:
         yield cond, value
 
 
-def _looks_like_bound(cond: core.Expr, value: bool) -> bool:
-    """Whether a condition is like `term < TERMS`, which often only keeps the model finite."""
+def _is_upper_limit(cond: core.Expr, value: bool) -> bool:
+    """Whether a condition is like `term < TERMS`."""
     if not value or not isinstance(cond, core.Op) or cond.op not in ("lt", "le", "set.in"):
         return False
     limit = cond.args[1]
@@ -185,9 +193,9 @@ def _find_shape(cond: core.Expr, value: bool) -> tuple[str, bool]:
 
 
 def quote_condition(cond: core.Expr, value: bool, flaws: set[str], around: int = written.LOOSE) -> str:
-    """A condition, or its negation, as the author wrote it; empty if it is generated or names a flaw."""
-    tree = cond.written
-    if not isinstance(tree, syntax.Expr) or _mentions(cond, flaws):
+    """A condition, or its negation, as the author wrote it; empty if it names a flaw."""
+    tree = _find_syntax(cond)
+    if tree is None or _mentions(cond, flaws):
         return ""
     if not value:
         # Of two sets, neither need contain the other.
@@ -201,7 +209,27 @@ def quote_condition(cond: core.Expr, value: bool, flaws: set[str], around: int =
 
 
 def _abbreviate(part: syntax.Expr) -> str | None:
-    return "..." if isinstance(part, syntax.Comprehension) else None
+    """A comprehension with only the collection that it ranges over."""
+    if not isinstance(part, syntax.Comprehension):
+        return None
+    return f"{{... {written.Printer(_abbreviate).text(part.binders[0].domain).removeprefix('network.')}}}"
+
+
+def _find_syntax(expr: core.Expr) -> syntax.Expr | None:
+    """What the author wrote. A plain name keeps no syntax, and the test of a pattern has none."""
+    if isinstance(expr.written, syntax.Expr):
+        return expr.written
+    match expr:
+        case core.Local(name=name) | core.StateVar(name=name) | core.Field(name=name) | core.CaseField(name=name):
+            return syntax.Name(name.partition("..")[0].rpartition(".")[2])
+        case core.Lit():
+            return syntax.Name(expr_text(expr))
+        case core.IsCase(case=case):
+            return syntax.Name(case)
+        case core.Op(op="eq", args=(left, right)):
+            first, second = _find_syntax(left), _find_syntax(right)
+            return first and second and syntax.Compare(items=(first, second), ops=("==",))
+    return None
 
 
 def _shorten(parts: list[str]) -> str:

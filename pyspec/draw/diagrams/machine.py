@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -16,6 +16,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.machines import ArrowWords, StateMachine, find_enum
 from pyspec.lang.queries.unedited import is_of_flaw_off
+from pyspec.model.instances.instance import NO_MODEL
 from pyspec.model.traces.charts.parties import GLOBAL, parties
 
 GREY = "grey"  # the hue of unreachable states
@@ -51,7 +52,7 @@ def draw_observed(observed: Observed) -> Graph:
     ]
     reached = sorted(observed.depths, key=lambda state: (observed.depths[state], machine.states.index(state)))
     graph = _build_graph(spec, machine, reached, {state for state in reached if not observed.depths[state]}, arrows)
-    model = describe_model(explored.instance)
+    model = describe_model(explored.instance).replace(f"model {NO_MODEL}", "the specification")
     if explored.complete:
         limit = ", within a limit" if explored.instance.limits else ""
         note = f"Exactly the transitions of {model}{limit}."
@@ -62,6 +63,8 @@ def draw_observed(observed: Observed) -> Graph:
     why = f"the limit on {explored.stopped_by} was reached"
     if explored.stopped_by == "error":
         why = "a step fails, which `pyspec check` explains"
+    elif any(setting.kind == "view" for setting in explored.instance.model.settings):
+        why += ", and a diagram ignores the model's view"
     note = f"Incomplete: only the transitions seen in {plural(explored.count_states(), 'state')} of {model}; {why}."
     return replace(graph, notes=(note, *graph.notes), key=("incomplete",))
 
@@ -177,15 +180,19 @@ def _merge_arrows(machine: StateMachine, arrows: list[_Arrow]) -> Iterator[Edge]
         yield replace(edge, label=(*dict.fromkeys(filter(None, texts)), *_word_reasons(reasons)))
 
 
-def _word_reasons(reasons: Iterable[ArrowReason]) -> Iterator[str]:
-    """A label for each condition, with all its triggers, and the messages that all of them send."""
+def _word_reasons(reasons: list[ArrowReason]) -> Iterator[str]:
+    """A label for each condition, with all its triggers, and the messages that each of them may send."""
+    sent: dict[tuple[str, str], dict[str, None]] = {}
+    unconditional = {reason.trigger for reason in reasons if not reason.condition}
+    for trigger, condition, names in reasons:
+        sent.setdefault((trigger, "" if trigger in unconditional else condition), {}).update(dict.fromkeys(names))
     by_condition: dict[str, list[ArrowReason]] = {}
-    for reason in reasons:
-        by_condition.setdefault(reason.condition, []).append(reason)
+    for (trigger, condition), messages in sent.items():
+        by_condition.setdefault(condition, []).append(ArrowReason(trigger, condition, tuple(messages)))
     for condition, group in by_condition.items():
         text = ", ".join(dict.fromkeys(reason.trigger for reason in group))
         if condition:
             text += f" [{condition}]"
-        if sent := [name for name in group[0].sent if all(name in reason.sent for reason in group)]:
-            text += f" / {', '.join(sent)}"
+        if common := [name for name in group[0].sent if all(name in reason.sent for reason in group)]:
+            text += f" / {', '.join(common)}"
         yield text
