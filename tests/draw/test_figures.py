@@ -110,6 +110,13 @@ def test_a_figure_shows_faults_and_overtaking(tmp_path: Path) -> None:
     assert any(line.startswith("Note over b_: crash") for line in statements)
 
 
+def test_time_and_the_network_are_no_party(tmp_path: Path) -> None:
+    text = FAULTY.partition("    a.ping(1, b)")[0].replace("lossy", "duplicating\nclocks tick")
+    text = text.replace("losses", "duplications") + "    duplicate_Ping\n    tick\n"
+    chart = drawn(tmp_path, text).mermaid()
+    assert "global" not in chart and "Note over a_: tick" in chart and "is duplicated" in chart
+
+
 @pytest.mark.parametrize("options", [{}, {"stages": True}, {"compact": True}, {"stages": True, "compact": True}])
 @pytest.mark.parametrize(
     "text",

@@ -50,7 +50,8 @@ def build_figure(
     else:
         plain = builder.chart(name, title, list_telling_variables(trace, trace.instance), ())
         steps = [builder.omit_carriers(row) for row in plain.rows]
-        rows = arrange_rows(steps, lines, [step.action for step in extended.steps], builder.holdings.consulted)
+        ticks = {action.name for action in trace.instance.spec.actions if action.timing == "tick"}
+        rows = arrange_rows(steps, lines, [step.action for step in extended.steps], builder.holdings.consulted, ticks)
     notes = []
     if any(arrow.is_held for row in rows for arrow in row.arrows):
         notes.append("Dashed: what a step reads of another party's state.")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 
 from pyspec.lang import core
@@ -15,6 +15,7 @@ def arrange_rows(
     lines: Mapping[int, core.ScenarioLine],
     actions: Sequence[str | None],
     consulted: Mapping[int, set[str]],
+    ticks: Container[str | None],
 ) -> tuple[Row, ...]:
     """The rows for the steps of a plain chart. `lines`, `actions` and `consulted` are by the number of the step."""
     groups: list[list[Row]] = []
@@ -48,6 +49,11 @@ def arrange_rows(
         elif _is_told_by_arrows(step, sends=step.number in senders):
             step = replace(step, text="")
         numbers = [member.number for member in group]
+        if step.changes and (step.kind == "fault" or actions[step.number] in ticks) and not step.arrows:
+            # No party calls the nodes that time or the network changes.
+            for lane in dict.fromkeys(lane for lane, _ in step.changes):
+                arranger.add(replace(step, lane=lane), numbers)
+            continue
         arranger.add_step(step, numbers, {lane for number in numbers for lane in consulted.get(number, ())})
     return tuple(arranger.rows)
 
