@@ -118,6 +118,7 @@ class Run:
         self._errors = self.sim.errors
         self._busy = self._errors_seen = 0
         self._ended = False
+        self._operations: dict[str, int] = {}  # on the files of each node, up to its latest step
         self._answered = -1  # the latest step in which a call of a client returned
         self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
@@ -422,7 +423,9 @@ class Run:
             barred,
             answered=self._answered == step.index,
             between_steps=node in self._killed_idle,
+            wrote=self.disk_marks[-1].operations != self._operations.get(node, 0),
         )
+        self._operations[node] = self.disk_marks[-1].operations
         self._killed_idle.discard(node)
         self.observations.append(self.services.bypass(observation))
         return signature

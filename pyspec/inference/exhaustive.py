@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from pyspec.inference.headroom import measure
 from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
@@ -124,7 +125,7 @@ class Exhaustive:
         self._bounded = True
         #: For each node that has taken no step yet, its own entries that others could write.
         self._unborn: dict[str, Target] = {}
-        self._span = 0  # the distance at the start of the present change
+        self._span = 0  # the size of the present change, or of a field of its messages
         self._change: Change | None = None
         #: The node that restarted during the present change, if any.
         self._restarted: str | None = None
@@ -349,7 +350,9 @@ class Exhaustive:
                 heapq.heappush(heap, (added.detours, distance(added), next(order), added))
 
         actors = list(self._actors) if self._coupled else [target.node]
-        self._span = min(map(distance, starts), default=0)
+        messages = self._change.messages if self._change else ()
+        numbers = (measure(part) for message in messages for part in message.fields.values())
+        self._span = max([min(map(distance, starts), default=0), *numbers])
         for state in starts:
             push(state)
         for visits in itertools.count():

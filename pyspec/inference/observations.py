@@ -32,6 +32,7 @@ class Observation(NamedTuple):
     unread: tuple[str, ...] = ()  #: the nodes to which it wrote a part of something that was never completed
     answered: bool = False  #: a call of a client returned in this step
     between_steps: bool = False  #: of a crash: it is known to have cut no step short
+    wrote: bool = False  #: it changed a file
 
 
 @dataclass(slots=True)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from pyspec.inference.headroom import measure
 from pyspec.inference.observations import Change, Observation
 from pyspec.inference.views import View
 
@@ -55,7 +56,8 @@ def mark_losses(observations: Sequence[Observation], crash: Change, stable: set[
     if not earlier or earlier[-1] is None:
         return
     for seen in (seen for seen in observations[crash.index :] if seen.node == crash.node):
-        if seen.causes or (seen.kind == "crash" and not seen.between_steps):
+        is_at_work = not seen.between_steps if seen.kind == "crash" else seen.sent or seen.wrote
+        if seen.causes or is_at_work:
             return
         if seen.view is not None and seen.kind != "crash":
             break
@@ -63,5 +65,8 @@ def mark_losses(observations: Sequence[Observation], crash: Change, stable: set[
     now = {shown.variable: shown.pattern for shown in crash.view if shown.variable in stable}
     if changed := {name: pattern for name, pattern in now.items() if pattern != last.get(name, pattern)}:
         past = (shown for view in earlier for shown in view or () if shown.variable in changed)
-        crash.lost = frozenset({old.variable for old in past if old.pattern == changed[old.variable]} & durable)
+        back = {old.variable for old in past if old.pattern == changed[old.variable]}
+        sized = (name for name in changed if {type(changed[name]), type(last[name])} <= {tuple, frozenset})
+        shrunk = {name for name in sized if measure(changed[name]) < measure(last[name])}
+        crash.lost = frozenset((back | shrunk) & durable)
         crash.renewed = frozenset(changed) - crash.lost

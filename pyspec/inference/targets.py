@@ -126,18 +126,22 @@ class Target:
 
     def is_detour(self, before: tuple[Values, Values], after: tuple[Values, Values], span: int) -> bool:
         """Return whether a step that comes no closer counts against the limit. `span` is the distance at the start."""
+        gains = zip(self.view, self.distances(*before), self.distances(*after), strict=True)
+        if any(new < old and shown.variable in self._growing for shown, old, new in gains):
+            return False  # nothing undoes this gain, so such steps come to an end
+        exceeds = False
         for shown, old, new in zip(self.view, self.values(*before), self.values(*after), strict=True):
             if old == new:
                 continue
             room = self._stepper.headroom.get(shown.variable)
             if room is None:  # only a message or a crash can take this back
-                if distance(new, shown.pattern) >= distance(old, shown.pattern):
-                    return True
-                continue
-            compared = (measure(other.pattern) for other in self.view if other.variable in room.variables)
-            if measure(new) > max(measure(old), measure(shown.pattern), span, room.number, *compared):
-                return True
-        return False
+                exceeds |= distance(new, shown.pattern) >= distance(old, shown.pattern)
+            elif measure(old) < measure(new) <= room.number:
+                return False  # it counts up to a threshold, and other variables may grow with it
+            else:
+                compared = (measure(other.pattern) for other in self.view if other.variable in room.variables)
+                exceeds |= measure(new) > max(measure(old), measure(shown.pattern), span, room.number, *compared)
+        return exceeds
 
     def is_past(self, own: Values, shared: Values, before_crash: bool) -> bool:
         """Return whether a variable that only grows is above its value in the view, in the state after any crash,

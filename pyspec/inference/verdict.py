@@ -17,6 +17,7 @@ from itertools import islice
 from pyspec.inference.diagnosis import MESSAGES, Diagnosis
 from pyspec.inference.exhaustive import Exhaustive, Stuck
 from pyspec.inference.greedy import TRIES, Greedy
+from pyspec.inference.headroom import measure
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Change, Observation, changes, clocks
 from pyspec.inference.outcome import Outcome
@@ -141,7 +142,11 @@ class RunCheck:
         first = f"{objection}, and {objection.leniency} is ruled out"
         # The judge has seen one explanation. Only if the views leave no choice of states is there no better one.
         changing = [step for step in accepted.steps if step.observation == objection.index and step.move.rule.writes]
-        if (self._hidden & self._stepper.written) - self._stepper.awaited or len(changing) > 1:
+        is_open = bool((self._hidden & self._stepper.written) - self._stepper.awaited) or len(changing) > 1
+        # Nor do they show which request a node answered, or what is left in a bag or channel.
+        has_queues = any(info.network != "set" for info in self._models.spec.messages)
+        is_open |= objection.leniency == "unasked_answers" or (has_queues and objection.leniency != "steps_at_crash")
+        if is_open:
             reason = (first, "no verdict: other steps may do without it")
             return Outcome("unknown", objection.index, (*reason, *self._advise()), steps=steps)
         return Outcome("rejected", objection.index, (first,), steps=steps)
@@ -265,7 +270,7 @@ class RunCheck:
         else:
             lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
-        gave_up = self._find_exceeded_bound(change) or stuck.gave_up
+        gave_up = self._find_exceeded_bound(change) or self._find_small_bound(change, last) or stuck.gave_up
         if gave_up is None:
             reason = (f"no steps of {name} explain {what}", *lines)
         else:
@@ -304,7 +309,7 @@ class RunCheck:
         lines += diagnosis.describe_undelivered([message for message in likely if message not in arrived])
         if change.lost:
             names = ", ".join(shown.name for shown in change.view if shown.variable in change.lost)
-            lines.append(f"the crash put {names} back to an earlier value; only a `restart action` may do that")
+            lines.append(f"the crash lost changes of {names}; only a `restart action` may do that")
         if barred := [rule.action.name for rule in stepper.changing[change.node] if rule.action.name in change.barred]:
             lines.append(f"only a timer takes {', '.join(barred)}, and no timer began this step")
         return lines
@@ -326,6 +331,16 @@ class RunCheck:
                 limit = constants.get(name)
                 if isinstance(limit, int) and size > limit and name in self._models.instances.bounds:
                     return f"`{shown.name}` needs {name} = {size} or more, and it is {limit}"
+        return None
+
+    def _find_small_bound(self, change: Change, last: View) -> str | None:
+        """Return a bound whose values are listed, which no view sizes, and which a number has changed by more than."""
+        old = {shown.variable: measure(shown.pattern) for shown in last}
+        growth = max((abs(measure(shown.pattern) - old.get(shown.variable, 0)) for shown in change.view), default=0)
+        for name in sorted(self._models.instances.lifted - self._needs.keys()):
+            limit = self._stepper.model.instance.constants.get(name)
+            if isinstance(limit, int) and growth > limit:
+                return f"the bound {name} was raised only to {limit}; set it"
         return None
 
     def _find_shown_start(self, witness: Witness, failed: Change | None) -> int | None:

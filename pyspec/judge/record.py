@@ -10,10 +10,13 @@ from typing import Any, Final, Literal, NamedTuple
 from pyspec.model.data.values import Rec, Value
 from pyspec.model.persistent.values import plain
 
-Leniency = Literal["late_sends", "undone_steps", "steps_at_crash", "skipped_messages", "repeated_messages"]
+Leniency = Literal[
+    "late_sends", "unasked_answers", "undone_steps", "steps_at_crash", "skipped_messages", "repeated_messages"
+]
 #: What a pass assumes if it needs a leniency.
 LENIENCIES: Final[Mapping[Leniency, str]] = {
     "late_sends": "the program may send a message later than the specification does",
+    "unasked_answers": "a node may answer a request that could have been sent, although none arrived",
     "undone_steps": "a crash may undo steps of which no node or client is known to have heard",
     "steps_at_crash": "a node may take ordinary steps, unseen, as it crashes or restarts",
     "skipped_messages": "a node may pass over a message of a channel that loses none",

@@ -34,7 +34,15 @@ class _Outage:
     `changes` has the ordinary steps, each with the shown and stable cells that it changed."""
 
     watched: bool
+    is_idle: bool = True  # whether its start has neither sent nor written anything
     changes: list[tuple[str, set[Cell]]] = field(default_factory=list)
+
+
+def _is_lost(value: object, earlier: Sequence[object]) -> bool:
+    """Whether a value is back to an earlier one, or is a collection that has shrunk."""
+    last = earlier[-1]
+    has_shrunk = isinstance(value, tuple | frozenset) and isinstance(last, tuple | frozenset) and len(value) < len(last)
+    return has_shrunk or value in earlier
 
 
 class _Trial:
@@ -87,8 +95,9 @@ class _Trial:
         if seen.kind == "crash":
             self.undoing.discard(node)
             self.outages.setdefault(node, _Outage(node in self.current)).watched &= seen.between_steps
-        elif node in self.outages and seen.causes:
-            self.outages[node].watched = False
+        elif node in self.outages:
+            self.outages[node].watched &= not seen.causes
+            self.outages[node].is_idle &= not (seen.sent or seen.wrote)
         self.traffic.begin(seen)
         states = [self.state]
         for step in due:
@@ -112,15 +121,20 @@ class _Trial:
             self.check_recovery(node, self.outages.pop(node))
 
     def check_recovery(self, node: str, outage: _Outage) -> None:
-        """A value is lost if it is back to one that the node had shown. No ordinary step only does that."""
+        """An ordinary step that only loses values explains no crash of a node that was idle until its next view."""
         *earlier, now = self.views[node]
         for action, cells in outage.changes:
             changed = {cell for cell in cells if cell in now and now[cell] != earlier[-1][cell]}
             is_loss = bool(changed) and all(
-                any(view.get(cell, ...) == now[cell] for view in earlier) for cell in changed
+                _is_lost(now[cell], [view.get(cell, ...) for view in earlier]) for cell in changed
             )
             example = f"{action} explained the state of {node} after a crash"
-            if is_loss and outage.watched and all(variable in self.rules.durable for variable, _ in changed):
+            if (
+                is_loss
+                and outage.watched
+                and outage.is_idle
+                and all(variable in self.rules.durable for variable, _ in changed)
+            ):
                 raise Objection(example)
             # A step that a crash cut short may well have saved its new values.
             if is_loss or (changed and outage.watched):
@@ -141,10 +155,13 @@ class _Trial:
         is_restart = action.restarts or action.fault in ("crash", "restart")
         if is_restart and subject in self.names and self.names[subject] not in self.outages:
             raise Objection(f"{step.action} is taken although {subject} did not crash")
+        received, receiver = self.steps.find_received(before, call), subject if action.role else None
         if changed := self.steps.list_changed(before, after, step.action):
-            if received := self.steps.find_received(before, call):
-                self.traffic.check_effect(received, subject if action.role else None)
+            if received:
+                self.traffic.check_effect(received, receiver)
             self.check_changes(step.action, is_restart, before, changed, seen)
+        elif received and seen.messages and not self.traffic.has_arrived(received, receiver):
+            self.allow("unasked_answers", f"{receiver} answered {received}, which had not arrived")
         self.traffic.note_step(before, after, call)
 
     def choose(self, step: ProposedStep, before: Variables, results: list[Variables]) -> Variables:

@@ -113,17 +113,20 @@ class Traffic:
             if message not in unused:
                 raise Objection(f"{message} takes effect twice, or out of order")
             del unused[: unused.index(message) + 1]
+        if not self.has_arrived(message, receiver):
+            reason = f"{message} changed {receiver} before it arrived"
+            if message._name in self._shown_so_far:
+                raise Objection(reason)
+            self._allow("late_sends", reason)
+
+    def has_arrived(self, message: Rec, receiver: Value) -> bool:
+        """Whether a message has reached a node, or the record cannot tell."""
         node = self._names.get(receiver)
         sender = self._names.get(message["from"]) if "from" in message._names else None
         if node is None or sender in (None, node) or (node, sender) in self._unread or message._name not in self._shown:
-            return
+            return True
         arrived = self._arrived[node, message._name]
-        if message in arrived or any(fits(message, pattern) for pattern in reversed(arrived)):
-            return
-        reason = f"{message} changed {node} before it arrived"
-        if message._name in self._shown_so_far:
-            raise Objection(reason)
-        self._allow("late_sends", reason)
+        return message in arrived or any(fits(message, pattern) for pattern in reversed(arrived))
 
     def check_sent(self, seen: Recorded, states: list[Variables]) -> None:
         """The specification has sent each message of an observation, which passed through these states.
@@ -153,7 +156,7 @@ class Traffic:
         for call in calls if self._is_strict else islice(calls, MOST_TRIED):
             for after in steps.take(state, call):
                 if any(fits(message, shown.pattern) for message in steps.list_sent(state, after, call)):
-                    is_plain = steps.actions[call[0]].kind == "action" and not steps.list_changed(state, after, call[0])
+                    is_plain = not steps.list_changed(state, after, call[0])
                     if carrier.network != "set" and is_plain and state is states[-1]:
                         self.note_step(state, after, call)
                         states.append(after)

@@ -78,6 +78,7 @@ def test_a_fault_of_the_inference_is_no_pass(monkeypatch):
         ("undone_steps", [("a", 1), *CRASH]),
         ("steps_at_crash", [("a", "crash"), ("a", 1)]),
         ("steps_at_crash", [("a", 1), ("a", "crash", {"between_steps": False}), ("a", 0)]),
+        ("steps_at_crash", [("a", 1, {"answered": True}), ("a", "crash"), ("a", 0, {"wrote": True})]),
         ("skipped_messages", [("a", 1), ("a", 2), ("b", 2, {"barred": {"put"}})]),
     ],
 )
@@ -118,6 +119,42 @@ def test_a_buffer_may_fill_and_empty_within_a_step(written, verdict):
         held = 0"""
     views = [(node, {"held": 0, "written": 0}) for node in "ab"]
     assert decide(text, *views, ("a", {"held": 0, "written": written})) == verdict
+
+
+def test_a_batch_may_fill_a_counter_that_no_guard_reads():
+    text = """role Node:
+    pages, size: int = 0
+    action add:
+        pages += 1
+        size += 100
+    action flush: size = 0"""
+    assert decide(text, ("a", {"pages": 0, "size": 0}), ("a", {"pages": 50, "size": 0})) == "accepted"
+    text = text.replace("size: int", "size, done: int").replace(" size = 0", "\n        when pages == 50\n")
+    text += "        size = 0\n        pages = 0\n        done += 1"
+    assert decide(text, *(("a", {"pages": 0, "size": 0, "done": done}) for done in (0, 1))) == "accepted"
+
+
+def test_a_listed_bound_that_is_too_small_does_not_accuse():
+    text = """bound SIZE: int = 2
+role Node:
+    files, used: int = 0
+    action store(n: 1..SIZE):
+        files += 1
+        used += n"""
+    assert decide(text, ("a", {"files": 0, "used": 0}), ("a", {"files": 1, "used": 100})) == "unknown"
+
+
+def test_an_answer_to_another_question_is_counted():
+    text = "protocol p\nmessage Ask(n: 0..2) from Node to Node\nmessage Tell(n: 0..2) from Node to Node\nrole Node:\n"
+    text += "    x: bool = false\n    action ask(n: 0..2): send Ask(n) to others\n    on Ask(n): reply Tell(n)\n"
+    checker = Checker(load_text(text), {"Node": ["a", "b"]})
+
+    def send(node, peer, kind, n, causes):
+        message = checker.read_message(node, peer, {"_": kind, "n": n})
+        return Observation(node, checker.snapshot(node, {"x": False}), "step", causes, True, (peer,), (message,))
+
+    runs = ([send("a", "b", "Ask", 1, ()), send("b", "a", "Tell", n, (0,))] for n in (1, 2))
+    assert [checker.check(run).leniencies.counts for run in runs] == [{}, {"unasked_answers": 1}]
 
 
 def adapt(tmp_path, text, members, **options):
