@@ -10,7 +10,7 @@ LAYERS: dict[str, set[str]] = {
     "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
     "judge": {"base", "lang", "model"},  # never inference, whose results it checks
     "inference": {"base", "lang", "model", "judge"},
-    "conform": {"base", "lang", "model", "check", "inference"},
+    "conform": {"base", "lang", "model", "check", "judge", "inference"},
     "histories": {"base", "native"},  # native compiles its search in C
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
     "editor": {"base", "lang"},

@@ -234,15 +234,18 @@ class Checker:
         goals: bool = True,
         tries: int = TRIES,
         deadline: float = math.inf,
+        judged: bool = True,
     ) -> Outcome:
         """Return the verdict on a run.
 
         With `effort` 0 only the fast search runs, with `tries` steps for each change. A run that it cannot explain is
         "unknown", with the `index` and `differing` of a rejection and no diagnosis: the cheap test for shrinking.
-        The other searches give up when `time.monotonic()` passes `deadline`.
+        The other searches give up when `time.monotonic()` passes `deadline`. Unless it is `judged`, an accepted run
+        is not replayed, and lists no leniencies.
         """
         self._models.trim()
-        return RunReadings(self._models, self._showable, observations, Budget(effort, tries, goals, deadline)).decide()
+        budget = Budget(effort, tries, goals, deadline, judged)
+        return RunReadings(self._models, self._showable, observations, budget).decide()
 
     def examine(self, observations: Sequence[Observation], outcome: Outcome, losses: Collection[int]) -> Exposure:
         """Return what finds the flaws that the run which was just accepted would have exposed."""

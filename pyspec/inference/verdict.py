@@ -51,6 +51,7 @@ class Budget:
     tries: int = TRIES
     goals: bool = True
     deadline: float = math.inf
+    judged: bool = True  # whether the judge replays an accepted run
 
 
 class RunCheck:
@@ -124,7 +125,7 @@ class RunCheck:
     def decide(self) -> Outcome:
         """Return the verdict, which is "accepted" only if the judge agrees."""
         outcome = self.outcome()
-        if outcome.verdict != "accepted":
+        if outcome.verdict != "accepted" or not self._budget.judged:
             return outcome
         models = self._models
         proposal = propose(models.stepper(outcome.needs), outcome)

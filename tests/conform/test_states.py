@@ -6,6 +6,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import make_mapping
+from pyspec.judge.record import Objection
 from tests.codecheck.conftest import LATCH
 from tests.inference.programs import Program
 
@@ -56,6 +57,19 @@ def validate(tmp_path, lines, mapping=MAPPING):
     log = tmp_path / "log.jsonl"
     log.write_text("".join(json.dumps(one) + "\n" for one in lines))
     return make_mapping("raft", mapping).validate([log])
+
+
+def test_a_long_log_is_judged_only_on_request(tmp_path, monkeypatch):
+    def object_to_all(*_):
+        raise Objection("planted")
+
+    assert validate(tmp_path, ELECTED).rechecked
+    monkeypatch.setattr("pyspec.conform.verdict.states.MOST_JUDGED", 2)
+    monkeypatch.setattr("pyspec.inference.verdict.judge_run", object_to_all)
+    result = validate(tmp_path, ELECTED)
+    assert result.accepted and not result.rechecked
+    assert any("--recheck" in skipped.reason for skipped in result.scope.skipped)
+    assert make_mapping("raft", MAPPING).validate(result.files, recheck=True).verdict == "unknown"
 
 
 def test_the_changes_of_a_random_run_are_accepted(tmp_path):

@@ -39,6 +39,7 @@ def command() -> None:
 @click.option("--max-seconds", type=click.FloatRange(min=0, min_open=True), metavar="S", help="Stop after S seconds.")
 @click.option("--coverage", is_flag=True, help="Report what the traces did not exercise (slower).")
 @click.option("--diagnose", is_flag=True, help="Name the declared flaws that explain a rejected trace.")
+@click.option("--recheck", is_flag=True, help="Replay accepted logs in the reference interpreter (slower).")
 @options.output_options()
 def validate(spec: str, traces: tuple[str, ...], **given: Any) -> int:
     """Check that each TRACE is a behaviour of SPEC, using the mapping MAP.toml.

@@ -33,6 +33,7 @@ class TraceResult:
     reordered: int = 0
     fired: Mapping[str, int] = field(default_factory=dict)
     scope: VerdictScope = field(default_factory=VerdictScope)  # what was checked and skipped
+    rechecked: bool = False  # whether it is accepted, and a judge has replayed its steps
 
     @property
     def accepted(self) -> bool:

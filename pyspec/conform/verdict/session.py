@@ -43,6 +43,7 @@ from pyspec.conform.log.decode import Naming, Undecodable
 from pyspec.conform.log.feed import Feed, feed
 from pyspec.conform.log.lines import ABSENT, Line, LineTally, Memory, Record, getter, lines_of, tester
 from pyspec.conform.log.mapping import LogForm, MappingText, parse_mapping, read_mapping
+from pyspec.conform.recheck.proposals import LogRecheck
 from pyspec.conform.rules.possible import possible, there
 from pyspec.conform.rules.sizes import Scanner, Seen, Sizes, sized
 from pyspec.conform.rules.typed import TypedMapping, TypedRule, type_mapping
@@ -50,6 +51,7 @@ from pyspec.conform.verdict import extent
 from pyspec.conform.verdict.coverage import Coverage
 from pyspec.conform.verdict.explain import Rejection, explain, make_rejection
 from pyspec.conform.verdict.result import TraceResult as TraceResult
+from pyspec.conform.verdict.rulings import apply_ruling
 from pyspec.conform.verdict.states import Setting, as_states, validate_states
 from pyspec.inference.assumptions import TraceConstants, check_assumptions
 from pyspec.inference.bounds import find_doubtful
@@ -130,15 +132,17 @@ class TraceMapping:
         flaws: tuple[str, ...] = (),
         max_seconds: float | None = None,
         coverage: Coverage | None = None,
+        recheck: bool = False,
     ) -> TraceResult:
-        """Validates the files of one trace.
+        """Validates the files of one trace. With `recheck`, the reference interpreter must confirm an accepted one.
 
         Raises SpecError when the mapping does not fit the log, or the log cannot be read.
         """
         names, start = [str(file) for file in files], time.monotonic()
+        setting: Setting = (sizes or {}, model, flaws)
         if self.text.state and coverage is None:
             with few_collections():
-                result = validate_states(self.text, self.known.spec, names, (sizes or {}, model, flaws), max_seconds)
+                result = validate_states(self.text, self.known.spec, names, setting, max_seconds, recheck=recheck)
             return replace(result, warnings=tuple(_perhaps_cut_off(names, self.text.log)))
         try:
             with limited(max_seconds):
@@ -154,9 +158,9 @@ class TraceMapping:
         except OutOfTime:
             raise error("E0835", "time ran out while the model was prepared: no verdict", Span(names[0])) from None
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
-        inferred = None if coverage else self._inferred(names, seen, (sizes or {}, model, flaws), left)
+        inferred = None if coverage else self._inferred(names, seen, setting, left, recheck)
         left = None if max_seconds is None else max(0.01, max_seconds - (time.monotonic() - start))
-        result = inferred or _TraceReadings(session, names, seen, (sizes or {}, model, flaws), left).decide(coverage)
+        result = inferred or _TraceReadings(session, names, seen, setting, left).decide(coverage, recheck)
         return replace(result, warnings=(*result.warnings, *_perhaps_cut_off(names, self.text.log)))
 
     def _with_own_value(self, own: OwnValue, names: set[str]) -> TraceMapping:
@@ -170,14 +174,16 @@ class TraceMapping:
         variant._models = {}
         return variant
 
-    def _inferred(self, files: list[str], seen: Seen, setting: Setting, seconds: float | None) -> TraceResult | None:
+    def _inferred(
+        self, files: list[str], seen: Seen, setting: Setting, seconds: float | None, recheck: bool
+    ) -> TraceResult | None:
         """Returns the verdict of inference, if the events only list optional steps and a short search gives none."""
         form = as_states(self.typed)
         sizes, model, flaws = setting
         if form is None or self.session(sizes, seen, SHORT_SEARCH, model, flaws).reach(files, seconds) is not None:
             return None
         try:
-            result = validate_states(*form, files, setting, seconds, self.known.spec)
+            result = validate_states(*form, files, setting, seconds, self.known.spec, recheck)
         except SpecError:
             return None  # the full search reads more kinds of mappings, and reports the errors of the others
         note = "the steps were inferred from the states: any number of the listed actions, in any order"
@@ -501,11 +507,13 @@ class _TraceReadings:
         self._guessed = lifted.sizes.own_values
         self._deadline = None if seconds is None else time.monotonic() + seconds
 
-    def decide(self, coverage: Coverage | None) -> TraceResult:
+    def decide(self, coverage: Coverage | None, recheck: bool) -> TraceResult:
         """Returns the result of the first reading that accepts the trace, or else of the one that explains most."""
         kept = self._choose_reading()
         session = self._open(kept) if kept else self._lifted
         result = session.run(self._files, self._seconds_left(), coverage)
+        if recheck and result.accepted:
+            result = self._recheck(session, result)
         if not result.accepted:
             return result
         exceeded = find_exceeded(frozenset(self._guessed) - kept, lambda more: self._fits(kept | more))
@@ -514,6 +522,16 @@ class _TraceReadings:
             for claim in self._list_false_conditions(session.sizes, kept, name):
                 report.ambiguous.setdefault(claim, (name, value))
         return replace(result, scope=report.amend(result.scope, "[model]"))
+
+    def _recheck(self, session: Session, accepted: TraceResult) -> TraceResult:
+        start = time.monotonic()
+        try:
+            with few_collections(), limited(self._seconds_left()):
+                recheck = LogRecheck(session.mapping.typed, session.model, session.plans, session.silent, self._files)
+                ruling = recheck.decide(session.event_of, session.limits)
+        except OutOfTime:
+            raise error("E0835", "time ran out during the recheck: no verdict", Span(self._files[0])) from None
+        return apply_ruling(session, replace(accepted, seconds=accepted.seconds + time.monotonic() - start), ruling)
 
     def _choose_reading(self) -> frozenset[str]:
         typed = self._lifted.mapping.typed

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from pyspec.base.deadline import OutOfTime, limited
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Span
 from pyspec.conform.log.feed import feed
 from pyspec.conform.log.lines import ABSENT, Get, Line, LineTally, Record, getter, lines_of
@@ -28,6 +29,8 @@ from pyspec.lang.core import types as ty
 
 #: The whole log is kept in memory, with a copy of each sequence whenever it changes.
 MOST_LINES, MOST_ITEMS = 200_000, 5_000
+#: The judge copies the network at each send. On logs of more lines, that can take longer than the inference.
+MOST_JUDGED = 10_000
 #: The sizes, the model and the flaws of a validation.
 Setting = tuple[Mapping[str, Any], str | None, tuple[str, ...]]
 _VARIABLE = re.compile(r"(?P<length>len\()?(?:self\.)?(?P<name>\w+)(?(length)\))")
@@ -63,17 +66,19 @@ def validate_states(
     setting: Setting,
     seconds: float | None,
     declared: core.Spec | None = None,
+    recheck: bool = False,
 ) -> TraceResult:
     """Validate the files of one trace with the `[state]` of a mapping. Raises SpecError.
 
-    `declared` is the whole specification, if `spec` is only a part of it.
+    `declared` is the whole specification, if `spec` is only a part of it. With `recheck`, long logs are judged too.
     """
     start = time.monotonic()
     try:
         with limited(seconds):
             log = _StateLog(text, spec, files, *setting)
             assumptions = check_assumptions(declared or spec, log.checker.instances.constants(log.guessed))
-            events, rejection, outcome = log.check()
+            judged = recheck or not spec.messages or len(log.lines) <= MOST_JUDGED
+            events, rejection, outcome = log.check(judged)
     except OutOfTime:
         raise error("E0835", "time ran out: no verdict", Span(files[0])) from None
     verdict: TraceVerdict = "accepted" if rejection is None else "rejected" if rejection.conclusive else "unknown"
@@ -93,9 +98,14 @@ def validate_states(
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
         scope = dataclasses.replace(scope, assumed=(*scope.assumed, *outcome.leniencies.describe()))
         scope = outcome.guesses.amend(scope, "[model]")
+        if not judged:
+            reason = f"more than {MOST_JUDGED:,} lines: use --recheck"
+            replay = SkippedClaim("the replay of the inferred steps, and their leniencies", reason, excused=True)
+            scope = dataclasses.replace(scope, skipped=(*scope.skipped, replay))
     else:
         scope = extent.of_rejection(rejection, events)
-    return TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
+    result = TraceResult(verdict, tuple(files), events, rejection, notes, seconds=time.monotonic() - start, scope=scope)
+    return dataclasses.replace(result, rechecked=judged and result.accepted)
 
 
 class _StateEntry(NamedTuple):
@@ -203,10 +213,10 @@ class _StateLog:
             message = "no line has any field of [state]: nothing was validated"
             raise error("E0830", message, self._text.place("state"), "compare the paths with a line of the log")
 
-    def check(self) -> tuple[int, Rejection | None, Outcome]:
+    def check(self, judged: bool) -> tuple[int, Rejection | None, Outcome]:
         """Return how many lines are explained, the rejection of the next one, if any, and the checker's verdict."""
         lines, observations = zip(*self._observations(), strict=True)
-        outcome = self.checker.check(observations, goals=False)
+        outcome = self.checker.check(observations, goals=False, judged=judged)
         if outcome.index is None:
             return len(self.lines), None, outcome
         line = lines[outcome.index]

@@ -65,6 +65,7 @@ def validate(
     max_seconds: float | None = None,
     coverage: bool = False,
     diagnose: bool = False,
+    recheck: bool = False,
     on_line: OnLine | None = None,
 ) -> ValidateRun:
     """Checks that each trace (a file or folder) is a behaviour of a specification, as `pyspec trace validate` does.
@@ -82,6 +83,8 @@ def validate(
     if mapping is None:
         if coverage or diagnose:
             raise UsageError("--coverage and --diagnose need --map")
+        if recheck:
+            raise UsageError("--recheck needs --map: a trace in ITF is followed by the interpreter itself")
         with refusing_after(max_seconds):
             return _validate_itf(path, logs, model, as_constants(consts), as_names(flaws), tries, out)
     with refusing_after(max_seconds):
@@ -93,7 +96,7 @@ def validate(
     diagnoses: list[Diagnosis | None] = []
     with ExitStack() as folders:
         for files in _inputs(_kept(logs, folders), loaded.text.log.order):
-            results.append(result := loaded.validate(files, *setting, covered))
+            results.append(result := loaded.validate(files, *setting, covered, recheck))
             _write_trace(out, result)
             wanted = diagnose and result.rejection is not None
             diagnoses.append(known := conform.diagnose(loaded, files, result, *setting) if wanted else None)
@@ -249,6 +252,7 @@ def _one(result: TraceResult) -> dict[str, Any]:
         "widest": result.widest,
         "silent_steps": result.silent_steps,
         "reordered": result.reordered,
+        "rechecked": result.rechecked,
         "sizes": list(result.notes),
         "rejection": None if result.rejection is None else result.rejection.to_json(),
         "warnings": [diagnostics.to_json(one) for one in result.warnings],
