@@ -1,14 +1,16 @@
 """Each system has its diagrams, and the commands on its page do what the page says."""
 
 import re
+import subprocess
+import sys
 
 import pytest
 
 from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.model.instances.instance import instantiate
 from pyspec.refine.loading import find, protocols
-from tests.docs.test_commands import ROOT, run
 from tests.library import library_spec
+from tests.repository import ROOT
 
 PAGES = sorted(ROOT.glob("docs/systems/*.md"))
 
@@ -38,5 +40,5 @@ def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_system(page, tmp_path):
     *lines, cluster = re.findall(r"^(pyspec .*?) +#", page.read_text(encoding="utf-8"), re.MULTILINE)
-    assert [run(line, tmp_path).returncode for line in lines] == [0, 1, 0]
+    assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 1, 0]
     assert cluster.split()[-1] in protocols()
