@@ -13,6 +13,12 @@ from pyspec.lang.queries.lints import lint
 from pyspec.lang.text.format import format_text
 from tests.library import library_spec
 
+PEER_ABORTED = "exists p in RM: phase[p] == aborted"
+COUNT_IN_EPOCH = "len([t for t in history if t.epoch == current_epoch])"
+COUNTER = (
+    "protocol p\nvar x: 0..4 = 0\naction up:\n    when x < 3\n    x += 1\n# --- guarantees\ninvariant low: x < 4\n"
+)
+
 
 def list_violated(done):
     return {prop["name"] for prop in json.loads(done.out)["properties"] if prop["verdict"] == "violated"}
@@ -43,10 +49,15 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
 @pytest.mark.parametrize(
     ("name", "model", "old", "new", "violated"),
     [
-        ("paxos", "ci_crashing", "when b > max_ballot", "when b >= max_ballot", None),
-        ("paxos", "ci_crashing", "stable max_ballot", "max_ballot", "agreement"),
-        ("raft", "ci_crash", "mode = leader\n        votes = {}", "mode = leader", None),
-        ("raft", "ci_crash", "if not majority(followers): acknowledge_own(k)", "pass", "committed_is_durable"),
+        ("paxos", "ci", "when b > max_ballot", "when b >= max_ballot", None),
+        ("paxos", "ci", "stable max_ballot", "max_ballot", "agreement"),
+        ("paxos", "ci_ballots", "b >= max_ballot\n        max_ballot = b", "b >= max_ballot", "agreement"),
+        ("raft", "ci", "if not majority(followers): acknowledge_own(k)", "pass", "committed_is_kept"),
+        ("raft", "ci_terms", "when log[k - 1].term == term", "pass", "leader_completeness"),
+        ("galera", "ci", "if r in w.rows else", "if r in w.rows and rows[r] == none else", "rows_are_certified"),
+        ("crdt_register", "ci", "else: a.site > b.site", "else: a.site < b.site", None),
+        ("two_phase_commit", "ci", "when Abort in network", f"when Abort in network or {PEER_ABORTED}", None),
+        ("zab", "ci -c Server=2 -c LENGTH=2", "len(history) + 1, v)", f"{COUNT_IN_EPOCH} + 1, v)", None),
     ],
 )
 def test_only_a_harmful_edit_fails(pyspec_command, name, model, old, new, violated):
@@ -87,3 +98,36 @@ def test_nothing_is_written_if_a_guarantee_needs_a_flaw(pyspec_command):
     done = pyspec_command("new mine --from spec.pspec --bare", text)
     assert (done.code, "without --bare" in done.err, Path("mine.pspec").exists()) == (2, True, False)
     assert "--bare needs --from" in pyspec_command("new mine --bare").err
+
+
+@pytest.mark.library
+@pytest.mark.compiler
+@pytest.mark.usefixtures("unoptimized")
+def test_raft_may_have_flexible_quorums(pyspec_command):
+    pyspec_command("new mine --from raft --bare")
+    text = Path("mine.pspec").read_text().replace("majority(votes)", "votes == Server")
+    assert "majority(followers | {self})" in text
+    text = text.replace("majority(followers | {self})", "true")
+    assert pyspec_command("check spec.pspec -c crashes=0", text).code == 0
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "const ON: bool = true\n    in up: 1 becomes 2",
+        "const K: int = 2\nconst ON: bool = K > 1\n    in up: 1 becomes 2",
+        "const ON: bool = false\n    in up: 1 becomes 2\nmodel base: ON = true\nmodel ci from base",
+        "invariant calm: x < 2 or not ON\n# --- options\nconst ON: bool = false\nmodel ci: ON = true",
+        "# --- other\n# --- Guarantees for clients\ninvariant lower: x < 2",
+        "var n: 0..1 = 0\naction bump: n += 1",
+    ],
+)
+def test_the_copy_of_a_failing_file_fails(pyspec_command, rest):
+    assert pyspec_command("new mine --from spec.pspec --bare", f"{COUNTER}{rest}\n").code == 0
+    assert pyspec_command("check mine.pspec").code == pyspec_command("check spec.pspec").code != 0
+
+
+def test_a_line_says_what_was_left_out(pyspec_command):
+    rest = "# --- other\nvar n: bool = false\nlemma odd: n\nflaw f violates low\nmodel ci\nmodel same from ci\n"
+    done = pyspec_command("new mine --from spec.pspec --bare", COUNTER + rest)
+    assert "left out: 1 claim (odd), 1 variable (n), 1 flaw (f), 1 model (same)\n" in done.out

@@ -54,17 +54,20 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
         raise click.UsageError(f"{name!r} is not a valid protocol name: use letters, digits and _")
     if bare and source is None:
         raise click.UsageError("--bare needs --from")
+    left_out = ""
     if source is None:
         files = {f"{name}.pspec": _FIRST.format(name=name)}
     else:
         from pyspec.run.verbs.copying import copy_specification
 
-        files = copy_specification(name, locate(source, folders=False), bare=bare)
+        files, left_out = copy_specification(name, locate(source, folders=False), bare=bare)
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
         raise click.UsageError(f"{', '.join(taken)} already exists; nothing was written")
     write_all((Path(file), text) for file, text in files.items())
     console = make_console()
     console.print(plain("wrote " + ", ".join(files)))
+    if left_out:
+        console.print(plain(f"left out: {left_out}"))
     console.print(plain(f"now: pyspec check {name}.pspec"))
     return exits.OK

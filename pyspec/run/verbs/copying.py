@@ -15,8 +15,8 @@ from pyspec.lang.text.parser import parse
 from pyspec.run.verbs.bare.stripping import make_bare
 
 
-def copy_specification(name: str, source: str, *, bare: bool = False) -> dict[str, str]:
-    """The text of each file of a copy called `name`, by its relative path. Raises SpecError."""
+def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[dict[str, str], str]:
+    """The text of each file of a copy called `name`, by its relative path, and what it lacks. Raises SpecError."""
     load_spec(source)
     library = (home() / "specs").resolve()
     main = Path(source).resolve()
@@ -35,7 +35,7 @@ def copy_specification(name: str, source: str, *, bare: bool = False) -> dict[st
                 hint = "choose another name" if originals[place] == main else "rename one of them"
                 raise error("E0004", f"both {originals[place]} and {path} would be copied to {place}", hint=hint)
     texts[f"{name}.pspec"] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {name}", texts[f"{name}.pspec"], count=1)
-    return make_bare(texts, main.stem) if bare else texts
+    return make_bare(texts, main.stem) if bare else (texts, "")
 
 
 def _list_imports(file: Source, *, with_refined: bool) -> list[s.Import]:

@@ -1,8 +1,12 @@
-"""Chooses the two models of a bare copy: the default one, and a small one that adds faults if it has none."""
+"""Chooses the two models of a bare copy.
+
+The first is the default one, with a budget of faults if the file shows that it stays small. The second is the small
+model that is large enough for the most flaws which the first is too small for. One of them has faults, if any can.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from pyspec.lang import syntax as s
@@ -16,20 +20,77 @@ _CHOICES = ("check", "skip")
 
 def write_models(file: ParsedText, gone: Collection[str]) -> str:
     """The text of the chosen models, without their counts and without settings for the names that are `gone`."""
-    models = {decl.name: decl for decl in file.decls if isinstance(decl, s.ModelDecl)}
+    models = _resolve_models(file)
     if not models:
         return ""
-    models = {name: _inherit(model, models) for name, model in models.items()}
-    first = models.get("ci") or next(iter(models.values()))
+    default = _get_default(models)
+    others = [model for model in models.values() if _is_candidate(model, default, gone)]
+    first = _add_faults(default, others) if len(others) > 1 else default
+    missed = [needed for needed in _list_needed(file, models, gone) if not _covers(file, first, needed)]
 
-    def rank(model: s.ModelDecl) -> tuple[bool, bool, bool]:
+    def rank(model: s.ModelDecl) -> tuple[int, ...]:
         """Faults come first. A model that sets a switch may have turned a guarantee off."""
+        has_faults = _has_faults(first) or _has_faults(model)
+        caught = sum(_covers(file, model, needed) for needed in missed)
         switches = [setting for setting in model.settings if get_truth(setting.value) is not None]
-        return _has_faults(first) or _has_faults(model), _runs_in_ci(model), not switches
+        return has_faults, not _covers(file, first, model), _runs_in_ci(model), caught, not switches
 
-    others = [model for model in models.values() if _is_candidate(model, first, gone)]
     chosen = [first, max(others, key=rank)] if others else [first]
     return "\n".join(_write_model(file, model, gone) for model in chosen)
+
+
+def list_default_settings(file: ParsedText) -> tuple[s.SettingDecl, ...]:
+    """The settings of the model that `check` takes if none is named."""
+    models = _resolve_models(file)
+    return _get_default(models).settings if models else ()
+
+
+def _resolve_models(file: ParsedText) -> dict[str, s.ModelDecl]:
+    models = {decl.name: decl for decl in file.decls if isinstance(decl, s.ModelDecl)}
+    return {name: _inherit(model, models) for name, model in models.items()}
+
+
+def _get_default(models: Mapping[str, s.ModelDecl]) -> s.ModelDecl:
+    return models.get("ci") or next(iter(models.values()))
+
+
+def _add_faults(default: s.ModelDecl, others: list[s.ModelDecl]) -> s.ModelDecl:
+    """The default model with the budgets of another that has its sizes and adds nothing else."""
+    if any(setting.kind in ("<=", "violated") for setting in default.settings):
+        return default
+    for other in others:
+        added = [setting for setting in other.settings if setting.kind != "count" and setting not in default.settings]
+        merged = replace(default, settings=(*default.settings, *added))
+        if all(setting.kind == "<=" for setting in added) and _measure(merged) == _measure(other):
+            return merged
+    return default
+
+
+def _list_needed(file: ParsedText, models: Mapping[str, s.ModelDecl], gone: Collection[str]) -> Iterator[s.ModelDecl]:
+    """Yield the model in which each flaw violates a guarantee."""
+    for flaw in file.decls:
+        if isinstance(flaw, s.FlawDecl) and any(claim.name not in gone for claim in flaw.violates):
+            base = flaw.model or s.Name(_get_default(models).name)
+            yield _inherit(s.ModelDecl(flaw.name, base, flaw.settings, None), models)
+
+
+def _covers(file: ParsedText, model: s.ModelDecl, other: s.ModelDecl) -> bool:
+    """An estimate of whether a model has the runs of another: none of its numbers is lower, and it adds no limit."""
+    defaults = {decl.name: _read_size(decl.default) for decl in file.decls if isinstance(decl, s.ConstDeclaration)}
+    sizes = defaults | _measure(model)
+    is_as_large = all(sizes.get(name, 0) >= size for name, size in (defaults | _measure(other)).items())
+    return is_as_large and all(setting in other.settings for setting in model.settings if setting.kind == "limit")
+
+
+def _measure(model: s.ModelDecl) -> dict[str, int]:
+    values = [setting for setting in model.settings if isinstance(setting.value, s.Literal | s.SetDisplay)]
+    return {setting.name: _read_size(setting.value) for setting in values}
+
+
+def _read_size(value: s.Expr | None) -> int:
+    if isinstance(value, s.SetDisplay):
+        return len(value.items)
+    return value.value if isinstance(value, s.Literal) and isinstance(value.value, int) else 0
 
 
 def _inherit(model: s.ModelDecl, models: Mapping[str, s.ModelDecl]) -> s.ModelDecl:

@@ -1,4 +1,4 @@
-"""Removes the declarations that nothing uses. Names are compared without their scopes, so in doubt one stays."""
+"""Removes what stripping has left unused. Names are compared without their scopes, so in doubt one stays."""
 
 from __future__ import annotations
 
@@ -11,34 +11,48 @@ from pyspec.lang.modules.rename import declared
 from pyspec.run.verbs.bare.folding import get_truth, simplify
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 
-_DEFINITIONS = (s.ConstDeclaration, s.AliasDecl, s.RecordDecl, s.EnumDecl, s.MessageDecl, s.DefDecl, s.ProcedureDecl)
+_DEFINITIONS = (s.AliasDecl, s.RecordDecl, s.EnumDecl, s.MessageDecl, s.DefDecl, s.ProcedureDecl)
 
 
-def prune(files: list[ParsedText]) -> list[ParsedText]:
-    """The files of one specification, without what none of them uses."""
+def prune(files: list[ParsedText], originals: list[ParsedText]) -> list[ParsedText]:
+    """The files of one specification, without what only their originals use."""
+    uses = _count_uses(originals)
+    # A variable that nothing ever read may be there for its range, which a search checks.
+    never_used = Counter(name for file in originals for decl, _ in _list_unused(file, uses) for name in declared(decl))
     while True:
-        uses = Counter(name for file in files for name in _list_uses(file.decls))
+        uses = _count_uses(files) + never_used
         pruned = [simplify(file.apply(_remove_unused(file, uses))) for file in files]
         if pruned == files:
             return files
         files = pruned
 
 
+def _count_uses(files: list[ParsedText]) -> Counter[str]:
+    return Counter(name for file in files for name in _list_uses(file.decls))
+
+
 def _remove_unused(file: ParsedText, uses: Counter[str]) -> Iterator[TextSplice]:
+    for decl, stores in _list_unused(file, uses):
+        yield file.remove_lines(decl)
+        yield from (file.replace(store, "pass") for store in stores)
+
+
+def _list_unused(file: ParsedText, uses: Counter[str]) -> Iterator[tuple[s.Decl, list[s.AssignStmt]]]:
+    """Yield each declaration that nothing reads, with the assignments to it."""
     nodes = list(list_nodes(file.decls))
+    assignments = [node for node in nodes if isinstance(node, s.AssignStmt)]
     for decl in (node for node in nodes if isinstance(node, s.Decl) and _is_optional(node)):
         names = declared(decl)
-        stores = [node for node in nodes if isinstance(node, s.AssignStmt) and _name_target(node.target) in names]
-        if not isinstance(decl, s.VarDecl):
-            stores = []
+        stores = [one for one in assignments if isinstance(decl, s.VarDecl) and _name_target(one.target) in names]
         own = Counter(_list_uses((decl, *stores)))
         if all(uses[name] == own[name] for name in names):
-            yield file.remove_lines(decl)
-            yield from (file.replace(store, "pass") for store in stores)
+            yield decl, stores
 
 
 def _is_optional(decl: s.Decl) -> bool:
     """Whether a declaration has no effect unless something names it."""
+    if isinstance(decl, s.ConstDeclaration):
+        return not decl.edits
     if isinstance(decl, s.ActionDecl):
         return any(isinstance(line, s.WhenStmt) and get_truth(line.cond) is False for line in decl.body)
     if isinstance(decl, s.PropertyDecl) and decl.kind != "terminal":

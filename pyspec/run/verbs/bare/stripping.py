@@ -1,13 +1,14 @@
 """Chooses the declarations of a bare copy.
 
-The guarantees are the claims under a comment heading "guarantees", or all claims if the file has no such heading.
-Flaws are off in the copy. Variants, and the Boolean constants below the guarantees, have their defaults.
+The guarantees are the claims under each comment heading "guarantees", or all claims if the file has no such heading.
+Flaws are off in the copy. Variants, and the Boolean constants below the guarantees, have their defaults,
+unless the default model sets them.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -18,7 +19,8 @@ from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import name_claims
 from pyspec.lang.modules.rename import declared
 from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
-from pyspec.run.verbs.bare.models import write_models
+from pyspec.run.verbs.bare.models import list_default_settings, write_models
+from pyspec.run.verbs.bare.omissions import describe_omissions
 from pyspec.run.verbs.bare.pruning import prune
 from pyspec.run.verbs.bare.splices import HEADING, ParsedText, TextSplice
 
@@ -31,12 +33,17 @@ _GUARANTEES = ("invariant", "initially", "step", "law")
 _MODELS = f"# {'-' * 94} models\n\n"
 
 
-def make_bare(texts: Mapping[str, str], original: str) -> dict[str, str]:
-    """Strip a specification and its imports, given by path with the main file first. Raises SpecError."""
+def make_bare(texts: Mapping[str, str], original: str) -> tuple[dict[str, str], str]:
+    """Strip a specification and its imports, given by path with the main file first.
+
+    Returns the new texts, and a line on what they lack. Raises SpecError.
+    """
     files = [ParsedText(path, text + "\n") for path, text in texts.items()]
-    switches = {name: value for file in files for name, value in _list_switches(file)}
+    given = {setting.name.rpartition(".")[2] for setting in list_default_settings(files[0])}
+    switches = {name: value for file in files for name, value in _list_switches(file, given)}
     try:
-        bare = {file.path: _tidy(file) for file in prune([_strip(file, switches) for file in files])}
+        copies = prune([_strip(file, switches, given) for file in files], files)
+        bare = {file.path: _tidy(file) for file in copies}
         with TemporaryDirectory() as folder:
             write_all((Path(folder, path), text) for path, text in bare.items())
             load_spec(Path(folder, files[0].path))
@@ -44,44 +51,47 @@ def make_bare(texts: Mapping[str, str], original: str) -> dict[str, str]:
         message = f"a bare copy of {original} would have an error: {wrong.diagnostics[0].message}"
         raise error("E0004", message, hint="copy it without --bare") from None
     remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
-    return bare | {files[0].path: remark + bare[files[0].path]}
+    return bare | {files[0].path: remark + bare[files[0].path]}, describe_omissions(files, copies)
 
 
-def _locate_guarantees(file: ParsedText) -> range:
-    """The offsets from the heading of the guarantees to the next heading. Without it, those of the whole file."""
+def _locate_guarantees(file: ParsedText) -> list[range]:
+    """The offsets from each heading of guarantees to the next heading. Without any, those of the whole file."""
+    sections = []
     for heading in HEADING.finditer(file.text):
-        if heading[1].startswith("guarantees"):
+        if heading[1].lower().startswith("guarantees"):
             following = HEADING.search(file.text, heading.end())
-            return range(heading.start(), following.start() if following else len(file.text))
-    return range(len(file.text))
+            sections.append(range(heading.start(), following.start() if following else len(file.text)))
+    return sections or [range(len(file.text))]
 
 
-def _list_switches(file: ParsedText) -> Iterator[tuple[str, bool]]:
-    """Yield each flaw and constant that the copy does not declare, with its value."""
+def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[str, bool]]:
+    """Yield each flaw and constant that the copy does not declare, with its value. The `given` constants stay."""
     guarantees = _locate_guarantees(file)
     for decl in file.decls:
         if isinstance(decl, s.FlawDecl):
             yield decl.name, False
         elif isinstance(decl, s.ConstDeclaration) and (default := get_truth(decl.default)) is not None:
             # The edits of a variant that is on by default belong to the protocol.
-            is_switch = not default if decl.edits else file.locate(decl)[0] >= guarantees.stop
-            if is_switch:
+            is_switch = not default if decl.edits else file.locate(decl)[0] >= guarantees[-1].stop
+            if is_switch and decl.name not in given:
                 yield decl.name, default
 
 
-def _strip(file: ParsedText, switches: Mapping[str, bool]) -> ParsedText:
+def _strip(file: ParsedText, switches: Mapping[str, bool], given: Collection[str]) -> ParsedText:
     guarantees = _locate_guarantees(file)
-    own_switches = dict(_list_switches(file))
-    claims_no_deadlock = any(isinstance(d, s.DeadlockDecl) and file.locate(d)[0] in guarantees for d in file.decls)
+    own_switches = dict(_list_switches(file, given))
+
+    def is_guarantee(decl: s.Decl) -> bool:
+        return any(file.locate(decl)[0] in section for section in guarantees)
 
     def is_kept(decl: s.Decl) -> bool:
         match decl:
             case s.PropertyDecl(kind="terminal"):
-                return claims_no_deadlock
+                return any(isinstance(other, s.DeadlockDecl) and is_guarantee(other) for other in file.decls)
             case s.PropertyDecl() if decl.kind not in _GUARANTEES:
                 return decl.kind == "assume"
             case s.PropertyDecl() | s.LivenessDecl() | s.DeadlockDecl():
-                return file.locate(decl)[0] in guarantees
+                return is_guarantee(decl)
             case s.ConstDeclaration():
                 return decl.name not in own_switches
         return isinstance(decl, _PROTOCOL)
@@ -96,7 +106,7 @@ def _strip(file: ParsedText, switches: Mapping[str, bool]) -> ParsedText:
         if isinstance(decl, s.PropertyDecl) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
     splices += [
-        TextSplice(*comment.span()) for comment in re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees.stop)
+        TextSplice(*comment.span()) for comment in re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
     ]
     text = _cut_closing_comments(file.apply(splices))
     if models := write_models(file, {*values, *name_claims(tuple(dropped))}):
