@@ -9,6 +9,7 @@ from pyspec.base.source import Source
 from pyspec.lang import load_spec, load_text
 from pyspec.lang.queries.unedited import omit_edits
 from pyspec.lang.text.format import format_text
+from pyspec.model.instances.instance import instantiate
 
 PLAIN = """protocol p
 var n: 0..9 = 0
@@ -71,3 +72,26 @@ def test_a_variant_of_a_module_has_its_alias(tmp_path: Path):
 def test_a_default_may_still_continue_on_the_next_line(value):
     head = "const S: set[int] = {1}\nconst volatile: bool = true\nconst declare: bool = true\nconst B: bool = "
     assert load_text(f"{PLAIN}{head}{value}\n").consts == load_text(f"{PLAIN}{head}{' '.join(value.split())}\n").consts
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "clash"),
+    [
+        ("1 becomes 2", "1 becomes 0", True),
+        ("1 becomes 2", "drop n += 1", True),
+        ("drop when n < 4", "4 becomes 3", True),
+        ("1 becomes 2", "4 becomes 3", False),
+        ("drop n += 1", "after n += 1 add n = 0", False),
+        ("n < 4 becomes n < 4 and n != 1", "n < 4 becomes n < 4 and n != 2", False),
+    ],
+)
+def test_variants_that_replace_the_same_text_exclude_each_other(first, second, clash):
+    variants = f"const A: bool = true\n    in up: {first}\nconst B: bool = false\n    in up: {second}\n"
+    spec = load_text(f"{PLAIN}{variants}model one\nmodel both: B = true\n")
+    assert instantiate(spec, "one").constants["A"]
+    if clash:
+        with pytest.raises(SpecError) as raised:
+            instantiate(spec, "both")
+        assert "`A` and `B` change the same text" in raised.value.diagnostics[0].hint
+    else:
+        assert instantiate(spec, "both").constants["B"]

@@ -32,13 +32,14 @@ class NodeRewrite:
     """A change to one node of the original tree.
 
     `wrap` gets the node with the edits of its parts and its own earlier edits. The statements `before` and `after`
-    stay when another flaw replaces the node.
+    stay when another flaw replaces the node. If it `replaces`, nothing of the node is left while the flaw is on.
     """
 
     node: s.Node
     wrap: Callable[[Any], s.Node] | None = None
     before: s.Suite = ()
     after: s.Suite = ()
+    replaces: bool = False
 
 
 def plan_edit(edit: s.BodyEdit, site: EditSite, flaw: s.Name) -> list[NodeRewrite]:
@@ -47,7 +48,7 @@ def plan_edit(edit: s.BodyEdit, site: EditSite, flaw: s.Name) -> list[NodeRewrit
     new = edit.new
     if edit.verb == "return":
         assert isinstance(new, s.Expr)
-        return [NodeRewrite(node, partial(_return_early, flaw, new))]
+        return [NodeRewrite(node, partial(_return_early, flaw, new), replaces=True)]
     if edit.verb == "becomes" and isinstance(new, s.Expr):
         if isinstance(node, s.Expr):
             return list(_replace_value(flaw, node, new))
@@ -74,7 +75,7 @@ def plan_edit(edit: s.BodyEdit, site: EditSite, flaw: s.Name) -> list[NodeRewrit
         return list(_replace_value(flaw, node.cond, s.Literal(True)))
     if isinstance(node, s.WhenStmt) and len(new) == 1 and isinstance(new[0], s.WhenStmt):
         return list(_replace_value(flaw, node.cond, new[0].cond))
-    return [NodeRewrite(node, partial(_choose_statement, flaw, new))]
+    return [NodeRewrite(node, partial(_choose_statement, flaw, new), replaces=True)]
 
 
 def guard_declaration(item: s.Node, flaw: s.Name) -> s.Decl:
@@ -163,7 +164,7 @@ def _replace_value(flaw: s.Name, old: s.Expr, new: s.Expr) -> Iterator[NodeRewri
         else:
             yield NodeRewrite(olds[0], partial(_extend, op, (_make_operand(flaw, op, added),), ()))
         return
-    yield NodeRewrite(old, partial(_choose_value, flaw, new))
+    yield NodeRewrite(old, partial(_choose_value, flaw, new), replaces=True)
 
 
 def _list_operands(op: str, e: s.Expr) -> tuple[s.Expr, ...]:

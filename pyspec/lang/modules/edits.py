@@ -26,6 +26,7 @@ from pyspec.lang.modules.edit_sites import find_site, find_stable_field, list_pl
 from pyspec.lang.modules.edit_switches import NodeRewrite, guard_declaration, plan_edit
 from pyspec.lang.modules.scopes import parts_of
 from pyspec.lang.modules.shadowing import locate_names
+from pyspec.lang.modules.variant_clashes import exclude_clashes
 from pyspec.lang.text.messages import closest
 
 Decls = tuple[s.Decl, ...]
@@ -69,7 +70,7 @@ def apply_edits(decls: Decls, selection: EditSelection) -> Decls:
     planned |= {id(flaw): replace(flaw, edits=(), applied=editor.plan(flaw.name, flaw.edits)) for flaw in flaws}
     editor.keep_crashes()
     edited = tuple(new for d in decls for new in editor.rewrite_declaration(planned.get(id(d), d)))
-    return insert_declarations(edited, editor.declared)
+    return (*insert_declarations(edited, editor.declared), *exclude_clashes(variants, editor.rewrites_of))
 
 
 def refuse_hiding(unedited: Decls, outer: Decls, selection: EditSelection) -> None:
@@ -118,6 +119,7 @@ class _FileEditor:
         self._lost_with: dict[tuple[int, str], list[s.Name]] = defaultdict(list)
         self._losing: list[s.Name] = []
         self.declared: list[s.DeclareEdit] = []
+        self.rewrites_of: dict[str, list[NodeRewrite]] = {}
 
     def plan_variant(self, variant: s.ConstDeclaration) -> s.ConstDeclaration:
         """Note the changes of a constant, and return it without them. Raises SpecError if one does not fit."""
@@ -160,6 +162,7 @@ class _FileEditor:
                 outcome = replace(outcome, problem=wrong.diagnostics[0])
             applied.append(outcome)
         if not any(outcome.problem for outcome in applied):
+            self.rewrites_of[name] = rewrites
             for rewrite in rewrites:
                 self._rewrites[id(rewrite.node)].append(rewrite)
         return tuple(applied)

@@ -372,7 +372,7 @@ def _check_assumptions(spec: core.Spec) -> None:
             code = EVALUATION_ERRORS[problem.kind][0]
             raise error(code, f"in assumption {prop.name}: {problem.message}", problem.span) from None
         if not holds:
-            raise error("E0711", f"the model does not satisfy the assumption {prop.name}", prop.span)
+            raise error("E0711", f"the model does not satisfy the assumption {prop.name}", prop.span, prop.doc)
 
 
 def _find_symmetry(
