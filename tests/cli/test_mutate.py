@@ -71,6 +71,11 @@ def test_a_note_apart_explains_the_one_line_that_it_quotes(tmp_path: Path) -> No
     assert explained == {8: "to look again changes nothing", 9: "nobody asks"}
 
 
+def test_a_stale_note_gets_a_warning(pyspec_command) -> None:
+    text = "protocol p\nvar x: bool = false\naction up: x = true\n# in up: when x\n#     survives: stale\n"
+    assert "spec.pspec:4: warning: this note" in pyspec_command("mutate spec.pspec --jobs 1", text).out
+
+
 #: Without its assignment, `repair` fires as often as before, and `spread` still reaches every state.
 SHORTCUT = """protocol shortcut
 var x: 0..2 = 0

@@ -31,6 +31,7 @@ class SurvivorNote:
 
     reason: str
     line: int | None
+    written_at: int  # the first line of the note itself
 
 
 def list_survivor_notes(file: Source) -> Iterator[SurvivorNote]:
@@ -43,13 +44,20 @@ def list_survivor_notes(file: Source) -> Iterator[SurvivorNote]:
             continue
         quotation = _QUOTATION.match(above)
         if quotation is None or _strip_layout(line):
-            yield SurvivorNote(reason[1], number)
+            yield SurvivorNote(reason[1], number, number)
             continue
         places = places or _list_all_places(file)
         spans = [decl.span for name, decl in places if name == quotation[1]]
         within = {at for span in spans for at in range(span.line, span.end_line + 1)}
         matches = [at for at in within if _strip_layout(lines[at - 1]) == _strip_layout(quotation[2])]
-        yield SurvivorNote(reason[1], matches[0] if len(matches) == 1 else None)
+        yield SurvivorNote(reason[1], matches[0] if len(matches) == 1 else None, number - 1)
+
+
+def describe_stale_notes(file: Source) -> Iterator[str]:
+    """Yield a warning for each note that explains nothing."""
+    for note in list_survivor_notes(file):
+        if note.line is None:
+            yield f"{file.file}:{note.written_at}: warning: this note is ignored: it must quote exactly one whole line"
 
 
 def _list_all_places(file: Source) -> list[tuple[str, s.Decl]]:

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from pyspec.base.deadline import refusing_after
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import NOT_CHOSEN, CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.source import Source
+from pyspec.base.text import read_text
 from pyspec.base.words import plural
+from pyspec.check.mutation.survivors import describe_stale_notes
 from pyspec.run.reports import outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.scope import write_scope
@@ -71,14 +75,20 @@ def mutate(
     with refusing_after(max_seconds):
         fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
         skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
+        warnings = _list_stale_notes(path, fates)
     if shard is None or score_shard:
-        return score_mutants(path, fates, threshold, on_line, skipped=skipped)
-    scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped)
+        return score_mutants(path, fates, threshold, on_line, skipped=skipped, warnings=warnings)
+    scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped, warnings=warnings)
     found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates]}
     report = shard.to_json("mutate", [path], (request.decides(), more, threshold), **found)
     return MutateRun.conclude(
         scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
     )
+
+
+def _list_stale_notes(path: str, fates: Sequence[MutantResult]) -> list[str]:
+    files = {Path(file).resolve(): file for file in (path, *(f.file for f in fates)) if Path(file).is_file()}
+    return [warning for file in files.values() for warning in describe_stale_notes(Source(file, read_text(file)))]
 
 
 def _list_unchosen(request: Request, more: Sequence[str]) -> list[SkippedClaim]:
@@ -106,6 +116,7 @@ def score_mutants(
     on_line: OnLine | None,
     alone: bool = True,
     skipped: Sequence[SkippedClaim] = (),
+    warnings: Sequence[str] = (),
 ) -> MutateRun:
     """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`)."""
     score, out = _score(fates), Transcript(on_line)
@@ -114,6 +125,8 @@ def score_mutants(
     if not alone:
         result = RunResult((Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
     scope = VerdictScope(_list_checked(fates), (), tuple(skipped))
+    for warning in warnings:
+        out.print(warning)
     _show(out, fates, score)
     write_scope(out, scope)
     for failure in result.failures:
