@@ -67,6 +67,11 @@ class VerdictScope:
     skipped: tuple[SkippedClaim, ...] = ()
 
     @property
+    def settled(self) -> frozenset[str]:
+        """The names of the properties that are true by the settings alone."""
+        return frozenset(omission.claim for omission in self.skipped if omission.reason == SETTLED)
+
+    @property
     def unexcused(self) -> tuple[SkippedClaim, ...]:
         """What was asked for and not checked."""
         return tuple(omission for omission in self.skipped if not omission.excused)

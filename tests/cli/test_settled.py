@@ -25,6 +25,10 @@ def list_claims(done, field):
     [
         "invariant it: ON implies n != 4",
         "invariant it: all k in 0..n: k <= n or not ON",
+        "def fits(k: int) -> bool: ON implies n <= k\ninvariant it: fits(n)",
+        "def fits(on: bool) -> bool: on implies n != 4\ninvariant it: fits(ON)",
+        "invariant it: all k in 5..(5 if ON else 4): n != k",
+        "invariant it: (not ON or n != 4) if n > 1 else (not ON or n != 5)",
         "step it: not ON or n' >= n",
         "reachable it: not ON or n == 2",
         "liveness it: ON and n == 1 leads to n == 2",
@@ -49,3 +53,13 @@ def test_walks_and_proofs_of_a_model_skip_it_too(pyspec_command, command):
 
 def test_a_claim_about_the_constants_is_checked(pyspec_command):
     assert "it" in list_claims(pyspec_command("check spec.pspec --json", COUNTER + "invariant it: not ON\n"), "checked")
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("command", ["check spec.pspec --property vain", "prove spec.pspec -m ci"])
+def test_only_the_line_of_skipped_claims_names_it(pyspec_command, command):
+    done = pyspec_command(command, COUNTER + "invariant vain: ON implies n < 2\n")
+    assert done.code == 0
+    assert [line for line in done.out.splitlines() if "vain" in line] == [
+        "  skipped: vain (true by the settings alone)"
+    ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from pyspec.base.scope import NOT_CHOSEN, SETTLED, VerdictScope
+from pyspec.base.scope import NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -88,7 +88,7 @@ def reductions(report: Report) -> list[str]:
 
 def list_unsettled(report: Report) -> list[PropertyReport]:
     """The properties that get a line. Those that are true by the settings alone are named as skipped instead."""
-    settled = {omission.claim for omission in VerdictScope.from_json(report).skipped if omission.reason == SETTLED}
+    settled = VerdictScope.from_json(report).settled
     return [prop for prop in report["properties"] if prop["name"] not in settled]
 
 
@@ -232,6 +232,9 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"failed: {why}{cached}", "bold red")
     if violated:
         return Line(f"as expected, violated: {plain(name_within(violated, 2 * LAST_NAMES))}{cached}", "bold green")
+    names = report.get("asked") or [p["name"] for p in report["properties"]]
+    if names and VerdictScope.from_json(report).settled.issuperset(names):
+        return Line(f"no property was checked: each is true by the settings alone{cached}", "bold yellow")
     bounds = [name for name, given in (("limit", report["limited"]), ("view", report.get("viewed"))) if given]
     scope = f" within the {' and the '.join(bounds)}" if bounds else ""
     what = f"all {plural(report['distinct'], 'state')}" if report["distinct"] != 1 else "the only state"
@@ -249,7 +252,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
 
 def _name_checked(report: Report) -> str:
     if asked := report.get("asked"):
-        return plain(name_within(asked, LAST_NAMES))
+        settled = VerdictScope.from_json(report).settled
+        return plain(name_within([name for name in asked if name not in settled], LAST_NAMES))
     is_chosen = any(omission.reason == NOT_CHOSEN for omission in VerdictScope.from_json(report).skipped)
     return "every chosen property" if is_chosen else "every property"
 

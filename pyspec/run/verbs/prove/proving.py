@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import SETTLED, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
@@ -425,8 +425,10 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     out.print(head)
     out.print(_numbers(report))
     width = max((len(f"{p['kind']} {p['name']}") for p in report["properties"]), default=0)
+    settled = VerdictScope.from_json(report).settled
     for prop in report["properties"]:
-        out.print(_line(prop, min(60, width)))
+        if prop["verdict"] != "proved" or prop["name"] not in settled:
+            out.print(_line(prop, min(60, width)))
     broken = [prop for prop in report["properties"] if prop["verdict"] == "not inductive" and prop["trace"]]
     broken.sort(key=lambda prop: prop["reachable"] != "yes")  # a bug matters more than a missing lemma
     others = [prop["name"] for prop in broken[1:] if prop["kind"] != "defined"]
@@ -538,7 +540,7 @@ def _conclusion(report: ProofReport) -> Line:
         return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
-    if any(omission["reason"] == NOT_NAMED for omission in report.get("skipped", ())):
+    if any(omission["reason"] in (NOT_NAMED, SETTLED) for omission in report.get("skipped", ())):
         lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
         return Line(f"{lead} {plain(report['setting'])}: only the properties listed above{cached}", "bold green")
     if report["verdict"] == "proved":
