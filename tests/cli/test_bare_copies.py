@@ -127,6 +127,13 @@ def test_the_copy_of_a_failing_file_fails(pyspec_command, rest):
     assert pyspec_command("check mine.pspec").code == pyspec_command("check spec.pspec").code != 0
 
 
+def test_the_second_model_is_the_one_that_the_flaws_need(pyspec_command):
+    rest = "const K: int = 3\ninvariant capped: x <= K\nflaw f violates low in ci_full\n"
+    rest += "model ci: K = 1\nmodel ci_two: K = 2\nmodel ci_full\n"
+    pyspec_command("new mine --from spec.pspec --bare", COUNTER + rest)
+    assert [model.name for model in load_spec("mine.pspec").models] == ["ci", "ci_full"]
+
+
 def test_a_line_says_what_was_left_out(pyspec_command):
     rest = "# --- other\nvar n: bool = false\nlemma odd: n\nflaw f violates low\nmodel ci\nmodel same from ci\n"
     done = pyspec_command("new mine --from spec.pspec --bare", COUNTER + rest)

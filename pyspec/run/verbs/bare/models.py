@@ -61,7 +61,7 @@ def _add_faults(default: s.ModelDecl, others: list[s.ModelDecl]) -> s.ModelDecl:
     for other in others:
         added = [setting for setting in other.settings if setting.kind != "count" and setting not in default.settings]
         merged = replace(default, settings=(*default.settings, *added))
-        if all(setting.kind == "<=" for setting in added) and _measure(merged) == _measure(other):
+        if added and all(setting.kind == "<=" for setting in added) and _measure(merged) == _measure(other):
             return merged
     return default
 
@@ -117,8 +117,12 @@ def _is_candidate(model: s.ModelDecl, first: s.ModelDecl, gone: Collection[str])
     counts = [setting.number for setting in model.settings if setting.kind == "count"]
     is_small = _runs_in_ci(model) or (bool(counts) and min(counts) <= _FEW_STATES)
     passes = all(setting.kind != "violated" for setting in model.settings)
-    kept = [setting for setting in model.settings if setting.kind != "count" and setting.name not in gone]
-    return is_small and passes and any(setting not in first.settings for setting in kept)
+    kept = [
+        setting
+        for setting in (*model.settings, *first.settings)
+        if setting.kind != "count" and setting.name not in gone
+    ]
+    return is_small and passes and any((setting in first.settings) != (setting in model.settings) for setting in kept)
 
 
 def _runs_in_ci(model: s.ModelDecl) -> bool:
