@@ -55,6 +55,7 @@ def _everything(spec: c.Spec) -> Iterator[object]:
     for f in spec.flaws:
         yield from (x for one in f.overrides for x in (one.value, one.upper) if x is not None)
     yield from (machine.function.body for machine in spec.machines if machine.function)
+    yield from (setting.value for machine in spec.machines for setting in machine.overrides if setting.value)
     for scenario in spec.scenarios:
         yield from (x for setting in scenario.overrides for x in (setting.value, setting.upper) if x is not None)
         yield from (line.condition for line in scenario.lines if line.condition is not None)
