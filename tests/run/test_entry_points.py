@@ -151,7 +151,7 @@ def test_a_chart_has_every_step(spec, options):
 @only_pspec
 def test_a_state_machine_has_the_last_step(spec):
     model = pyspec.load(spec)
-    assert ("filling", "full", "Next") in draw.api.observe(model.instance, ["mode"], {"mode": set()}).of("mode")
+    assert ("filling", "full") in [(edge.source, edge.target) for edge in draw.state_machines(model)[0].content.edges]
 
 
 @only_pspec

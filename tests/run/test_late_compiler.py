@@ -62,10 +62,11 @@ def test_a_result_that_is_made_from_a_cached_one_is_repeated(spec, monkeypatch):
 @pytest.mark.parametrize("compilers", [MISSING, FAILING])
 def test_a_diagram_is_drawn_again(spec, monkeypatch, tmp_path, compilers):
     output = tmp_path / "tank.mmd"
+    monkeypatch.setattr("pyspec.draw.analysis.projected.MOST_STATES", 600)
     wanted = Wanted(spec, machine=True, output=str(output))
     with monkeypatch.context() as lacking:
         lacking.setattr(build, "compilers", lambda: iter(compilers))
         assert "the native engine cannot run" in str(draw(wanted).notes)
-    guessed = output.read_text()
+    incomplete = output.read_text()
     assert "the native engine cannot run" not in str(draw(wanted).notes)
-    assert output.read_text() != guessed
+    assert output.read_text() != incomplete
