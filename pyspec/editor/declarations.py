@@ -19,7 +19,7 @@ KINDS: Final[Mapping[type[s.Node], str]] = {
     s.ConstDeclaration: "constant", s.QuorumDecl: "constant", s.MessageDecl: "message", s.VarDecl: "variable",
     s.DefDecl: "function", s.ProcedureDecl: "procedure", s.ActionDecl: "action", s.RoleDecl: "role",
     s.HandlerDecl: "action", s.PropertyDecl: "property", s.LivenessDecl: "property", s.FlawDecl: "flaw",
-    s.ModelDecl: "model", s.ScenarioDecl: "property", s.Header: "protocol",
+    s.ModelDecl: "model", s.ScenarioDecl: "property", s.MachineDecl: "enum", s.Header: "protocol",
     s.TimerDecl: "variable", s.PauseItem: "variable", s.TimeoutDecl: "action",
 }  # fmt: skip
 _TYPES: Final = (s.EnumDecl, s.RecordDecl, s.UnionDecl, s.MessageDecl)

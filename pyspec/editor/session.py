@@ -9,7 +9,7 @@ import dataclasses
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
 
@@ -131,7 +131,7 @@ class Session(Texts):
         return link_file(s.File(str(path), standing_alone(self.version(path).decls)), self)
 
     def readable(self, path: Path) -> Linked:
-        """Like `linked`, but skips imports and `network` lines that fail, and supplies a missing header."""
+        """Like `linked`, but skips variants, imports and `network` lines that fail, and supplies a missing header."""
         decls = standing_alone(self.version(path).decls)
         if not any(isinstance(d, s.Header) for d in decls):
             decls = (s.Header("protocol", path.stem, (), None, span=Span(str(path), 1, 1, 1, 1)), *decls)
@@ -139,6 +139,10 @@ class Session(Texts):
             try:
                 return link_file(s.File(str(path), decls), self)
             except SpecError as wrong:
+                plain = tuple(replace(d, edits=()) if isinstance(d, s.ConstDeclaration) else d for d in decls)
+                if plain != decls:  # a variant stops fitting while the protocol is being typed
+                    decls = plain
+                    continue
                 spans = [one.span for one in wrong.diagnostics]
                 linking = s.Import | s.RefinesDecl | s.NetworkDecl
                 rest = tuple(d for d in decls if not (isinstance(d, linking) and d.span in spans))

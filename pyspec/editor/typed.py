@@ -14,6 +14,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.desugar.elaborate import lowered, models_of, refined
 from pyspec.lang.desugar.lower import Lowered, lower_action
+from pyspec.lang.desugar.machines import lower_machines
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.typing.declare import declare
 from pyspec.lang.typing.infer import typed
@@ -77,7 +78,7 @@ def go_through(linked: Linked, names: Names, watch: Watch) -> list[Diagnostic]:
         _procedures(linked.decls, out)
         for a in linked.abstracts:
             out.attempt(lambda a=a: refined(a, linked, out))  # type: ignore[misc]
-        models_of(linked, out)
+        lower_machines(linked.decls, out, models_of(linked, out)[0])
     except (KeyError, SpecError, RecursionError):  # a dropped declaration can leave names undefined
         pass
     finally:

@@ -431,6 +431,9 @@ class Walk:
     def _machine(self, d: s.MachineDecl, here: Scope) -> None:
         """The states of a variable's machine are the members of its enum. Others are declared by their first line."""
         self._place(*d.variable)
+        if not d.variable:
+            place = self.word(d.title, d.span)
+            self._note(place, d.title, "enum", place)
         self.parts(d, here)
         var = self.typed.names.vars.get(d.title) if d.variable else None
         enum = var and find_enum(var)

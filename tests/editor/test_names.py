@@ -20,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 LIBRARY = sorted((ROOT / "specs").rglob("*.pspec"))
 #: Words that are not names in their position.
 OTHERS = {
-    "lane", "show", "stage", "crash",
+    "lane", "show", "stage", "crash", "by", "fault",
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
     "disconnects", "assuming", "until", "_", "lossy", "check", "skip",
