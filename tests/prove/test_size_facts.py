@@ -1,12 +1,13 @@
 """Evaluates every fact about sizes and sums, as the solver gets it, on all small sets and maps."""
 
+from dataclasses import replace
 from itertools import product
 
 import pytest
 import z3
 
 from pyspec.lang.core import types as ty
-from pyspec.prove.encoding.size_facts import SetSizes, Sums
+from pyspec.prove.encoding.size_facts import Measure, MeasureLaws, divide
 from pyspec.prove.encoding.symbols import name_of
 from pyspec.prove.encoding.universe import Universe
 
@@ -23,49 +24,61 @@ JOINS = {
 #: The meaning of each symbol. A set or a map is a tuple with an entry for each node.
 MEANINGS = {
     "size": "len(nodes)",
-    "len": "sum({})",
-    "sum": "sum({})",
-    "in": "{}[{}]",
+    "total": "len({region})",
+    "len": "sum({0}[n] for n in {region})",
+    "sum": "sum({0}[n] for n in {region} if {1}[n])",
+    "lightest": "min({region}, key={0}.__getitem__, default=0)",
+    "everything": "(True,) * len(nodes)",
+    **dict.fromkeys(("in", "has", "weight"), "{}[{}]"),
+    "faulty": "{} in inside",
     "majority of Node": "sum({0}) > {0}.count(False)",
     "not": "not {}",
+    "if": "{1} if {0} else {2}",
 }
+DOMAINS = {"Node": "nodes", "Int": "nodes", "set": "sets", "counted": "sets", "weights": "maps"}
 
 
 def to_python(term, depth=0):
     if z3.is_quantifier(term):
-        domains = ["nodes" if name_of(term.var_sort(at).name()) == "Node" else "rows" for at in range(term.num_vars())]
+        domains = [DOMAINS[name_of(term.var_sort(at).name()).partition("[")[0]] for at in range(term.num_vars())]
         loops = " ".join(f"for x{at} in {domain}" for at, domain in enumerate(domains, depth))
         return f"{'all' if term.is_forall() else 'any'}({to_python(term.body(), depth + len(domains))} {loops})"
     if z3.is_var(term):
         return f"x{depth - 1 - z3.get_var_index(term)}"
     if z3.is_int_value(term):
         return str(term)
-    name = name_of(term.decl().name()).partition(":")[0]
+    name, *details = name_of(term.decl().name()).split(":")
+    region = next((f"{side}side" for side in details if side in ("in", "out")), "nodes")
     operands = [to_python(operand, depth) for operand in term.children()]
-    return f"({JOINS[name].join(operands) if name in JOINS else MEANINGS[name].format(*operands)})"
+    return f"({JOINS[name].join(operands) if name in JOINS else MEANINGS[name].format(*operands, region=region)})"
 
 
-def list_false(universe, count, entries):
-    scope = {"nodes": range(count), "rows": list(product(entries, repeat=count))}
+def list_false(element, count, faulty=0, weights=()):
+    """The false ones among the laws and a planted one, with this many elements."""
+    universe = Universe(finite=False)
+    fixed = [universe.load(ty.Set(NODE), "faulty")] if element == NODE else []
+    for measure in divide(Measure(universe, (element,)), fixed):
+        if weights:
+            measure = replace(measure, weights=universe.apply("some", (), measure.maps))
+        MeasureLaws(measure).assume_all()
+    p = z3.Const("p", universe.sort(measure.sets))
+    universe.axiom("planted", "", lambda: z3.ForAll([p], replace(measure, weights=None).of(p) > 0))
+    scope = {"nodes": range(count), "inside": range(faulty), "outside": range(faulty, count)}
+    scope |= {"sets": list(product((False, True), repeat=count)), "maps": list(product(weights, repeat=count))}
     return [name for name, axiom in universe.axioms.items() if not eval(to_python(axiom.formula), scope)]
 
 
-@pytest.mark.parametrize("count", [1, 2, 3, 4, 5])
-def test_the_facts_about_sizes_are_true(count):
-    universe = Universe(finite=False)
-    universe.few[NODE] = {2, 3, 4, 5}
-    sizes = SetSizes(universe, NODE)
-    sizes.assume_overlaps()
-    sizes.assume_steps()
-    universe.axiom("planted", "", lambda: universe.quantify("all", ty.Set(NODE), lambda p: sizes.measure(p) > 0))
-    assert list_false(universe, count, (False, True)) == ["planted"]
+@pytest.mark.parametrize(
+    ("count", "faulty"), [(1, 0), (2, 0), (3, 1), (4, 0), (4, 1), pytest.param(5, 0, marks=pytest.mark.slow)]
+)
+def test_the_facts_about_sizes_are_true(count, faulty):
+    assert list_false(NODE, count, faulty) == ["planted"]
 
 
-@pytest.mark.parametrize("count", [1, 2, 3])
-def test_the_facts_about_sums_are_true(count):
-    universe = Universe(finite=False)
-    sums = Sums(universe, NODE)
-    sums.assume_order()
-    maps = ty.Map(NODE, ty.Int())
-    universe.axiom("planted", "", lambda: universe.quantify("all", maps, lambda f: sums.add_up(f) >= 0))
-    assert list_false(universe, count, (-1, 0, 1, 2)) == ["planted"]
+@pytest.mark.parametrize(("count", "faulty"), [(1, 0), (2, 0), (2, 1), pytest.param(3, 0, marks=pytest.mark.slow)])
+def test_the_facts_about_sums_are_true(count, faulty):
+    assert list_false(NODE, count, faulty, (-1, 0, 1, 2)) == ["planted"]
+
+
+def test_the_facts_about_sets_of_numbers_are_true():
+    assert list_false(ty.Int(), 3) == list_false(ty.Int(), 2, weights=(-1, 0, 2)) == ["planted"]

@@ -55,7 +55,7 @@ def _compare(name: str, left: c.Expr | int, right: c.Expr | int, span: Span) -> 
 
 
 def has_value(of: t.Type, span: Span) -> c.Expr:
-    """Whether a type is not empty. Like the prover, it also demands a value of what a map without keys would hold."""
+    """Whether a type is not empty. It also demands a value of what a map without keys would hold."""
     if isinstance(of, t.Range):
         return _compare("le", of.lo, of.hi, span)
     if isinstance(of, t.Sort):

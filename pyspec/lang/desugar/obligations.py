@@ -1,9 +1,8 @@
 """Derives what a refinement must show about constants: everything that a proof of the abstract protocol takes as given.
 
 The abstract protocol's invariants hold for the constants that satisfy its assumptions. They carry over to a refinement
-only if the constants that the refinement supplies are among those. The hypotheses about quorums come from
-`core/quorums.py`, as the prover's do. Those about types mirror `prove/encoding/constants.py` and
-`prove/conditions/ranges.py`: a new one there needs an obligation here.
+only if the constants that the refinement supplies are among those. The hypotheses come from `hypotheses.py` and
+`core/quorums.py`, as the prover's do.
 """
 
 from __future__ import annotations
@@ -22,6 +21,12 @@ from pyspec.lang.core.typeops import BOOL, INT, show, value_type
 from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.completes import FALSE, TRUE
 from pyspec.lang.desugar.conformance import are_equal, conj, fits, has_value
+from pyspec.lang.desugar.hypotheses import (
+    list_constant_hypotheses,
+    list_declared_hypotheses,
+    list_range_hypotheses,
+    state_definition,
+)
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.modules.refined import Abstract, Replaced
 from pyspec.lang.typing.declare import fields_of
@@ -36,10 +41,15 @@ Obligation = tuple[str, c.Expr]
 def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
     """The obligations that are not true as written. Those about types come first: the others may need them."""
     span = abstract.decl.span
-    obligations = [_check_replaced(replaced, below.names, span) for replaced in abstract.replaced]
+    obligations: list[Obligation] = []
+    for replaced in abstract.replaced:
+        if isinstance(replaced.decl, s.ConstDeclaration | s.QuorumDecl):
+            obligations += _check_constant(replaced, abstract, below.names)
+        else:
+            obligations.append(_check_type(replaced, below.names, span))
     for var in below.vars:
-        if var.kind != "budget" and not isinstance(var.type, t.Sort):
-            obligations.append((f"the type of {abstract.own_name(var.name)} has a value", has_value(var.type, span)))
+        is_inhabited = conj((hypothesis.condition for hypothesis in list_range_hypotheses(var, span)), span)
+        obligations.append((f"the type of {abstract.own_name(var.name)} has a value", is_inhabited))
     obligations += _list_unshared_choices(abstract, below)
     obligations += _list_quorum_promises(abstract, below)
     for prop in below.properties:
@@ -72,7 +82,12 @@ def is_private(
             if not node.name.startswith(f"{abstract.alias}."):
                 return False
             seen.add(node.name)
-            left.append(consts[node.name].type)
+            const = consts[node.name]
+            left.append(const.type)
+            if "definition" in list_constant_hypotheses(
+                const.type, is_computed=True, is_bound=const.is_bound, is_set=False
+            ):
+                left.append(const.default)  # a proof of either protocol may tie the constant to shared ones
         elif isinstance(node, c.Call) and node.name in bodies:
             left.append(bodies.pop(node.name))
         if isinstance(node, tuple):
@@ -85,15 +100,42 @@ def is_private(
 # ------------------------------------------------------------------------------------------- types and constants
 
 
-def _check_replaced(replaced: Replaced, names: Names, span: Span) -> Obligation:
-    """The obligation that what stands for a type or a constant of the abstract protocol satisfies its declaration."""
+def _check_constant(replaced: Replaced, abstract: Abstract, names: Names) -> Iterator[Obligation]:
+    """The obligations that what stands for a constant of the abstract protocol satisfies its declaration."""
     decl = replaced.decl
     name = replaced.name
-    if isinstance(decl, s.ConstDeclaration | s.QuorumDecl):
-        wanted = _type_of_constant(decl, names)
-        value = _value_of(replaced, names)
-        known = names.consts[value.name].type if isinstance(value, c.Const) and value.name in names.consts else None
-        return f"{name} is a value of {show(wanted)}", fits(value, known or value.type, wanted, span)
+    span = abstract.decl.span
+    assert isinstance(decl, s.ConstDeclaration | s.QuorumDecl)
+    wanted = _type_of_constant(decl, names)
+    value = _value_of(replaced, names)
+    for hypothesis in list_constant_hypotheses(
+        wanted,
+        is_computed=name in abstract.computed,
+        is_bound=isinstance(decl, s.ConstDeclaration) and decl.is_bound,
+        is_set=name in abstract.model_settings,
+    ):
+        match hypothesis:
+            case "type":
+                known = value.type
+                if isinstance(value, c.Const) and value.name in names.consts:
+                    known = names.consts[value.name].type
+                yield f"{name} is a value of {show(wanted)}", fits(value, known, wanted, span)
+            case "definition":
+                assert decl.default is not None
+                default = check(decl.default, constant_env(names, "a constant"), INT, f"the default of {name}")
+                yield _demand_definition(name, state_definition(value, default, wanted, span))
+            case _:
+                assert_never(hypothesis)
+
+
+def _demand_definition(name: str, definition: c.Expr) -> Obligation:
+    return f"{name} has the value that its definition gives it", definition
+
+
+def _check_type(replaced: Replaced, names: Names, span: Span) -> Obligation:
+    """The obligation that what stands for a type of the abstract protocol satisfies its declaration."""
+    decl = replaced.decl
+    name = replaced.name
     actual = resolve_type(replaced.by, names)
     if isinstance(decl, s.SortDecl) and decl.ordered and isinstance(actual, t.Set):
         # On every other type, `<` is a total order or a type error.
@@ -117,8 +159,19 @@ def _list_unshared_choices(abstract: Abstract, below: Lowered) -> Iterator[Oblig
     """
     span = abstract.decl.span
     for name, const in below.names.consts.items():
-        if name.startswith(f"{abstract.alias}.") and not isinstance(const.type, t.Sort):
-            yield f"the type of {abstract.own_name(name)} has a value", has_value(const.type, span)
+        if not name.startswith(f"{abstract.alias}.") or isinstance(const.type, t.Sort):
+            continue
+        own = abstract.own_name(name)
+        for hypothesis in list_declared_hypotheses(const, is_set=own in abstract.model_settings):
+            match hypothesis:
+                case "type":
+                    yield f"the type of {own} has a value", has_value(const.type, span)
+                case "definition":  # a model of the refining protocol may set the constant
+                    assert const.default is not None
+                    value = c.Const(INT, name, span=span)
+                    yield _demand_definition(own, state_definition(value, const.default, const.type, span))
+                case _:
+                    assert_never(hypothesis)
     functions = {function.name: function for function in below.functions}
     for var in below.vars:
         if var.ghost and var.choices is not None and not variables_read(var.choices, functions):

@@ -24,7 +24,7 @@ from pyspec.lang import core
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import DEFINITION, property_of
 from pyspec.prove.conditions.obligations import STEP, Obligation, Obligations
-from pyspec.prove.conditions.parts import ASSUMED
+from pyspec.prove.conditions.parts import ASSUMED, INIT_WHERE
 from pyspec.prove.encoding.logic import Truth
 from pyspec.prove.encoding.symbols import FIELD, name_of
 
@@ -343,6 +343,8 @@ def _places(spec: core.Spec, obligation: Obligation, axioms: Mapping[str, str]) 
             return fixed[label]
         if label.startswith(ASSUMED):
             return Place(f"the assumption that {label.removeprefix(ASSUMED)}")
+        if label.startswith(INIT_WHERE):
+            return Place("init where", spec.init_where[0].span.line)
         if label.startswith(DEFINITION):
             return functions[label.removeprefix(DEFINITION).rstrip("'")]
         return props[property_of(label)]
@@ -357,6 +359,8 @@ def _action(spec: core.Spec, name: str) -> Place:
 
 #: Symbol prefix -> description.
 _STARTS = {"index": "index of {}", "at": "the element of {} at an index", "in": "the parts of {}", "any": "some {}"}
+_STARTS |= {"len": "the size of a set", "total": "the size of a set", "sum": "a sum", "weight": "a term of a sum"}
+_STARTS |= {"counted set": "a counted set", "added map": "the terms of a sum", "lightest": "the least term of a sum"}
 
 
 def spelled(symbol: str) -> str:

@@ -16,9 +16,10 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import call_graph, callees, reachable
-from pyspec.lang.core.walk import expressions, parameter_bounds, rewritten
+from pyspec.lang.core.walk import descendants_through_calls, expressions, parameter_bounds, rewritten
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
+from pyspec.prove.encoding.constants import list_given
 
 Change = Callable[[core.Expr], core.Expr | None]
 
@@ -39,8 +40,11 @@ def in_initial_values(spec: core.Spec) -> bool:
 def freed(spec: core.Spec) -> core.Spec:
     """The specification with the constants in `names` as variables; see also `opened`."""
     free = {decl.name: decl for decl in spec.consts if decl.name in names(spec)}
+    computed = _find_computed_from(spec, set(free))
 
     def read(expr: core.Expr) -> core.Expr | None:
+        if isinstance(expr, core.Const) and expr.name in computed:
+            return rewritten(computed[expr.name], read)
         is_free = isinstance(expr, core.Const) and expr.name in free
         # `is_free` implies a constant, which the type checker does not remember.
         return core.StateVar(expr.type, free[expr.name].name, span=expr.span) if is_free else None  # type: ignore[attr-defined]
@@ -69,6 +73,21 @@ def freed(spec: core.Spec) -> core.Spec:
         refines=changed(spec.refines, read),
         models=tuple(_model(model, set(free), first) for model in spec.models),
     )
+
+
+def _find_computed_from(spec: core.Spec, free: set[str]) -> dict[str, core.Expr]:
+    """The definitions of the numbers that must follow the free constants, such as the total of some stakes."""
+    functions = {function.name: function for function in spec.functions}
+    defined = {d.name: d.default for d in spec.consts if d.default and "definition" in list_given(spec, d)}
+    computed: dict[str, core.Expr] = {}
+
+    def is_moved(default: core.Expr) -> bool:
+        used = (node.name for node in descendants_through_calls(default, functions) if isinstance(node, core.Const))
+        return any(name in free or name in computed for name in used)
+
+    while more := {name: default for name, default in defined.items() if name not in computed and is_moved(default)}:
+        computed |= more
+    return computed
 
 
 def _property(prop: core.Property, read: Change, about: bool) -> core.Property:

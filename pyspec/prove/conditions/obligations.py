@@ -17,7 +17,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.types import Type
+from pyspec.lang.core.types import Set, Type
 from pyspec.lang.core.walk import descendants, descendants_through_calls, variables_read
 from pyspec.lang.desugar.initial import add_misfits
 from pyspec.model.instances.instance import check_flaws
@@ -25,6 +25,7 @@ from pyspec.prove.conditions.parts import (
     ASSUMED,
     EVALUATION,
     INDUCTIVE,
+    INIT_WHERE,
     NAMED,
     STEP,
     STEPS,
@@ -154,11 +155,12 @@ class Obligations:
             ):
                 with suppress(SpecError):  # without an encoding, assume nothing
                     hypotheses.append(self._hypothesis(f"{var.name} at first", partial(self._truth_before, formula)))
-        byzantine = {var.name for var in self.spec.vars if var.kind == "byzantine"}
+        fixed_sets = {var.name for var in self.spec.vars if isinstance(var.type, Set)}
         conditions = (part for condition in self.spec.init_where for part in conjuncts(condition))
         for number, condition in enumerate(conditions, 1):
-            if self.reads(condition) & byzantine and not self.reads(condition) & self._written:
-                hypotheses.append(self._hypothesis(f"init where {number}", partial(self._truth_before, condition)))
+            if self.reads(condition) & fixed_sets and not self.reads(condition) & self._written:
+                with suppress(SpecError):
+                    hypotheses.append(self._hypothesis(f"{INIT_WHERE}{number}", partial(self._truth_before, condition)))
         return hypotheses
 
     def _uses_unrelated_size(self, expr: core.Expr) -> bool:

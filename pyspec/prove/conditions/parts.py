@@ -22,6 +22,8 @@ EVALUATION = ""
 NAMED = "what the conjunct names"
 #: The label prefix of a hypothesis that the report lists as assumed; the rest of the label describes it.
 ASSUMED = "assumed that "
+#: The label prefix of a conjunct of `init where` that no step changes.
+INIT_WHERE = "init where "
 ObligationKind = Literal["initial", "step", "implied", "follows", "defined", "law"]
 #: Hypotheses, each with its label.
 Given = list[tuple[str, Truth]]

@@ -71,11 +71,12 @@ def fitted(spec: core.Spec, wanted: Sizes, own: Sizes, flaws: tuple[str, ...]) -
 
 
 def _constants(spec: core.Spec, base: Instance) -> list[tuple[str, int]]:
-    """The integer and Boolean constants that are not derived from others."""
+    """The integer and Boolean constants that are not derived from others, or that the model or another one sets."""
     found, flaws = [], {flaw.name for flaw in spec.flaws}
+    given = {setting.name for model in (base.model, *spec.models, *spec.imported_models) for setting in model.settings}
     for decl in spec.consts:
         value = base.constants.get(decl.name)
-        derived = decl.default is not None and not isinstance(decl.default, core.Lit)
+        derived = decl.default is not None and not isinstance(decl.default, core.Lit) and decl.name not in given
         if isinstance(value, int) and not derived and "." not in decl.name and decl.name not in flaws:
             found.append((decl.name, value))
     return found

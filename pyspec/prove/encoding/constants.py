@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, assert_never
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.quorums import QuorumHypothesis, list_quorum_hypotheses
 from pyspec.lang.core.walk import expressions
+from pyspec.lang.desugar.hypotheses import ConstantHypothesis, list_declared_hypotheses, state_definition
+from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.given import all_settings
 from pyspec.prove.encoding.logic import Truth, conj, neg
 from pyspec.prove.encoding.structure import fits, lift
@@ -35,8 +39,35 @@ def constant(e: Encoder, name: str) -> Val:
         return _quorums(e, decl)
     left = any(var.name == name for var in e.spec.vars)  # the variable for a remaining budget has the same name
     value = e.u.load(decl.type, f"granted:{name}" if left else name)
-    e.u.axiom(f"type of {name}", f"{name} is a value of its type", lambda: fits(e.u, decl.type, value))
+    for hypothesis in list_given(e.spec, decl, e.flaws):
+        match hypothesis:
+            case "type":
+                e.u.axiom(f"type of {name}", f"{name} is a value of its type", lambda: fits(e.u, decl.type, value))
+            case "definition":
+                _assume_definition(e, decl)
+            case _:
+                assert_never(hypothesis)
     return value
+
+
+def list_given(spec: core.Spec, decl: core.ConstDecl, flaws: tuple[str, ...] = ()) -> list[ConstantHypothesis]:
+    """The hypotheses about a constant. They hold in every model, also with these flaws."""
+    settings = [setting for model in (*spec.models, *spec.imported_models) for setting in model.settings]
+    settings += [setting for flaw in spec.flaws if flaw.name in flaws for setting in flaw.overrides]
+    return list_declared_hypotheses(decl, is_set=any(setting.name == decl.name for setting in settings))
+
+
+def _assume_definition(e: Encoder, decl: core.ConstDecl) -> None:
+    assert decl.default is not None
+    definition = state_definition(core.Const(ty.Int(), decl.name), decl.default, decl.type)
+
+    def encode() -> Truth:
+        with e.u.collecting() as facts:
+            formula = e.number(definition)
+        return conj((*facts, formula))
+
+    with suppress(SpecError):  # without an encoding, assume nothing
+        e.u.axiom(f"value of {decl.name}", f"{decl.name} == {expr_text(decl.default)}", encode)
 
 
 def _quorums(e: Encoder, decl: core.ConstDecl) -> SetVal:

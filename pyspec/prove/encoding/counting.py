@@ -1,158 +1,74 @@
-"""Encodes the size of a set of a sort's elements, and a sum over them, for any size.
-
-Both are uninterpreted functions of an ident, of which the solver learns the facts in `size_facts.py`. A comparison with
-a constant threshold is stated as "some subset is that large", after Berkovits et al., Verification of Threshold-Based
-Distributed Algorithms by Decomposition to Decidable Logics, CAV 2019. It then stays true when the set grows, with no
-reasoning about sizes.
-"""
+"""Finds the sizes and sums of a specification, and hands them to `sums.py`, which encodes them for any size."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.binders import renew_binders
-from pyspec.lang.core.walk import descendants_through_calls, locals_in, rewritten, variables_read, variables_written
-from pyspec.prove.encoding.logic import Term, Truth, conj, disj, ite, neg, sub
-from pyspec.prove.encoding.size_facts import SetSizes, Sums
-from pyspec.prove.encoding.structure import literal_set
-from pyspec.prove.encoding.values import MapVal, SetVal, Val
+from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.typeops import value_type
+from pyspec.lang.core.walk import locals_in, variables_written
+from pyspec.prove.encoding.halves import match_comparison
+from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
+from pyspec.prove.encoding.values import BagVal, SeqVal, SetVal, Val
 
 if TYPE_CHECKING:
     from pyspec.prove.encoding.encode import Encoder, Env
 
-
-def find_sort(items: core.Expr) -> ty.Sort | None:
-    """The sort of a set's elements, if they have one."""
-    return items.type.item if isinstance(items.type, ty.Set) and isinstance(items.type.item, ty.Sort) else None
-
-
-def encode_size(e: Encoder, items: core.Expr, sort: ty.Sort, env: Env) -> Term:
-    """The size of a set, as a number."""
-    sizes = _declare_sizes(e, sort)
-    if not _is_fixed(e, items):
-        sizes.assume_steps()
-    return sizes.measure(e.value(items, env))
+SIZES = frozenset({"eq", "ne", "lt", "le", "gt", "ge"})
+#: The largest k for which `len(S) OP k` is encoded with quantifiers.
+#: "At least k" takes k nested quantifiers and a disequality for each pair of them.
+MOST = 4
+#: How many fixed sets divide a sort. Each doubles the terms of a size.
+_MOST_FIXED = 2
+#: The largest capacity of a sequence whose sum is written out.
+_MOST_POSITIONS = 8
 
 
-def encode_threshold(e: Encoder, test: core.Op, env: Env) -> Truth | None:
-    """Encodes the comparison of a changing set's size with constants; None for any other comparison."""
-    if e.finite:
-        return None
-    test, env = _unfold_counts(e, test, env)
-    terms = [*_list_terms(test.args[0], 1), *_list_terms(test.args[1], -1)]
-    if not any(_is_size(term) for term, _ in terms):
-        return None
-    match [(term, sign) for term, sign in terms if not _is_fixed(e, term)]:
-        case [(core.Op(op="set.size", args=(items,)) as size, sign)] if sort := find_sort(items):
-            pass
-        case _:
-            return None
-    sizes = _declare_sizes(e, sort)
-    members = e.value(items, env)
-    # A set of correct nodes is counted with the Byzantine ones, so that a quorum of both kinds can be the subset.
-    excluded = _find_excluded(e, items)
-    padding = e.value(excluded, env) if excluded else literal_set(e.u, sort, ())
-    surplus = sizes.measure(padding) if excluded else 0
-    count = core.Local(ty.Int(), core.Binder("size"))
-    large, small = (rewritten(side, lambda part: count if part is size else None) for side in test.args[::sign])
-
-    def exceeds(relation: str) -> Truth:
-        def is_enough(part: SetVal) -> Truth:
-            scope = env.bind(count.name, sub(sizes.measure(part), surplus))
-            is_large = e.truth(replace(test, op=relation, args=(large, small)), scope)
-            return conj((is_large, part.each("all", lambda x: disj((members.contains(x), padding.contains(x))))))
-
-        return e.u.quantify("exists", ty.Set(sort), is_enough)
-
-    relation = test.op if sign == 1 else {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le"}.get(test.op, test.op)
-    if relation in ("gt", "ge"):
-        return exceeds(relation)
-    if relation in ("lt", "le"):
-        return neg(exceeds("ge" if relation == "lt" else "gt"))
-    is_equal = conj((exceeds("ge"), neg(exceeds("gt"))))
-    return is_equal if relation == "eq" else neg(is_equal)
+def find_measured(operations: Sequence[core.Op]) -> set[ty.Type]:
+    """The types of the elements of the sets whose size is needed as a number. It only chooses among exact encodings."""
+    spared: set[int] = set()
+    for test in (operation for operation in operations if operation.op in SIZES):
+        if halves := match_comparison(test):
+            spared.update(map(id, halves[1:]))
+        for size, bound in (test.args, test.args[::-1]):
+            match size, bound:
+                case core.Op(op="set.size", args=(items,)), core.Lit(value=int(count)) if count <= MOST:
+                    spared.add(id(items))
+    sets = (operation.args[0] for operation in operations if operation.op == "set.size")
+    kinds = (items.type for items in sets if id(items) not in spared and not isinstance(items, core.Domain))
+    return {value_type(kind.item) for kind in kinds if isinstance(kind, ty.Set)}
 
 
-def _unfold_counts(e: Encoder, test: core.Op, env: Env) -> tuple[core.Op, Env]:
-    """The comparison with each side written out that calls a function like `def votes(v): len(...)`."""
-    sides = []
-    for side in test.args:
-        if isinstance(side, core.Call) and side.name not in e.recursive and _is_size(e.functions[side.name].body):
-            function = renew_binders(e.functions[side.name])
-            for (name, _), argument in zip(function.params, side.args, strict=True):
-                env = env.bind(name, e.value(argument, env))
-            side = function.body
-        sides.append(side)
-    return replace(test, args=tuple(sides)), env
+def list_fixed_sets(e: Encoder, sort: ty.Sort) -> list[SetVal]:
+    """Sets of a sort's elements that no step changes, that of the Byzantine nodes first."""
+    sets = ty.Set(sort)
+    variables = sorted((var for var in e.spec.vars if var.type == sets), key=lambda var: var.kind != "byzantine")
+    written = {name for action in e.spec.actions for name in variables_written(action.body)}
+    fixed = [e.u.load(sets, var.name) for var in variables if var.name not in written]
+    fixed += [e.const(decl.name) for decl in e.spec.consts if decl.type == sets]
+    return fixed[:_MOST_FIXED]
 
 
-def _is_size(value: core.Expr) -> bool:
-    return isinstance(value, core.Op) and value.op == "set.size"
+def encode_size(e: Encoder, items: SetVal | BagVal) -> Term:
+    """The size of a set or a bag, as a number."""
+    if isinstance(items, BagVal):
+        return e.adder.add_up(items.item, lambda x: items.count(x) > 0, items.count, e.finite_sets)
+    return e.adder.add_up(items.item, items.contains, lambda x: 1, e.finite_sets)
 
 
-def _find_excluded(e: Encoder, items: core.Expr) -> core.Expr | None:
-    """A fixed set, such as that of the Byzantine nodes, with which a set has nothing in common."""
-    match items:
-        case core.Op(op="set.diff", args=(_, core.StateVar() as removed)) if _is_fixed(e, removed):
-            return removed
-        case core.Op(op="set.inter", args=(first, second)):
-            return _find_excluded(e, first) or _find_excluded(e, second)
-        case core.SetComp(gens=(gen,), body=core.Local(name=name)) if name == gen.var:
-            return _find_excluded(e, gen.domain)
-        case core.Call() if items.name not in e.recursive:
-            return _find_excluded(e, e.functions[items.name].body)
-    return None
-
-
-def _list_terms(side: core.Expr, sign: int) -> list[tuple[core.Expr, int]]:
-    """Parts of a number, each with 1 if the number rises with it, and -1 if it falls."""
-    match side:
-        case core.Op(op="add" | "sub", args=(left, right)):
-            return _list_terms(left, sign) + _list_terms(right, sign if side.op == "add" else -sign)
-        case core.Op(op="mul", args=(core.Lit(value=int(factor)), term) | (term, core.Lit(value=int(factor)))):
-            return _list_terms(term, sign if factor >= 0 else -sign)
-    return [(side, sign)]
-
-
-def _is_fixed(e: Encoder, value: core.Expr) -> bool:
-    """Whether a value is the same throughout a run. It only chooses between two exact encodings."""
-    if locals_in(value):
-        return False
-    read = variables_read(value, e.functions)
-    return not read or not any(read & variables_written(action.body) for action in e.spec.actions)
-
-
-def _declare_sizes(e: Encoder, sort: ty.Sort) -> SetSizes:
-    sizes = SetSizes(e.u, sort)
-    sizes.assume_overlaps()
-    return sizes
-
-
-def link_few(e: Encoder, items: SetVal, count: int) -> None:
-    """Relates "has `count` different elements" to sizes, as soon as any set of the sort has one."""
-    if not e.finite and count > 1 and isinstance(items.item, ty.Sort):
-        e.u.few.setdefault(items.item, set()).add(count)
-        if items.item in e.u.measured:
-            e.u.fact(_declare_sizes(e, items.item).measure(items) >= 0)  # the facts apply only to a set with an ident
+def link_few(e: Encoder, items: SetVal, count: int, has_enough: Truth) -> None:
+    """Relates "has `count` different elements" to the size of a set, if any set of its type has one."""
+    if count > 1 and value_type(items.item) in e.measured:
+        e.u.fact(same(has_enough, encode_size(e, items) >= count))
 
 
 def match_sum(fold: core.Fold) -> core.Expr | None:
-    """What a fold over a sort's elements adds for each of them; None if it is no such sum."""
-    return _find_addend(fold.body, fold.acc) if find_sort(fold.domain) else None
-
-
-def match_unknown_sum(e: Encoder, fold: core.Fold) -> core.Expr | None:
-    """What a fold adds for each record of a set that has no bound, unless a property computes it. For any size such a
-    sum is an arbitrary number, which only gives an action more behaviours."""
-    match fold.domain.type:
-        case ty.Set(item=ty.Record(fields=fields)) if not e.finite and any(isinstance(of, ty.Sort) for _, of in fields):
-            claims = tuple(prop.body for prop in e.spec.properties)
-            if fold not in descendants_through_calls(claims, e.functions):
-                return _find_addend(fold.body, fold.acc)
-    return None
+    """What a fold adds for each element of a set or a sequence; None if it is no such sum."""
+    return _find_addend(fold.body, fold.acc) if isinstance(fold.domain.type, ty.Set | ty.Seq) else None
 
 
 def _find_addend(body: core.Expr, total: str) -> core.Expr | None:
@@ -170,13 +86,39 @@ def _find_addend(body: core.Expr, total: str) -> core.Expr | None:
 
 def encode_sum(e: Encoder, fold: core.Fold, addend: core.Expr, env: Env) -> Term:
     """The value of a fold that `match_sum` accepts."""
-    sort = find_sort(fold.domain)
-    assert sort is not None
     domain = e.value(fold.domain, env)
 
     def weigh(element: Val) -> Term:
-        return ite(domain.contains(element), e.value(addend, env.bind(fold.var, element)), 0)
+        return e.value(addend, env.bind(fold.var, element))
 
-    sums = Sums(e.u, sort)
-    sums.assume_order()
-    return e.value(fold.init, env) + sums.add_up(MapVal(sort, weigh))
+    if isinstance(domain, SeqVal):
+        return add(e.value(fold.init, env), _add_items(e, domain, weigh))
+    return add(e.value(fold.init, env), e.adder.add_up(domain.item, domain.contains, weigh, e.finite_sets))
+
+
+def _add_items(e: Encoder, items: SeqVal, weigh: Callable[[Val], Term]) -> Term:
+    """The sum over a sequence: written out if it is as short as a declared capacity, else over its positions."""
+
+    def write_out(count: int) -> Term:
+        return sum(ite(at < items.length, weigh(items.at(at)), 0) for at in range(count))
+
+    def is_position(at: Term) -> Truth:
+        # The last position stands apart, which relates the sum to that before an append.
+        last = items.length - 1
+        return conj((at >= 0, disj((at < last, same(at, last)))))
+
+    if items.most is not None:
+        return write_out(items.most)
+    capacities = (capacity for var in e.spec.vars for capacity in _list_capacities(e, var.type))
+    short = max(capacities, default=0)
+    by_positions = e.adder.add_up(ty.Int(), is_position, lambda at: weigh(items.at(at)), is_finite=True)
+    return ite(items.length <= short, write_out(short), by_positions)
+
+
+def _list_capacities(e: Encoder, of: ty.Type) -> Iterator[int]:
+    if isinstance(of, ty.Seq) and isinstance(of.capacity, int | core.Lit):
+        capacity = e.number(of.capacity)
+        if 0 <= capacity <= _MOST_POSITIONS:
+            yield capacity
+    for part in type_parts(of):
+        yield from _list_capacities(e, part)

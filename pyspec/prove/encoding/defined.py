@@ -19,8 +19,8 @@ from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.lang.core.walk import children, descendants
 from pyspec.model.instances.bounds import item_type, narrowed
 from pyspec.prove.encoding import order
-from pyspec.prove.encoding.counting import match_sum, match_unknown_sum
-from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, position
+from pyspec.prove.encoding.counting import match_sum
+from pyspec.prove.encoding.encode import Encoder, Env, called, iterations, over_elements, position
 from pyspec.prove.encoding.greatest import with_greatest
 from pyspec.prove.encoding.kinds import require_same_keys
 from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
@@ -185,8 +185,10 @@ def _choose(e: Encoder, expr: core.Choose, env: Env) -> Truth:
 
 
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Truth:
-    if not e.finite and (addend := match_sum(expr) or match_unknown_sum(e, expr)):
-        steps = [e.value(expr.domain, env).each("all", lambda x: defined(e, addend, env.bind(expr.var, x)))]
+    if not e.finite and (addend := match_sum(expr)):
+        steps = [
+            over_elements(e, e.value(expr.domain, env), "all", lambda x: defined(e, addend, env.bind(expr.var, x)))
+        ]
     else:
         steps = [implies(here, defined(e, expr.body, scope)) for here, scope in iterations(e, expr, env)[0]]
     return conj((defined(e, expr.init, env), defined(e, expr.domain, env), *steps))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -14,7 +15,7 @@ from pyspec.lang.core.walk import bodies, expressions
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.instances.bounds import Names, item_type, narrowed, widen_maps
 from pyspec.prove.encoding import constants, halves
-from pyspec.prove.encoding.counting import encode_sum, match_sum, match_unknown_sum
+from pyspec.prove.encoding.counting import encode_sum, find_measured, list_fixed_sets, match_sum
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
@@ -34,6 +35,7 @@ from pyspec.prove.encoding.structure import (
     lookup,
     over_items,
 )
+from pyspec.prove.encoding.sums import Adder
 from pyspec.prove.encoding.universe import Universe
 from pyspec.prove.encoding.unsupported import too_large, unsupported, unsupported_recursion
 from pyspec.prove.encoding.values import MapVal, Opt, Row, SeqVal, SetVal, Val
@@ -80,11 +82,13 @@ class Encoder:
         self.finite_sets = not finite and not self.infinite  # whether `greatest.py` may add finiteness facts
         self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
         self.checks_capacities = False  # whether a store beyond a capacity is an error; otherwise it is no step
+        self.measured = set() if finite else find_measured(operations)
+        self.adder = Adder(self.u, partial(list_fixed_sets, self))
         self.opaque = Opaque(self)
         self.repeated = ConditionCache(self)
 
     def number(self, bound: core.Expr | int) -> Term:
-        """A bound or capacity of a type."""
+        """The value of an expression over constants, such as a bound or capacity of a type."""
         return bound if isinstance(bound, int) else self.value(bound, Env({}))
 
     def const(self, name: str) -> Val:
@@ -121,8 +125,6 @@ class Encoder:
 
 _HINTS = {
     "a filtered sequence": "keep the sequence in a variable, or use a set",
-    "the size of a set": "count elements of a sort, such as the senders in `len({m.from for m in network.Vote})`, "
-    "compare it with a small number (`len(S) <= 1`), or count in a ghost variable",
     "a fold": "keep the result in a variable or a ghost variable, or use quantifiers",
     "a sum": "keep it in a ghost variable",
     "a `for` loop over a sequence": "write one assignment with a comprehension, or one step for each item",
@@ -162,7 +164,7 @@ def _quant(e: Encoder, expr: core.Quant, env: Env) -> Truth:
         e.u.fact(e.truth(principle, env))
     domain = e.value(expr.domain, env)
     of = item_type(expr.domain, env.types)
-    return _each(e, domain, expr.kind, lambda x: e.truth(expr.body, env.bind(expr.var, x, of)))
+    return over_elements(e, domain, expr.kind, lambda x: e.truth(expr.body, env.bind(expr.var, x, of)))
 
 
 def _find_item_type(e: Encoder, items: core.Expr, env: Env) -> ty.Type:
@@ -188,7 +190,7 @@ def _set_comp(e: Encoder, expr: core.SetComp, env: Env) -> SetVal:
             inner = scope.bind(gen.var, known[gen.var], of)
             guard = _member(e, domain, known[gen.var])
             return e.u.guarded(kind, guard, lambda: walk(kind, known, at + 1, inner, last))
-        return _each(e, domain, kind, lambda x: walk(kind, known, at + 1, scope.bind(gen.var, x, of), last))
+        return over_elements(e, domain, kind, lambda x: walk(kind, known, at + 1, scope.bind(gen.var, x, of), last))
 
     def contains(x: Val) -> Truth:
         # `exists v: f(v) == x` needs no quantifier for a variable that is a field of f: only that field of x can be v.
@@ -220,7 +222,8 @@ def _comp_picker(e: Encoder, expr: core.SetComp, env: Env) -> Callable[[str], tu
     return pick
 
 
-def _each(e: Encoder, domain: Val, kind: str, body: Callable[[Val], Truth]) -> Truth:
+def over_elements(e: Encoder, domain: Val, kind: str, body: Callable[[Val], Truth]) -> Truth:
+    """A quantifier over a set or a sequence."""
     if isinstance(domain, SeqVal):
         return over_items(e.u, domain, kind, body)
     truth: Truth = domain.each(kind, body)
@@ -343,8 +346,6 @@ def iterations(e: Encoder, expr: core.Fold, env: Env) -> tuple[list[tuple[Truth,
 def _fold(e: Encoder, expr: core.Fold, env: Env) -> Val:
     if not e.finite and (addend := match_sum(expr)):
         return encode_sum(e, expr, addend, env)
-    if match_unknown_sum(e, expr):
-        return e.u.apply(e.u.new("a sum"), tuple(e.u.bound), ty.Int())
     return iterations(e, expr, env)[1]
 
 

@@ -22,28 +22,31 @@ if TYPE_CHECKING:
 
 def more_than_half(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """Encodes `2 * len(q) > len(c)` or `len(q) > len(c) // 2`, also mirrored or negated; None for anything else."""
-    if e.finite or (compared := _match_comparison(expr)) is None:
+    if e.finite or (compared := match_comparison(expr)) is None:
         return None
     sort, part, whole = compared
+    if sort in e.measured and isinstance(whole, core.Domain):
+        return None
     items = e.value(part, env)
     # A set has more than half of a sort exactly if it includes a majority. So it shares the axioms of `majority(q)`.
     if isinstance(whole, core.Domain):
         majority = majorities(e, sort).each("exists", lambda q: q.each("all", items.contains))
     else:
         majority = _relation(e.u, sort)(items, e.value(whole, env))
+        if sort in e.measured:
+            large, small = expr.args if expr.op in ("gt", "le") else expr.args[::-1]
+            e.u.fact(same(majority, e.value(large, env) > e.value(small, env)))
     return majority if expr.op in ("gt", "lt") else neg(majority)
 
 
 def configurations(operations: Iterable[core.Op]) -> set[ty.Type]:
     """The sorts whose subsets are used as configurations in majority comparisons."""
     return {
-        sort
-        for sort, _, whole in filter(None, map(_match_comparison, operations))
-        if not isinstance(whole, core.Domain)
+        sort for sort, _, whole in filter(None, map(match_comparison, operations)) if not isinstance(whole, core.Domain)
     }
 
 
-def _match_comparison(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
+def match_comparison(expr: core.Op) -> tuple[ty.Sort, core.Expr, core.Expr] | None:
     """The sort, the subset and the configuration of a majority comparison; None for any other operation."""
     if expr.op not in ("gt", "le", "lt", "ge"):
         return None

@@ -35,6 +35,13 @@ def quantified(is_universal: bool, variables: list[Term], body: Truth) -> Truth:
     return z3.QuantifierRef(made, ctx)
 
 
+def for_all(variables: list[Term], body: Truth, *triggers: list[Term], weight: int = 1) -> Truth:
+    """A universal quantifier that a solver instantiates where it meets all the terms of a trigger."""
+    if not variables or isinstance(body, bool):
+        return body
+    return z3.ForAll(variables, body, weight=weight, patterns=[z3.MultiPattern(*terms) for terms in triggers])
+
+
 def _apply_to_numbers(make: Any, a: Term, b: Term) -> Truth:
     """A comparison of a term with a term or a number."""
     if _plain(b):
@@ -128,7 +135,7 @@ def same(a: Term, b: Term) -> Truth:
 
 def _member(a: Term) -> bool:
     """Whether a term is a member of an enumeration: two different ones are never equal."""
-    return bool(type(a) is z3.DatatypeRef and a.decl().kind() == z3.Z3_OP_DT_CONSTRUCTOR)
+    return bool(type(a) is z3.DatatypeRef and z3.is_app_of(a, z3.Z3_OP_DT_CONSTRUCTOR))
 
 
 def less(a: Term, b: Term) -> Truth:
@@ -163,5 +170,6 @@ def both(a: Truth, b: Truth) -> Truth:
 
 
 __all__ = [
-    "Term", "Truth", "add", "at_most", "both", "conj", "disj", "implies", "ite", "less", "neg", "same", "sub",
+    "Term", "Truth", "add", "at_most", "both", "conj", "disj", "for_all", "implies", "ite", "less", "neg", "same",
+    "sub",
 ]  # fmt: skip

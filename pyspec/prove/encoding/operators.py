@@ -15,7 +15,7 @@ from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.bounds import bounds, item_type, widen_maps
 from pyspec.prove.encoding import order
 from pyspec.prove.encoding.constants import majorities
-from pyspec.prove.encoding.counting import encode_size, encode_threshold, find_sort, link_few
+from pyspec.prove.encoding.counting import MOST, SIZES, encode_size, link_few
 from pyspec.prove.encoding.halves import more_than_half, subset
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, implies, ite, neg, sub
 from pyspec.prove.encoding.structure import (
@@ -58,7 +58,6 @@ def _or_else(e: Encoder, expr: core.Op, env: Env) -> Val:
 
 # ----------------------------------------------------------------------------------------------- sizes of sets
 
-SIZES = frozenset({"eq", "ne", "lt", "le", "gt", "ge"})
 #: Maps k in `len(S) OP k` to a lower bound on the size and whether to negate it. Equality uses two bounds.
 _AT_LEAST: dict[str, Callable[[int], tuple[int, bool]]] = {
     "ge": lambda k: (k, False),
@@ -67,14 +66,11 @@ _AT_LEAST: dict[str, Callable[[int], tuple[int, bool]]] = {
     "le": lambda k: (k + 1, True),
 }
 _TURNED = {"ge": "le", "gt": "lt", "lt": "gt", "le": "ge", "eq": "eq", "ne": "ne"}
-#: The largest k for which `len(S) OP k` is encoded with quantifiers.
-#: "At least k" takes k nested quantifiers and a disequality for each pair of them.
-MOST = 4
 
 
 def sized(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     """Encodes a comparison of a set's size using quantifiers; None for other expressions."""
-    for encode in (more_than_half, _compare_with_few, encode_threshold):
+    for encode in (more_than_half, _compare_with_few):
         if (comparison := encode(e, expr, env)) is not None:
             return comparison
     return None
@@ -96,13 +92,17 @@ def _compare_with_few(e: Encoder, expr: core.Op, env: Env) -> Truth | None:
     items = e.value(left.args[0], env)
     if e.finite and isinstance(items.item, ty.Sort) and bound > 1:  # counting is cheaper
         return None
-    for count in (bound, bound + 1) if op in ("eq", "ne") else _AT_LEAST[op](bound)[:1]:
-        link_few(e, items, count)
+
+    def has_at_least(count: int) -> Truth:
+        has_enough = _at_least(e, items, count)
+        link_few(e, items, count, has_enough)
+        return has_enough
+
     if op in ("eq", "ne"):
-        exactly = conj((_at_least(e, items, bound), neg(_at_least(e, items, bound + 1))))
+        exactly = conj((has_at_least(bound), neg(has_at_least(bound + 1))))
         return exactly if op == "eq" else neg(exactly)
     count, negated = _AT_LEAST[op](bound)
-    enough = _at_least(e, items, count)
+    enough = has_at_least(count)
     return neg(enough) if negated else enough
 
 
@@ -158,9 +158,9 @@ def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
         if not e.finite:
             # Unless sets of the sort are counted, the solver does not learn how this number relates to the elements.
             return order.some_size(e.u, whole.of)
-    if not e.finite and (sort := find_sort(whole)):
-        return encode_size(e, whole, sort, env)
-    items = e.value(expr.args[0], env)
+    items = e.value(whole, env)
+    if not e.finite:
+        return encode_size(e, items)
     total = 0
     for x in e.elements(expr.args[0], env, "the size of a set"):
         total = add(total, ite(items.contains(x), 1, 0))
@@ -169,6 +169,8 @@ def _size(e: Encoder, expr: core.Op, env: Env) -> Term:
 
 def _bag_size(e: Encoder, expr: core.Op, env: Env) -> Term:
     items = e.value(expr.args[0], env)
+    if not e.finite:
+        return encode_size(e, items)
     total = 0
     for x in e.elements(expr.args[0], env, "the size of a bag"):
         total = add(total, items.count(x))
@@ -177,6 +179,8 @@ def _bag_size(e: Encoder, expr: core.Op, env: Env) -> Term:
 
 def _majority(e: Encoder, expr: core.Op, env: Env) -> Truth:
     items = e.value(expr.args[0], env)
+    if isinstance(items.item, ty.Sort) and items.item in e.measured:
+        return 2 * encode_size(e, items) > order.some_size(e.u, items.item)
     if not e.finite:
         # A set is a majority exactly if it includes one. Of majorities the solver knows only that they intersect.
         return majorities(e, items.item).each("exists", lambda q: q.each("all", items.contains))

@@ -12,7 +12,7 @@ import itertools
 import math
 import operator
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
@@ -62,8 +62,6 @@ class Universe:
         self.finite = finite
         self.counted: set[str] = set()  # ordered sorts that need integer positions
         self.configurations: set[ty.Type] = set()  # sorts whose sets are stored as idents, for majorities of them
-        self.measured: set[ty.Type] = set()  # sorts whose sets have sizes
-        self.few: dict[ty.Type, set[int]] = {}  # by sort, the small numbers that sizes are compared with
         self.ctx = z3.Context()
         self.axioms: dict[str, Axiom] = {}
         self.facts: list[Truth] = []
@@ -212,12 +210,8 @@ class Universe:
         """Records an axiom, unless one of that name exists."""
         if name not in self.axioms:
             self.axioms[name] = Axiom(text, True)  # a placeholder, since `make` may request this axiom again
-            kept = self.bound
-            self.bound = []
-            try:
+            with self.rebinding(()):
                 self.axioms[name] = Axiom(text, make())
-            finally:
-                self.bound = kept
 
     # ------------------------------------------------------------------------------------------- quantifiers
 
@@ -262,6 +256,23 @@ class Universe:
         finally:
             del self.bound[depth:]
         return self.close(kind, tuple(variables), inner)
+
+    @contextmanager
+    def binding(self, leaves: Sequence[ty.Type]) -> Iterator[tuple[Term, ...]]:
+        """Yields further bound variables of these types, which the caller must close."""
+        variables = tuple(self._variable(depth, leaf) for depth, leaf in enumerate(leaves, len(self.bound)))
+        with self.rebinding((*self.bound, *variables)):
+            yield variables
+
+    @contextmanager
+    def rebinding(self, variables: Sequence[Term]) -> Iterator[None]:
+        """Makes these the only bound variables in the block."""
+        kept = self.bound
+        self.bound = list(variables)
+        try:
+            yield
+        finally:
+            self.bound = kept
 
     def _variable(self, depth: int, of: ty.Type) -> Term:
         if (depth, of) not in self._variables:

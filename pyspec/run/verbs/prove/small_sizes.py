@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove.conditions.faults import without_crashes
@@ -26,10 +27,11 @@ MAX_SIZE, FIRST_STATES, GROWTH = 5, 300, 20
 
 @dataclass(frozen=True)
 class Violation:
-    """A search that found a violation, and the sizes of its instance."""
+    """A search that found a violation, and the sizes of its instance. `hint` says how it differs from all models."""
 
     result: CheckResult
     sizes: str
+    hint: str = ""
 
 
 def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) -> Violation | None:
@@ -48,7 +50,7 @@ def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) ->
                 with suppress(SpecError):  # this instance cannot be searched
                     result = decide(request, small, None, LEFT_TO_THE_PROOF)
                     if violated(result):
-                        return Violation(result, describe_constants(small))
+                        return Violation(result, describe_constants(small), _suggest_assumption(spec, small))
                     if result.stopped_by == "interrupt":
                         raise KeyboardInterrupt
                     if result.stopped_by:
@@ -58,6 +60,39 @@ def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) ->
             pending = iter(unfinished)
             request = replace(request, max_states=GROWTH * (request.max_states or 1))
     return None
+
+
+def _suggest_assumption(spec: core.Spec, violating: Instance) -> str:
+    """The `assume` line that every model satisfies and that excludes an instance; "" if there is none."""
+    models = [_list_numbers(model) for model in instantiate_models(spec, violating.flaws)]
+    if not models:
+        return ""
+    above = []
+    below = []
+    for name, value in _list_numbers(violating).items():
+        least = min(model[name] for model in models)
+        most = max(model[name] for model in models)
+        if value > most:
+            above.append(f"{name} {'==' if least == most else '<='} {most}")
+        elif value < least:
+            below.append(f"{name} >= {least}")
+    # The search tries small instances first, so a number may be low by chance, but is high only for a reason.
+    condition = " and ".join(above or below)
+    return condition and f"every model has {condition}; if the design requires that, add `assume sizes: {condition}`"
+
+
+def _list_numbers(made: Instance) -> dict[str, int]:
+    """The sizes and the integer constants that an assumption can restrict, by their spelling in one."""
+    numbers = {f"len({name})": len(made.sort(name).elements or ()) for name in made.spec.sorts}
+    for decl in made.spec.consts:
+        value = made.constants.get(decl.name)
+        if (
+            isinstance(decl.type, ty.Int | ty.Range)
+            and isinstance(value, int)
+            and not (decl.is_budget or decl.is_bound)
+        ):
+            numbers[decl.name] = value
+    return numbers
 
 
 def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
