@@ -31,6 +31,7 @@ SWEEPS = {
     "bounded_search": Sweep(range(16), 400),  # 0.35
     "proofs": Sweep(range(50), 600),  # 0.3
     "counting": Sweep(range(30), 600),  # 0.1
+    "sums": Sweep(range(30), 600),  # 0.1
     "ground_instances": Sweep(range(40), 300),  # 0.074
     "cubes": Sweep(range(30), 1000),  # 0.0033
     # the model checkers

@@ -26,6 +26,7 @@ from pyspec.prove.conditions.limits import CHILDREN, cpu_time
 from pyspec.prove.conditions.limits import SLACK as SLACK
 from pyspec.prove.conditions.limits import WORK as WORK
 from pyspec.prove.encoding.ground import declare_skolems, grounded
+from pyspec.prove.encoding.size_facts import POSTPONED
 from pyspec.prove.encoding.symbols import tracker
 from pyspec.prove.encoding.triggers import clausal
 
@@ -52,6 +53,7 @@ class Attempt:
     triggers: bool = False  # ... and choose their triggers
     skolems: bool = False  # let z3 choose triggers with Skolem functions
     depth: int | None = None  # z3 postpones instances that take a longer chain of instances to reach
+    eager: int | None = None  # do not postpone the laws of counting that have this weight
 
 
 _BY_STRUCTURE = (("auto_config", False), ("smt.case_split", 3))
@@ -59,6 +61,11 @@ _BY_STRUCTURE = (("auto_config", False), ("smt.case_split", 3))
 SHALLOW = Attempt("shallow", 0.004, params=_BY_STRUCTURE, depth=3)
 #: The first attempts on what `together.py` leaves open.
 BRIEF = (SHALLOW, Attempt("neighbours briefly", 0.0008, Selection(0.0, "goal", 12, costly=False)))
+#: These are skipped unless an obligation has laws of counting.
+COUNTING = tuple(
+    Attempt(f"laws of {sets} sets", 0.01, params=(("smt.mbqi", False),), eager=weight)
+    for sets, weight in POSTPONED.items()
+)
 #: Solving times are heavy-tailed, so several short attempts work better than a long one.
 QUICK = (
     Attempt("all at once", 0.002),
@@ -70,6 +77,7 @@ QUICK = (
     Attempt("without mbqi", 0.01, params=(("smt.mbqi", False),)),
     Attempt("folded at once", 0.002, Selection(0.0, "none", promises=False)),
     Attempt("flat", 0.005, Selection(flat=True), (("smt.pull_nested_quantifiers", True),)),
+    *COUNTING,
 )
 #: Further attempts to derive an invariant from the others, which saves an obligation for each action.
 DERIVING: tuple[Attempt, ...] = (
@@ -81,6 +89,7 @@ DERIVING: tuple[Attempt, ...] = (
     ),
     Attempt("without mbqi", 0.006, params=(("smt.mbqi", False),)),
     Attempt("triggers", 0.005, Selection(0.0, "goal"), clauses=True, triggers=True),
+    *COUNTING,
 )
 if not Z3_ALLOWS_SKOLEMS:  # there the attempts above derive the agreement of Paxos only with some seeds
     DERIVING = (replace(SHALLOW, name="shallow, skolems", skolems=True), *DERIVING)
@@ -210,6 +219,8 @@ def solve(task: Task) -> Outcome:
     for attempt in task.attempts:
         if cpu_time() > task.until:
             break
+        if attempt.eager and f":weight {attempt.eager}" not in task.text:
+            continue
         # Near the deadline, cvc5 is given less work from the start.
         is_reduced = attempt.second and task.until - cpu_time() < SLACK * attempt.share * task.seconds
         # z3 orders terms by id and reuses the ids of freed ones, so a collection would change its search.
@@ -243,6 +254,8 @@ def _ask_z3(given: Hypotheses, attempt: Attempt, task: Task) -> tuple[Status, tu
 def _formulas(given: Hypotheses, numbers: list[int], attempt: Attempt, context: z3.Context) -> list[Any]:
     """The selected formulas, in the form that the attempt asks for."""
     head, texts = given.anonymous(numbers)
+    if attempt.eager:
+        texts = [text.replace(f":weight {attempt.eager}", ":weight 1") for text in texts]
     formulas = list(z3.parse_smt2_string(head + "".join(f"(assert {text})" for text in texts), ctx=context))
     for at, (number, text) in enumerate(zip(numbers, texts, strict=True)):
         quantified = "(forall" in text or "(exists" in text

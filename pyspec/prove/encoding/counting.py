@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -10,7 +10,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import value_type
-from pyspec.lang.core.walk import locals_in, variables_written
+from pyspec.lang.core.walk import descendants_through_calls, locals_in, variables_written
 from pyspec.prove.encoding.halves import match_comparison
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
 from pyspec.prove.encoding.values import BagVal, SeqVal, SetVal, Val
@@ -28,8 +28,13 @@ _MOST_FIXED = 2
 _MOST_POSITIONS = 8
 
 
-def find_measured(operations: Sequence[core.Op]) -> set[ty.Type]:
+def find_measured(spec: core.Spec) -> set[ty.Type]:
     """The types of the elements of the sets whose size is needed as a number. It only chooses among exact encodings."""
+    variables = (var for var in spec.vars if var.kind != "byzantine")  # a proof ignores how that set is chosen
+    claims = (prop for prop in spec.properties if prop.kind not in ("reachable", *core.LIVENESS))
+    functions = {function.name: function for function in spec.functions}
+    encoded = descendants_through_calls((*variables, *spec.init_where, *spec.actions, *claims), functions)
+    operations = [node for node in encoded if isinstance(node, core.Op)]
     spared: set[int] = set()
     for test in (operation for operation in operations if operation.op in SIZES):
         if halves := match_comparison(test):

@@ -82,7 +82,7 @@ class Encoder:
         self.finite_sets = not finite and not self.infinite  # whether `greatest.py` may add finiteness facts
         self.both_ways = tested_both_ways(spec) if self.finite_sets else set()
         self.checks_capacities = False  # whether a store beyond a capacity is an error; otherwise it is no step
-        self.measured = set() if finite else find_measured(operations)
+        self.measured = set() if finite else find_measured(spec)
         self.adder = Adder(self.u, partial(list_fixed_sets, self))
         self.opaque = Opaque(self)
         self.repeated = ConditionCache(self)

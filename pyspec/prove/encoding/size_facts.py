@@ -36,7 +36,8 @@ _PIGEONHOLES = {
 }
 #: z3 postpones an instance of a weight above 10 until it has no other, and drops one whose chain weighs more than 20.
 #: So a costly law is a last resort, and is not applied to the elements that one of them has brought up.
-_LAST_RESORT = 11
+#: The weights are by the number of sets in a law, so that an attempt can bring forward the cheaper ones.
+POSTPONED = {2: 11, 3: 12}
 
 
 @dataclass(frozen=True)
@@ -229,8 +230,10 @@ class MeasureLaws:
             is_placed = disj((m.contains(p, x), m.contains(q, x), conj((room == 1, *map(same, x, y)))))
             return for_all(x, implies(m.covers(x), is_placed), [m.contains(p, x)], [m.contains(q, x)])
 
-        overlap = self._exists(lambda y: conj((m.contains(p, y), m.contains(q, y))))
-        law = disj((room > 1, m.total == 0, overlap, self._exists(is_last)))
+        def is_shared_or_last(y: Element) -> Truth:
+            return disj((conj((m.contains(p, y), m.contains(q, y))), is_last(y)))
+
+        law = disj((room > 1, room < 0, m.total == 0, self._exists(is_shared_or_last)))
         self._assume(f"{COSTLY} little room", [p, q], law)
 
     def _assume_order_of_sums(self) -> None:
@@ -253,7 +256,7 @@ class MeasureLaws:
         m.assume("larger sum", for_all([m.weights, other.weights, p, q], larger, [m.of(p), other.of(q)]))
         size = replace(m, weights=None)
         by_size = conj(compare(size.of(p), lambda x: term(size, p, x)))
-        m.assume(f"{COSTLY} ones", for_all([m.weights, p], by_size, [m.of(p)], weight=_LAST_RESORT))
+        m.assume(f"{COSTLY} ones", for_all([m.weights, p], by_size, [m.of(p)], weight=POSTPONED[2]))
 
     def _exists(self, test: Callable[[Element], Truth], name: str = "y") -> Truth:
         x = self._measure.make_element(name)
@@ -270,5 +273,5 @@ class MeasureLaws:
 
     def _assume(self, name: str, sets: list[Term], law: Truth) -> None:
         m = self._measure
-        weight = _LAST_RESORT if name.startswith(COSTLY) else 1
+        weight = POSTPONED[len(sets)] if name.startswith(COSTLY) else 1
         m.assume(name, for_all([*self._maps, *sets], self._unless_negative(law), list(map(m.of, sets)), weight=weight))

@@ -211,7 +211,7 @@ class Adder:
         triggers = [[entry]]
         for node in self._reader.read(meaning).walk(element):
             if node.operator == z3.Z3_OP_UNINTERPRETED and needed <= set(node.parts) <= variables:
-                triggers.append([entry.arg(0), node.term] if used else [node.term])
+                triggers.append([node.term] if set(node.parts) == variables else [entry.arg(0), node.term])
         self._u.facts.append(for_all([*used, *element], implies(summand.is_finite, entry == meaning), *triggers))
 
     def _reduce(self, measure: Measure, summand: _Summand) -> Term | None:
