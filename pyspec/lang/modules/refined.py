@@ -63,7 +63,8 @@ class Quorums:
 class Abstract:
     """The abstract protocol: its declarations under the prefix `alias.`, and the mapping of its variables.
 
-    `settings` has the names that its models and flaws set.
+    `settings` has the names that its models and flaws set, and `model_settings` those that its models set.
+    `computed` has the constants whose default mentions a name, before the mapping replaces any.
     """
 
     alias: str
@@ -73,6 +74,8 @@ class Abstract:
     replaced: tuple[Replaced, ...] = ()
     quorums: tuple[Quorums, ...] = ()
     settings: frozenset[str] = frozenset()
+    model_settings: frozenset[str] = frozenset()
+    computed: frozenset[str] = frozenset()
 
     def own_name(self, full: str) -> str:
         """What something is called in the abstract protocol's own file."""
@@ -102,7 +105,13 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     replaced = tuple(item for x in other for item in _list_replaced(x, stand_ins, change))
     settings = frozenset(line.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for line in x.settings)
     decls = (Refined(span=d.span), *moved)
-    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings)
+    by_models = frozenset(line.name for x in other if isinstance(x, s.ModelDecl) for line in x.settings)
+    computed = frozenset(x.name for x in other if isinstance(x, s.ConstDeclaration) and _has_name(x.default))
+    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, by_models, computed)
+
+
+def _has_name(tree: object) -> bool:
+    return any(isinstance(node, s.Name) for node in list_nodes(tree))
 
 
 def _refuse_shared_prefix(d: s.RefinesDecl, alias: str, other: Decls, concrete: Decls) -> None:
