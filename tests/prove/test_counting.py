@@ -1,8 +1,14 @@
 """Protocols that count are proved for any size, and their variants with a wrong threshold are not."""
 
+import math
+import re
+
 import pytest
 
 from pyspec import run
+from pyspec.lang import load_text
+from pyspec.prove.conditions.fragment import explain
+from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
 pytestmark = pytest.mark.solver
 
@@ -125,7 +131,53 @@ action order(o: Order):
 invariant not_free: all o in orders: o.price > 0
 model ci: Shop = 2
 """
+JOURNAL = """var entries: seq[int] = []
+var total: int = 0
+action book(amount: 1..2):
+    when len(entries) < 2
+    entries += [amount]
+    total += amount
+invariant balanced: total == sum(x for x in entries)
+"""
+GATHER = """role Worker:
+    numbers: seq[0..1, 2] in seq[0..1, 2]
+    subtotal: int? = none
+    action add_up: subtotal = sum(x for x in numbers)
+invariant small: all w in Worker: w.subtotal != none implies w.subtotal <= 2
+invariant right: (all w in Worker: w.subtotal != none) implies
+    sum(w.subtotal! for w in Worker) == sum(sum(x for x in w.numbers) for w in Worker)
+lemma added: all w in Worker: w.subtotal != none implies w.subtotal == sum(x for x in w.numbers)
+model ci: Worker = 2
+"""
+IN_FLIGHT = """sort Account
+record Transfer(payee: Account, amount: 1..2)
+var balance: map[Account, int] = {a: 1 for a in Account}
+var pending: set[Transfer] = {}
+action debit(a: Account, t: Transfer):
+    when balance[a] >= t.amount and t not in pending
+    balance[a] -= t.amount
+    pending += {t}
+action credit(t in pending):
+    balance[t.payee] += t.amount
+    pending -= {t}
+invariant conserved: sum(balance[a] for a in Account) + sum(t.amount for t in pending) == len(Account)
+model ci: Account = 2
+"""
+BAG = """sort Job
+const MAX: 0..9 = 2
+var waiting: bag[Job] = {}
+action submit(j: Job):
+    when len(waiting) < MAX
+    waiting += {j}
+action serve(j in waiting): waiting -= {j}
+invariant fits: len(waiting) <= MAX
+model ci: Job = 2
+"""
 CASES = {
+    "journal": (JOURNAL, "total += amount", "total += 1"),
+    "gather": (GATHER, "<= 2", "<= 1"),
+    "in_flight": (IN_FLIGHT, " and t not in pending", ""),
+    "bag": (BAG, "< MAX", "<= MAX"),
     "basket": (BASKET, "> 0 and sum", "> 0 or sum"),
     "pair": (PAIR, "len(signed) >= 2", "len(signed) >= 3"),
     "read_write": (READ_WRITE, "R <= len(asked)", "R - 1 <= len(asked)"),
@@ -135,6 +187,7 @@ CASES = {
     "ledger": (LEDGER, "other.balance += 1", "other.balance = 1"),
     "fast": (FAST, "4 * len(s) >= 3", "3 * len(s) >= 2"),
 }
+SLOW_TO_REFUTE = ("echo", "journal", "gather", "in_flight", "bag")
 
 
 def prove(folder, text, **options):
@@ -148,7 +201,9 @@ def test_it_is_proved(tmp_path, name):
     assert result.exit_code == 0, result.text
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name == "echo")) for name in CASES])
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW_TO_REFUTE)) for name in CASES]
+)
 def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
     text, right, wrong = CASES[name]
     result = prove(tmp_path, text.replace(right, wrong))
@@ -160,6 +215,48 @@ def test_cvc5_confirms_the_proof(tmp_path, name):
     pytest.importorskip("cvc5")
     result = prove(tmp_path, CASES[name][0], recheck=True)
     assert result.exit_code == 0, result.text
+
+
+NAMED = """const F: 0..9 = 1
+const QUORUM: int = F + 1
+var needed: int = QUORUM
+action reset: needed = QUORUM
+invariant enough: needed > F
+flaw few violates enough in ci with QUORUM = 1
+model ci: F = 1
+"""
+
+
+def test_the_definition_of_a_number_is_listed_as_assumed(tmp_path):
+    result = prove(tmp_path, NAMED)
+    assert result.exit_code == 0 and "assumed: QUORUM == F + 1" in result.text
+
+
+@pytest.mark.parametrize(("model", "flaws"), [("model low: QUORUM = 1, expect violated enough\n", []), ("", ["few"])])
+def test_a_counterexample_shows_a_number_that_is_set(tmp_path, model, flaws):
+    result = prove(tmp_path, NAMED + model, flaws=flaws)
+    assert result.exit_code == 1 and "QUORUM = " in result.text
+
+
+def test_a_bound_on_byzantine_nodes_can_be_explained():
+    assert "init where" in repr(explain(load_text(f"protocol p\n{ECHO}")))
+
+
+@pytest.mark.parametrize(
+    ("claim", "condition"),
+    [("flushed == {} or flushed == Disk", "len(Disk) == 1"), ("COPIES > 0", "COPIES >= 1"), ("flushed == {}", "")],
+)
+def test_a_violation_outside_all_models_gets_an_assume_line(claim, condition):
+    text = f"""protocol p
+sort Disk
+const COPIES: int = 1
+var flushed: set[Disk] = {{}}
+action flush(d: Disk): flushed += {{d}}
+invariant claim: {claim}
+model ci: Disk = 1
+"""
+    hint = search_small_sizes(load_text(text), (), math.inf).hint
+    assert re.findall("`assume sizes: (.*)`", hint) == ([condition] if condition else [])
 
 
 def test_a_counterexample_may_need_a_single_node(tmp_path):

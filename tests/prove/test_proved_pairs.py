@@ -48,10 +48,14 @@ CLAIMS = (
 
 def judge_pair(folder: Path, abstract: str, concrete: str, claim: str) -> tuple[bool, bool, bool]:
     """Whether the abstract protocol is proved, the refinement is proved, and the claim holds in the refinement."""
-    invariant = f"invariant claim: acked implies {claim}"
-    files = {"high": (abstract, invariant), "low": (concrete, "refines high"), "pasted": (concrete, invariant)}
-    for name, (system, goal) in files.items():
-        (folder / f"{name}.pspec").write_text(f"protocol {name}\n{system}\n{PROTOCOL}{goal}\n")
+    return judge_texts(folder, f"{abstract}\n{PROTOCOL}", f"{concrete}\n{PROTOCOL}", f"acked implies {claim}")
+
+
+def judge_texts(folder: Path, abstract: str, concrete: str, claim: str, mapping: str = "") -> tuple[bool, bool, bool]:
+    invariant = f"invariant claim: {claim}"
+    files = {"high": abstract + invariant, "low": f"{concrete}refines high {mapping}", "pasted": concrete + invariant}
+    for name, text in files.items():
+        (folder / f"{name}.pspec").write_text(f"protocol {name}\n{text}\n")
     high, low, pasted = (load_spec(folder / f"{name}.pspec") for name in files)
     options = Options(seconds=2, max_seconds=10, threads=1, first_only=True)
     is_proved = prove(high, (), options).verdict == "proved"
@@ -77,6 +81,73 @@ def test_random_pairs(tmp_path: Path, seed: int) -> None:
     rng = random.Random(seed)
     abstract = rng.choice((MAJORITIES, rng.choice(SYSTEMS)))  # a proof knows most about majorities
     assert judge_pair(tmp_path, abstract, rng.choice(SYSTEMS), rng.choice(CLAIMS)) != (True, True, False)
+
+
+FREE = "const K: int = 2"
+NAMED = "const K: int = F + 1"
+#: Declarations from which a proof may learn `K >= 1` or `K > F`.
+GIVEN = {
+    "definition": NAMED,
+    "definition in a range": "const K: -9..F + 9 = F + 1",
+    "definition that a flaw sets": NAMED + "\nflaw few violates claim in ci with K = 0",
+    "definition by a size": "const K: int = len(Node)",
+    "type": "const K: 1..9 = 2",
+    "range": FREE + "\nghost var unused: 1..K = 1",
+    "range in a map": FREE + "\nghost var unused: map[0..F, 1..K] = {k: 1 for k in 0..F}",
+    "capacity": FREE + "\nghost var unused: seq[bool, K - 1] = []",
+    "assumption": FREE + "\nassume some: K >= 1",
+    "assumption about a definition": FREE + "\nconst LESS: int = K - 1\nassume some: LESS >= 0",
+    "type of a weight": FREE + "\nconst STAKE: map[Node, 1..9] = {n: 1 for n in Node}"
+    "\nassume all_of_it: K >= sum(STAKE[n] for n in Node)",
+}
+ZERO = "const K: int = 0\nconst STAKE: map[Node, int] = {n: 0 for n in Node}\nassume fits: K >= sum(STAKE[n] for n in Node)"
+
+
+def declare(constants: str) -> str:
+    return f"""sort Node
+const F: int = 1
+assume natural: F >= 0
+var needed: int = K
+action reset: needed = needed
+model ci: Node = 2
+{constants}
+"""
+
+
+@pytest.mark.parametrize("name", GIVEN)
+def test_a_refinement_must_show_what_the_proof_knew_of_a_constant(tmp_path, name):
+    assert judge_texts(tmp_path, declare(GIVEN[name]), declare(ZERO), "needed >= 1") == (True, False, False)
+
+
+def test_a_definition_carries_over_to_an_equal_one(tmp_path):
+    assert judge_texts(tmp_path, declare(NAMED), declare("const K: int = 1 + F"), "needed >= 1") == (True, True, True)
+
+
+def test_a_mapping_to_literals_does_not_hide_a_definition(tmp_path):
+    verdicts = judge_texts(tmp_path, declare(NAMED), declare(ZERO), "needed >= 1", "with F = 1")
+    assert verdicts == (True, False, False)
+
+
+@pytest.mark.parametrize("constants", [NAMED + "\nmodel other: Node = 2, K = 3", "bound K: int = F + 1"])
+def test_a_parameter_is_neither_assumed_nor_demanded_to_have_its_default(tmp_path, constants):
+    assert judge_texts(tmp_path, declare(constants), declare(ZERO), "needed >= 1") == (False, True, False)
+
+
+def test_a_proof_file_knows_no_more_of_a_parameter(tmp_path):
+    (tmp_path / "high.pspec").write_text("protocol high\n" + declare(NAMED + "\nmodel other: Node = 2, K = 3"))
+    (tmp_path / "proof.pspec").write_text("protocol proof\nimport high\ninvariant claim: needed >= 1\n")
+    assert prove(load_spec(tmp_path / "proof.pspec"), (), Options(threads=1, max_seconds=2)).verdict != "proved"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(24))
+def test_random_pairs_of_constants(tmp_path: Path, seed: int) -> None:
+    rng = random.Random(seed)
+    abstract = rng.choice(list(GIVEN.values()))
+    concrete = f"const K: {rng.choice(('int', '0..9', '-1..F + 1'))} = {rng.choice(('0', 'F', 'F - 1', 'F + 1'))}"
+    concrete += rng.choice(("", "\nassume signed: K >= 0", "\nghost var spare: 0..K = 0"))
+    claim = rng.choice(("needed >= 1", "needed > F", "needed >= len(Node)"))
+    assert judge_texts(tmp_path, declare(abstract), declare(concrete), claim) != (True, True, False)
 
 
 @pytest.mark.parametrize(
