@@ -100,7 +100,9 @@ GIVEN = {
     "type of a weight": FREE + "\nconst STAKE: map[Node, 1..9] = {n: 1 for n in Node}"
     "\nassume all_of_it: K >= sum(STAKE[n] for n in Node)",
 }
-ZERO = "const K: int = 0\nconst STAKE: map[Node, int] = {n: 0 for n in Node}\nassume fits: K >= sum(STAKE[n] for n in Node)"
+ZERO = """const K: int = 0
+const STAKE: map[Node, int] = {n: 0 for n in Node}
+assume fits: K >= sum(STAKE[n] for n in Node)"""
 
 
 def declare(constants: str) -> str:
@@ -167,3 +169,10 @@ def test_a_refinement_cannot_rest_on_a_sort_being_infinite(tmp_path, guard, stan
     result = prove(load_spec(tmp_path / "low.pspec"))
     assert result.verdict == ("proved" if is_proved else "unsupported")
     assert is_proved or "takes K as finite" in result.properties[0].problem.message
+
+
+def test_a_number_cannot_be_the_size_of_an_infinite_sort(tmp_path):
+    rest = "var seen: set[K] = {}\naction see(k: K): seen += {k}\n"
+    (tmp_path / "high.pspec").write_text(f"protocol high\nsort K\nconst N: int = len(K)\n{rest}")
+    (tmp_path / "low.pspec").write_text(f"protocol low\ntype K = int\n{rest}refines high\nmodel ci: int in 0..2\n")
+    assert prove(load_spec(tmp_path / "low.pspec")).verdict == "unsupported"

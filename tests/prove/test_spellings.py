@@ -16,12 +16,12 @@ def mark_slow_but(*quick):
     return [name if name in quick else pytest.param(name, marks=pytest.mark.slow) for name in SPELLINGS]
 
 
-@pytest.mark.parametrize("name", SPELLINGS)
+@pytest.mark.parametrize("name", mark_slow_but(*SPELLINGS.keys() - {"peers_and_self"}))
 def test_it_is_proved(name):
     assert prove(load_text(spell(SPELLINGS[name])), (), Options(threads=1, max_seconds=30)).verdict == "proved"
 
 
-@pytest.mark.parametrize("name", mark_slow_but("named", "seats", "window_of_numbers"))
+@pytest.mark.parametrize("name", mark_slow_but("seats", "window_of_numbers"))
 def test_its_twin_is_false_and_has_a_counterexample(name):
     spec = load_text(spell(SPELLINGS[name], wrong=True))
     assert not check(instantiate(spec)).ok

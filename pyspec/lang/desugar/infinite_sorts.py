@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
+from pyspec.lang.core import types as t
 from pyspec.lang.core.type_walk import is_unbounded
 from pyspec.lang.core.walk import children, descendants_through_calls
 from pyspec.lang.desugar.lower import Lowered
@@ -26,7 +27,10 @@ def list_infinite_sorts(abstract: Abstract, below: Lowered) -> tuple[str, ...]:
         return ()
     functions = {function.name: function for function in below.functions}
     assumptions = (prop for prop in below.properties if prop.kind == "assume")
-    behaviour = descendants_through_calls((*below.vars, *below.init_where, *below.actions, *assumptions), functions)
+    constants = below.names.consts.values()  # a proof may use the definition of a number, such as `len(K)`
+    numbers = (const.default for const in constants if const.default and isinstance(const.type, t.Int | t.Range))
+    roots = (*below.vars, *below.init_where, *below.actions, *assumptions, *numbers)
+    behaviour = descendants_through_calls(roots, functions)
     return names if any(_is_infinite(part) for node in behaviour for part in _list_finite(node, functions)) else ()
 
 

@@ -113,7 +113,8 @@ def has_infinite_sets(spec: core.Spec) -> bool:
     """Whether an infinite set is used as a value, and not only to bind a name or to test membership."""
     unbounded = set()
     harmless = set()
-    for node in (node for body in bodies(spec) for node in descendants(body)):
+    numbers = (decl.default for decl in spec.consts if decl.default and isinstance(decl.type, ty.Int | ty.Range))
+    for node in (node for body in (*bodies(spec), *numbers) for node in descendants(body)):
         if isinstance(node, core.Domain) and is_unbounded(node.of):
             unbounded.add(id(node))
         elif isinstance(node, core.Quant | core.Param | core.Any):
