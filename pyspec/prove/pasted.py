@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
+import json
+import os
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from pyspec.base.deadline import OutOfTime
+from pyspec.base import cache
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang import core, load
-from pyspec.model.instances.instance import instantiate
+from pyspec.lang.core.binders import name_apart
+from pyspec.lang.core.typeops import BOOL
 from pyspec.prove import engine
 from pyspec.prove.capacities import discharge_capacities
-from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.lemmas.spell import lemma_line
-from pyspec.prove.lemmas.suggestions import GRACE, Suggestions
+from pyspec.prove.lemmas.naming import list_declared
+from pyspec.prove.lemmas.spell import lemma_line, spelled
+from pyspec.prove.lemmas.suggestions import Suggestions
 from pyspec.prove.realtime import confirm_proof
-from pyspec.prove.suggest import Explore
 
 
 def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
@@ -47,33 +48,6 @@ def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engi
     return replace(found, status="partial" if kept else "nothing", lemmas=kept, proof=proof, reason=reason)
 
 
-def drop_doubtful(source: Source, spec: core.Spec, found: Suggestions, explore: Explore, seconds: float) -> Suggestions:
-    """Keeps those lemmas of a failed search that are proved for any size, or hold in all states of all models."""
-    pasted = _load_with_lemmas(source, spec, found.lemmas)
-    if found.status == "inductive" or not found.lemmas or pasted is None:
-        return found
-    until = cpu_time() + seconds
-    names = {lemma.name for lemma in found.lemmas}
-    claims = tuple(prop for prop in pasted.properties if prop.name in names or prop.kind == "assume")
-    alone = replace(pasted, properties=claims, refines=())
-    limits = engine.Options(seconds=1.0, cti_seconds=0.0, max_seconds=seconds / 3, threads=1)
-    proofs = engine.prove(alone, (), limits).properties
-    certain = {prop.name for prop in proofs if prop.fate == "proved"}
-    with suppress(OutOfTime, SpecError), cpu_limit(until + GRACE):
-        certain |= _check_in_models(alone, names - certain, explore, until)
-    kept = tuple(lemma for lemma in found.lemmas if lemma.name in certain)
-    return replace(found, lemmas=kept, status="partial" if kept else "nothing")
-
-
-def _check_in_models(spec: core.Spec, names: set[str], explore: Explore, until: float) -> set[str]:
-    """Those of the named properties that hold in a complete search of each model."""
-    for model in spec.models or (None,):
-        if names:
-            result = explore(instantiate(spec, model), until - cpu_time())
-            names = names & {prop.name for prop in result.properties if prop.verdict == "holds"}
-    return names
-
-
 def keep_printable(source: Source, spec: core.Spec, lemmas: Sequence[core.Property]) -> tuple[core.Property, ...]:
     """The lemmas whose text has no error at the end of the file."""
     if _load_with_lemmas(source, spec, lemmas) is not None:
@@ -91,3 +65,26 @@ def _load_with_lemmas(source: Source, spec: core.Spec, lemmas: Iterable[core.Pro
         return load(Source(source.file, text))
     except SpecError:
         return None
+
+
+def remember(source: Source, spec: core.Spec, lemmas: Sequence[core.Property]) -> None:
+    """Caches lemmas for the next search in this file."""
+    cache.write("proof", _make_key(source), json.dumps([spelled(spec, lemma.body) for lemma in lemmas]).encode())
+
+
+def recall(source: Source, spec: core.Spec) -> tuple[core.Property, ...]:
+    """The lemmas of the last search in this file, as far as they still parse. It may have been edited, so they are only
+    candidates."""
+    texts = json.loads(cache.read("proof", _make_key(source)) or "[]")
+    declared = list_declared(spec)
+    # A name is printed as it is, so it can stand for any text.
+    stand_ins = [
+        core.Property("lemma", name_apart(f"recalled_{at}", declared), core.Local(BOOL, text))
+        for at, text in enumerate(texts)
+    ]
+    pasted = _load_with_lemmas(source, spec, keep_printable(source, spec, stand_ins)) if texts else None
+    return tuple(prop for prop in pasted.properties if prop.name not in declared) if pasted else ()
+
+
+def _make_key(source: Source) -> str:
+    return cache.digest_bytes(b"lemmas of " + os.fsencode(os.path.abspath(source.file)))

@@ -1,160 +1,233 @@
 """Searches for lemmas that strengthen a specification's invariants until they are inductive.
 
-Lemmas are first read off the text (`lemmas.derived`). If those do not suffice, two searches start from them: the one
-with circuits in `lemmas.relational`, and the one with templates in `lemma_search`. They can run in two processes.
+Three sources add candidates to one pool (`lemmas.pool`): the text (`lemmas.derived`), counterexamples to induction
+(`lemmas.strengthening`), and circuits (`lemmas.relational`). The last two take turns, or run in two processes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from pyspec.base.deadline import OutOfTime
+from pyspec.base.lazy import cached_property
 from pyspec.base.processes import can_fork
 from pyspec.lang import core
+from pyspec.lang.core.walk import expressions, rewritten
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult
+from pyspec.prove import engine
 from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.conditions.free import changed
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.lemma_search import MOST_SHOWN, Explore, LemmaSearch, Options, SubjectSearch, Told
-from pyspec.prove.lemmas.derived.rounds import Lemmas, derive, drop_unneeded
+from pyspec.prove.lemmas import formulas as f
+from pyspec.prove.lemmas.brief import BriefProofs
+from pyspec.prove.lemmas.derived.rounds import derive
 from pyspec.prove.lemmas.naming import name_lemmas
+from pyspec.prove.lemmas.pool import LemmaPool
 from pyspec.prove.lemmas.race import race
-from pyspec.prove.lemmas.relational.predicates import NUMBER, applies, list_sequences, stored_types
+from pyspec.prove.lemmas.relational.circuit import GaveUp
+from pyspec.prove.lemmas.relational.predicates import applies, list_sequences
+from pyspec.prove.lemmas.relational.source import CircuitSource
 from pyspec.prove.lemmas.samples import has_many_starts
+from pyspec.prove.lemmas.strengthening import Strengthening
 from pyspec.prove.lemmas.suggestions import (
     GRACE,
+    LAST_SECONDS,
     LAST_SHARE,
+    Lemmas,
+    Printable,
     Suggestions,
     SuggestionStatus,
     add_counterexample,
 )
-from pyspec.prove.lemmas.vocabulary import has_hints
+from pyspec.prove.lemmas.worlds import list_growing_sizes
+from pyspec.prove.result import ProofResult
 
-#: One of the searches.
-Way = Callable[["LemmaSearch"], "Suggestions"]
+#: Model checks an instance for at most the given number of seconds.
+Explore = Callable[[Instance, float], CheckResult]
+Told = Callable[[str], None]
+#: A source of lemmas, which works until a time, and its share of the time that is left when its turn comes.
+Turn = tuple[Callable[[float], None], float]
 
-#: The fraction of the budget and the maximum seconds for deriving lemmas, and again for removing unneeded ones.
-DERIVE_SHARE, DERIVE_SECONDS = 0.5, 15.0
-#: The seconds for deriving lemmas in a file with hints, which seldom has a proof that is so simple.
-HINTED_SECONDS = 3.0
-#: The fraction of the budget for the first search from derived lemmas.
-SEEDED_SHARE = 0.15
-#: The fraction of the remaining time for the templates about subjects.
-SUBJECTS_SHARE = 0.75
+#: The fraction of the budget for deriving lemmas, and the most seconds unless there are processes.
+DERIVE_SHARE, DERIVE_SECONDS = 0.5, 8.0
+#: The candidates and seconds for finding out which are inductive: after each turn, and at the end.
+SECURED_MEANWHILE, SECURED_AT_LAST = (20, 1.5), (50, 7.0)
 
 
-def suggest(spec: core.Spec, explore: Explore, options: Options | None = None, told: Told | None = None) -> Suggestions:
-    """Lemmas that make the invariants of a specification inductive, or as many as were found within the budget."""
-    spec, options, report = without_crashes(spec), options or Options(), told or _silent
+def _ignore(news: object) -> None:
+    """Reports nothing."""
+
+
+@dataclass(frozen=True)
+class Options:
+    """The CPU seconds of each process of a search, and the prover's options."""
+
+    seconds: float = 120.0
+    proof: engine.Options = field(default_factory=engine.Options)
+    printable: Printable = tuple
+    #: Candidates to start from, such as those of an earlier search.
+    known: Lemmas = ()
+    #: Called with the lemmas that are inductive so far, whenever there are more.
+    on_inductive: Callable[[Lemmas], None] = _ignore
+
+
+def suggest(
+    spec: core.Spec, explore: Explore | None = None, options: Options | None = None, told: Told | None = None
+) -> Suggestions:
+    """Lemmas that make the invariants of a specification inductive, or the inductive ones found within the budget.
+
+    `explore` is not called, since no lemma is returned on the strength of a model.
+    """
+    options = options or Options()
     began = cpu_time()
-    derived: Lemmas = ()
-    is_complete = False
-    # The searches alone do well on plain relations, where further quantifiers would only slow the prover.
-    has_subjects = bool(spec.roles or spec.processes or spec.messages or list_sequences(spec)) and not has_many_starts(
-        spec
-    )
-    if has_subjects:
-        until = began + min(HINTED_SECONDS if has_hints(spec) else DERIVE_SECONDS, DERIVE_SHARE * options.seconds)
-        if spec.processes:  # the searches do poorly with so many places
-            until = began + DERIVE_SHARE * options.seconds
-        derived, is_complete = derive(spec, until, options.printable, report)
-    if is_complete:
-        trial = LemmaSearch(spec, explore, replace(options, seconds=options.seconds + began - cpu_time()), report)
-        if not trial.list_unproved(lemmas := name_lemmas(spec, derived)):
-            return Suggestions("inductive", lemmas, trial.proof, (), 1, cpu_time() - began)
-    plan = _plan(spec)
-    first: list[tuple[Way, float]] = []
-    if derived:
-        # Derived lemmas can also mislead. So the first search gets a short try with them, and then starts afresh.
-        seeded = [partial(_start_from, derived, way) for way in plan]
-        first.append((seeded[0], SEEDED_SHARE))
-        plan[1:] = seeded[1:]
-    if has_hints(spec):
-        first.clear()  # hints guide the search better, and a second start would repeat its work
-    elif has_subjects:
-        if list_sequences(spec) or not applies(spec):  # circuits would leave those out
-            first.clear()
-        first.append((partial(_start_from, derived, _with_subjects), SUBJECTS_SHARE))
-    results: list[Suggestions] = []
-    if first:
-        results.append(
-            _in_turn(spec, explore, replace(options, seconds=options.seconds + began - cpu_time()), report, first)
-        )
-    if not results or results[0].status != "inductive":
-        rest = replace(options, seconds=options.seconds + began - cpu_time())
-        results.insert(0, _run_plan(spec, explore, rest, report, plan))
-    found = _best(results)
+    found = _LemmaSources(_without_flaws(without_crashes(spec)), options, told or _ignore).run()
     found = replace(found, lemmas=name_lemmas(spec, found.lemmas))
     return replace(add_counterexample(spec, found, options.seconds), seconds=cpu_time() - began)
 
 
-def _start_from(derived: Lemmas, way: Way, plain: LemmaSearch) -> Suggestions:
-    """Runs a search as if the derived lemmas were in the file."""
-    spec = replace(plain.spec, properties=(*plain.spec.properties, *derived))
-    found = way(LemmaSearch(spec, plain.explore, plain.options, plain.report))
-    if found.status != "inductive":
-        return replace(found, status="partial", lemmas=(*found.lemmas, *derived)[:MOST_SHOWN])
-    until = min(plain.began + plain.options.seconds, cpu_time() + DERIVE_SECONDS)
-    return replace(found, lemmas=tuple(drop_unneeded(plain.spec, found.lemmas, derived, plain.options.proof, until)))
+def _without_flaws(spec: core.Spec) -> core.Spec:
+    """The specification with every flaw off, so that none gets into a lemma."""
+    flaws = {flaw.name for flaw in spec.flaws}
+
+    def fold(part: core.Expr) -> core.Expr | None:
+        if not any(isinstance(leaf, core.Const) and leaf.name in flaws for leaf in expressions(part)):
+            return part
+        match part:
+            case core.Const():
+                return f.FALSE
+            case core.Op(op="and" | "or"):
+                return f.connect(part.op, changed(part.args, fold))
+            case core.Op(op="not"):
+                return f.negate(rewritten(part.args[0], fold))
+            case core.IfExpr() if isinstance(test := rewritten(part.cond, fold), core.Lit):
+                return rewritten(part.then if test.value else part.other, fold)
+        return None
+
+    asked = tuple(prop for prop in spec.properties if prop.kind not in ("refines", "law"))
+    return replace(spec, actions=changed(spec.actions, fold), functions=changed(spec.functions, fold), properties=asked)
 
 
-def _with_subjects(plain: LemmaSearch) -> Suggestions:
-    return SubjectSearch(plain.spec, plain.explore, plain.options, plain.report).run()
+class _LemmaSources:
+    """Gives the sources their turns."""
 
+    def __init__(self, spec: core.Spec, options: Options, report: Told) -> None:
+        self._spec = spec
+        self._options = options
+        self._began = cpu_time()
+        self._end = self._began + options.seconds
+        self._until = self._end - min(LAST_SECONDS, LAST_SHARE * options.seconds)
+        self._pool = LemmaPool(spec, self._prove, options.printable, report, options.on_inductive)
+        self._circuits: dict[int, CircuitSource] = {}
+        self._reasons: list[str] = []
 
-def _run_plan(spec: core.Spec, explore: Explore, options: Options, report: Told, plan: Sequence[Way]) -> Suggestions:
-    if len(plan) > 1 and options.proof.processes > 1 and can_fork():  # the callbacks cannot be pickled
-        alone = replace(options, proof=replace(options.proof, threads=1))
-        lanes = ((plan[0::2], report), (plan[1::2], _silent))
-        searches = [partial(_in_process, spec, explore, alone, say, ways) for ways, say in lanes]
-        return _best(race(searches, lambda one: one.status == "inductive"))
-    shares = [0.5 if len(plan) > 1 else 1.0, 1.0, 1.0]
-    return _in_turn(spec, explore, options, report, list(zip(plan, shares)))
+    def run(self) -> Suggestions:
+        """The result of the first process that succeeds, or else the inductive lemmas of all."""
+        spec = self._spec
+        can_sample = not has_many_starts(spec)
+        has_subjects = can_sample and bool(spec.roles or spec.processes or spec.messages or list_sequences(spec))
+        opening: list[Turn] = [(self._resume, 0.3)] if self._options.known else []
+        if has_subjects:  # on plain relations, further quantifiers would only slow the prover
+            opening.append((self._derive, DERIVE_SHARE))
+        strengthen = self._strengthen
+        first, second = (partial(self._use_circuits, seed) for seed in range(2))
+        turns: list[Turn] = [(strengthen, 0.2), (first, 0.2), (strengthen, 0.7), (first, 0.7), (strengthen, 1.0)]
+        if not (spec.roles or list_sequences(spec)):
+            turns = [(first, 0.2), (strengthen, 0.25), (first, 0.5), (strengthen, 0.4)]
+        turns += [(second, 1.0), (strengthen, 1.0), (first, 1.0)]
+        if not can_sample:
+            turns = [(first, 0.5), (second, 1.0), (first, 1.0)]
+        elif not applies(spec):
+            turns = [(strengthen, 0.2), (strengthen, 0.4), (strengthen, 1.0)]
+        self._take_turns(opening)
+        if self._pool.solution is not None:
+            return self._conclude()
+        if applies(spec) and self._options.proof.processes > 1 and can_fork():  # the callbacks cannot be pickled
+            return self._race([(first, 1.0)], [turn for turn in turns if turn[0] is not first])
+        self._take_turns(turns)
+        return self._conclude()
 
+    def _take_turns(self, turns: Sequence[Turn]) -> None:
+        pool = self._pool
+        spent = set()
+        for source, share in turns:
+            if source in spent or cpu_time() > self._until:
+                continue
+            try:
+                with cpu_limit(self._until + GRACE):
+                    source(cpu_time() + share * (self._until - cpu_time()))
+            except OutOfTime:
+                spent.add(source)
+            except GaveUp as problem:
+                spent.add(source)
+                self._reasons.append(str(problem))
+            if pool.solution is not None:
+                return
+            self._secure(*SECURED_MEANWHILE)
 
-def _silent(line: str) -> None:
-    """Reports nothing."""
+    def _secure(self, most: int, seconds: float) -> None:
+        if self._pool.candidates:
+            self._pool.secure(most, min(cpu_time() + seconds, self._end))
 
+    def _conclude(self) -> Suggestions:
+        pool = self._pool
+        if pool.solution is not None:
+            return Suggestions("inductive", tuple(pool.solution), pool.proof, (), max(1, pool.rounds), 0.0)
+        reason = "time ran out" if cpu_time() > self._until else "; ".join(dict.fromkeys(self._reasons))
+        self._secure(*SECURED_AT_LAST)
+        status: SuggestionStatus = "partial" if pool.inductive else "nothing"
+        return Suggestions(status, tuple(pool.inductive), pool.proof, (), pool.rounds, 0.0, reason)
 
-def _plan(spec: core.Spec) -> list[Way]:
-    """The searches to try, the most promising first. Templates have more to offer with hints or numbers."""
-    if not applies(spec):
-        return [LemmaSearch.run]
-    plan: list[Way] = [partial(LemmaSearch.with_circuits, seed=seed) for seed in range(2)]
-    if list_sequences(spec):
-        return [plan[0], LemmaSearch.run]  # if safety rests on what was dropped, the first random walks show that
-    if not has_many_starts(spec):
-        has_numbers = any(isinstance(of, NUMBER) for of in stored_types(spec))
-        plan.insert(0 if has_hints(spec) else 1 if has_numbers else 2, LemmaSearch.run)
-    return plan
+    def _race(self, *lanes: Sequence[Turn]) -> Suggestions:
+        spent = cpu_time() - self._began
 
+        def work(turns: Sequence[Turn]) -> Suggestions:
+            shift = cpu_time() - spent - self._began  # a child has a clock of its own
+            self._began += shift
+            self._until += shift
+            self._end += shift
+            self._options = replace(self._options, proof=replace(self._options.proof, threads=1))
+            if turns is not lanes[-1]:
+                self._pool.report = self._pool.on_inductive = _ignore
+            self._take_turns(turns)
+            return self._conclude()
 
-def _in_turn(
-    spec: core.Spec, explore: Explore, options: Options, report: Told, ways: Sequence[tuple[Way, float]]
-) -> Suggestions:
-    """Runs searches until one succeeds. Each gets its share of the time that is left."""
-    until, results = cpu_time() + options.seconds, list[Suggestions]()
-    for way, share in ways:
-        left = until - cpu_time()
-        if results and (results[-1].status == "inductive" or left < LAST_SHARE * options.seconds):
-            break
-        try:
-            with cpu_limit(cpu_time() + share * left + GRACE):
-                results.append(way(LemmaSearch(spec, explore, replace(options, seconds=share * left), report)))
-        except OutOfTime:
-            results.append(Suggestions("nothing", (), None, (), 0, 0.0, "time ran out while building terms"))
-    return _best(results)
+        results = race([partial(work, turns) for turns in lanes], lambda found: found.status == "inductive")
+        if not results:
+            return replace(self._conclude(), reason="the processes of the search were killed")
+        lemmas = tuple({lemma.body: lemma for found in results for lemma in found.lemmas}.values())
+        return replace(max(results, key=lambda found: len(found.lemmas)), lemmas=lemmas)
 
+    def _prove(self, lemmas: Lemmas, seconds: float) -> ProofResult:
+        seconds = min(seconds, self._options.proof.max_seconds, max(0.0, self._until - cpu_time()))
+        limits = replace(self._options.proof, cti_seconds=0.0, max_seconds=seconds, trust_quorums=True)
+        return engine.prove(replace(self._spec, properties=(*self._spec.properties, *lemmas)), (), limits)
 
-def _in_process(spec: core.Spec, explore: Explore, options: Options, report: Told, ways: Sequence[Way]) -> Suggestions:
-    """Runs searches in turn, for another process: a counterexample cannot be sent there."""
-    return replace(_in_turn(spec, explore, options, report, [(way, 1.0) for way in ways]), left=())
+    def _resume(self, until: float) -> None:
+        pool = self._pool
+        pool.promising = pool.offer(lemma.body for lemma in self._options.known)
+        pool.report(f"{len(pool.promising)} lemmas are known from the last search")
+        if (needed := BriefProofs(self._spec, pool.promising, until).find_needed()) is not None:
+            pool.submit(needed)
 
+    def _derive(self, until: float) -> None:
+        derive(self._pool, until if self._spec.processes else min(until, cpu_time() + DERIVE_SECONDS))
 
-def _best(results: Sequence[Suggestions]) -> Suggestions:
-    """The result that succeeded, or else the first one that has lemmas to show, or that got to a round."""
-    lost = Suggestions("nothing", (), None, (), 0, 0.0, "the processes of the search were killed")
-    return max(results, key=lambda one: (one.status == "inductive", bool(one.lemmas), one.rounds > 0), default=lost)
+    @cached_property
+    def _strengthening(self) -> Strengthening:
+        if not (growing := list_growing_sizes(self._spec)):
+            raise GaveUp("the specification has no instance to sample states from")
+        return Strengthening(self._pool, growing, self._until)
+
+    def _strengthen(self, until: float) -> None:
+        self._strengthening.run(until)
+
+    def _use_circuits(self, seed: int, until: float) -> None:
+        if seed not in self._circuits:
+            self._circuits[seed] = CircuitSource(self._pool, seed, self._until)
+        self._circuits[seed].run(until)
 
 
 __all__ = ["Explore", "Options", "SuggestionStatus", "Suggestions", "suggest"]

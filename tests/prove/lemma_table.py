@@ -10,10 +10,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.check.search import check
 from pyspec.lang import core, load_spec, load_text
-from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
 from pyspec.prove.lemmas.spell import lemma_line
 from pyspec.prove.suggest import Options, Suggestions, suggest
@@ -43,15 +40,10 @@ class Line:
 HEAD = f"{'protocol':20} {'hints':>5} {'lemmas':>6} {'rounds':>6} {'seconds':>7}  status"
 
 
-def explore(instance: Instance, seconds: float) -> CheckResult:
-    """The search of a model that suggestions are held against."""
-    return check(instance, keep_going=True, max_states=20_000, max_seconds=seconds)
-
-
 def searched(text: str, seconds: float) -> tuple[core.Spec, Suggestions]:
     """The lemmas for a specification."""
     spec = load_text(text)
-    return spec, suggest(spec, explore, Options(seconds, PROOF))
+    return spec, suggest(spec, None, Options(seconds, PROOF))
 
 
 def line(name: str, seconds: float) -> Line:

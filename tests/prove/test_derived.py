@@ -11,6 +11,7 @@ from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.lemmas.derived.rounds import derive
 from pyspec.prove.lemmas.naming import name_lemmas
+from pyspec.prove.lemmas.pool import LemmaPool
 from pyspec.prove.lemmas.spell import lemma_line
 from tests.prove import lemma_table
 
@@ -100,7 +101,8 @@ def is_proved(text, lines, options=lemma_table.PROOF):
     ids=lambda text: text.split()[1],
 )
 def test_the_derived_lemmas_are_sufficient_and_needed(text, monkeypatch):
-    monkeypatch.delattr(suggest, "_run_plan")
+    monkeypatch.delattr(suggest, "Strengthening")
+    monkeypatch.delattr(suggest, "CircuitSource")
     spec, found = lemma_table.searched(text, 100)
     lines = [lemma_line(spec, lemma) for lemma in found.lemmas]
     assert lines
@@ -122,9 +124,11 @@ invariant never_ahead: shown <= total
 model ci: WRAP = 100000
 """
     spec = without_crashes(load_text(text))
-    lemmas, is_complete = derive(spec, cpu_time() + 100, tuple, lambda line: None)
-    assert not is_complete
-    assert not any("m.value <= total" in lemma_line(spec, lemma) for lemma in lemmas)
+    pool = LemmaPool(spec, None, tuple, print, print)
+    derive(pool, cpu_time() + 100)
+    pool.secure(100, cpu_time() + 100)
+    assert any("m.value <= total" in lemma_line(spec, lemma) for lemma in pool.candidates.values())
+    assert not any("m.value <= total" in lemma_line(spec, lemma) for lemma in pool.inductive)
 
 
 def test_a_search_adds_to_the_derived_lemmas_and_unneeded_ones_go(monkeypatch):
@@ -140,7 +144,7 @@ action three: c = b
 invariant in_order: c implies a
 """
     given = load_text(text + "lemma useful: all m in network.Go: a\nlemma useless: not idle\n").properties[-2:]
-    monkeypatch.setattr(suggest, "derive", lambda *_: (given, False))
+    monkeypatch.setattr(suggest, "derive", lambda pool, _: pool.offer(lemma.body for lemma in given))
     spec, found = lemma_table.searched(text, 100)
     assert [lemma.body == given[0].body for lemma in found.lemmas] == [False, True]
     assert is_proved(text, [lemma_line(spec, lemma) for lemma in found.lemmas])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from pyspec.lang import load_text
 from pyspec.prove import suggest
 from tests.prove import lemma_table
 
@@ -42,9 +41,8 @@ invariant short: len(log) <= 2""",
 
 
 @pytest.mark.parametrize("addition", ADDITIONS)
-def test_circuits_find_the_lemma(addition):
-    spec = load_text(f"{PARCELS}{ADDITIONS[addition]}\n")
-    assert len(suggest._plan(spec)) > 1
-    search = suggest.LemmaSearch(spec, lemma_table.explore, suggest.Options(100, lemma_table.PROOF), lambda line: None)
-    found = search.with_circuits(0)
+def test_circuits_find_the_lemma(addition, monkeypatch):
+    monkeypatch.setattr(suggest, "derive", lambda *_: None)
+    monkeypatch.setattr(suggest, "list_growing_sizes", lambda _: [])
+    _, found = lemma_table.searched(f"{PARCELS}{ADDITIONS[addition]}\n", 100)
     assert (found.status, len(found.lemmas)) == ("inductive", 1), found.reason

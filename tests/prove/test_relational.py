@@ -240,7 +240,7 @@ def test_a_cube_matches_where_trying_all_values_finds_it(seed: int) -> None:
     ids=["quorums as a sort", "many initial states", "integers in a union", "stored quorums", "a range"],
 )
 def test_circuits_find_lemmas_that_the_prover_confirms(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suggest.LemmaSearch, "run", None)
+    monkeypatch.setattr(suggest, "list_growing_sizes", lambda _: [])
     spec, found = lemma_table.searched(text, 300)
     assert found.status == "inductive"
     assert found.lemmas
@@ -270,10 +270,10 @@ def test_each_sort_is_checked_with_one_element() -> None:
 
 @pytest.mark.parametrize("text", [BALLOTS, BALLOTS.replace("(v, d) not in", "(v, c) not in")], ids=["true", "false"])
 def test_two_processes_give_the_verdict_of_one(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suggest.LemmaSearch, "run", lambda self: self._end("partial", (), "stopped"))
+    monkeypatch.setattr(suggest, "list_growing_sizes", lambda _: [])
     spec = load_text(text)
     options = (suggest.Options(300, replace(lemma_table.PROOF, threads=threads)) for threads in (1, 2))
-    one, two = (suggest.suggest(spec, lemma_table.explore, each) for each in options)
+    one, two = (suggest.suggest(spec, None, each) for each in options)
     assert (one.status, len(one.left)) == (two.status, len(two.left))
     assert (one.status == "inductive") == (text == BALLOTS)
     assert not multiprocessing.active_children()
@@ -287,19 +287,8 @@ def test_a_race_ends_with_the_first_success_and_survives_a_dead_process() -> Non
     assert not multiprocessing.active_children()
 
 
-def test_a_failed_search_shows_few_lemmas_and_a_counterexample_to_them(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pyspec.prove.lemma_search.MOST_SHOWN", 1)
-    monkeypatch.setattr(suggest.LemmaSearch, "_not_proved", lambda *_: ["one_winner"])
-    monkeypatch.setattr(suggest.LemmaSearch, "run", lambda self: self._end("partial", (), "stopped"))
-    monkeypatch.setattr(instances, "SIZES", ((2, 2),))
-    _, found = lemma_table.searched(BALLOTS, 300)
-    assert found.status == "partial"
-    (lemma,), (left,) = found.lemmas, found.left
-    assert left.target.prop in ("one_winner", lemma.name)
-
-
 def test_a_false_invariant_gets_no_proof(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suggest.LemmaSearch, "run", lambda self: self._end("partial", (), "stopped"))
+    monkeypatch.setattr(suggest, "list_growing_sizes", lambda _: [])
     _, found = lemma_table.searched(BALLOTS.replace("(v, d) not in cast", "(v, c) not in cast"), 300)
     assert found.status != "inductive"
     assert "violate an invariant" in found.reason

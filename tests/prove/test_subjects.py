@@ -8,11 +8,10 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.lang import load_text
-from pyspec.prove import engine, pasted
-from pyspec.prove.conditions.faults import without_crashes
-from pyspec.prove.lemma_search import Options, SubjectSearch
+from pyspec.prove import engine, pasted, suggest
 from pyspec.prove.lemmas import mined
-from pyspec.prove.lemmas.derived.formulas import list_free
+from pyspec.prove.lemmas.flows import Flows
+from pyspec.prove.lemmas.formulas import list_free
 from pyspec.prove.lemmas.spell import lemma_line
 from tests.prove import lemma_table
 
@@ -89,13 +88,121 @@ byzantine role Clerk:
 invariant same: all a, b in correct(Clerk): a.filed != none and b.filed != none implies a.filed == b.filed
 model ci: Clerk = 4, Text = 2, byzantine = 1
 """
+FENCING = """protocol fencing
+const MAX: int = 2
+var confirmed: 0..MAX = 0
+var closed_at: (0..MAX)? = none
+role Store:
+    length: 0..MAX = 0
+    fenced: bool = false
+    action append:
+        when not fenced and length < MAX
+        length += 1
+    action fence: fenced = true
+action confirm:
+    when confirmed < MAX and majority({s in Store where s.length > confirmed})
+    confirmed += 1
+action close(asked: set[Store], end: 0..MAX):
+    when closed_at == none and majority(asked)
+    when all s in asked: s.fenced and s.length <= end
+    closed_at = end
+invariant nothing_lost: closed_at != none implies confirmed <= closed_at
+model ci: Store = 3
+"""
+REPAIR = """protocol repair
+sort Entry
+var source, copy, applied: seq[Entry, 3] = []
+var checked: 0..3 = 0
+action write(e: Entry):
+    when len(source) < 3
+    source += [e]
+action guess(e: Entry):
+    when len(copy) < 3
+    copy += [e]
+action compare:
+    when checked < len(copy) and checked < len(source) and copy[checked] == source[checked]
+    checked += 1
+action apply:
+    when len(applied) < checked
+    applied += [copy[len(applied)]]
+invariant faithful: prefix(applied, source)
+model ci: Entry = 2
+"""
+CURSOR = """protocol cursor
+const MAX: int = 2
+message Seen(epoch: 0..MAX, index: 0..MAX)
+var epoch, index: 0..MAX = 0
+var is_behind: bool = false
+action write:
+    when index < MAX
+    index += 1
+action elect:
+    when epoch < MAX
+    epoch += 1
+    index = 0
+action report: send Seen(epoch, index)
+on Seen(e, i): is_behind = (e, i) > (epoch, index)
+invariant never_behind: not is_behind
+"""
+TALLY = """protocol tally
+const MAX: int = 3
+var sent, acked: 0..MAX = 0
+var window: 0..MAX = 0
+action transmit:
+    when sent < MAX
+    sent += 1
+action acknowledge:
+    when acked < sent
+    acked += 1
+action measure: window = sent - acked
+invariant bounded: window <= MAX
+"""
+
+
+@pytest.fixture(autouse=True)
+def without_other_sources(monkeypatch):
+    monkeypatch.setattr(suggest, "derive", lambda *_: None)
+    monkeypatch.setattr(suggest, "applies", lambda _: False)
 
 
 def search(text, seconds):
     spec = load_text(text)
-    options = Options(seconds, lemma_table.PROOF, partial(pasted.keep_printable, Source("spec.pspec", text), spec))
-    found = SubjectSearch(without_crashes(spec), lemma_table.explore, options, lambda line: None).run()
+    printable = partial(pasted.keep_printable, Source("spec.pspec", text), spec)
+    found = suggest.suggest(spec, None, suggest.Options(seconds, lemma_table.PROOF, printable))
     return found.status, [lemma_line(spec, lemma) for lemma in found.lemmas]
+
+
+@pytest.mark.parametrize(
+    ("text", "form"),
+    [
+        (FENCING, "implies majority({"),
+        (REPAIR, "[0:checked], "),
+        (CURSOR, "(m.epoch, m.index) <= "),
+        (TALLY, "acked <= sent"),
+    ],
+    ids=["a quorum has", "agreement up to an index", "lexicographic order", "a range error"],
+)
+def test_a_form_is_found(text, form):
+    status, lines = search(text, 200)
+    assert status == "inductive"
+    assert any(form in line for line in lines), lines
+    assert engine.prove(load_text("\n".join((text, *lines, ""))), options=lemma_table.PROOF).verdict == "proved"
+
+
+@pytest.mark.parametrize(
+    ("claim", "is_coherent"),
+    [
+        ("all m in network.Seen: m.epoch <= epoch", True),
+        ("all m in network.Seen: m.index + 1 != index", True),
+        ("epoch <= MAX and index <= MAX", True),
+        ("all m in network.Seen: m.epoch <= index", False),
+        ("all k in 0..MAX: k < epoch implies k < index", False),
+        ("epoch + index > 0", False),
+    ],
+)
+def test_numbers_are_compared_only_if_one_flows_into_the_other(claim, is_coherent):
+    lemma = load_text(f"{CURSOR}lemma guess: {claim}\n").properties[-1]
+    assert Flows(load_text(CURSOR)).is_coherent(lemma.body) == is_coherent
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,6 @@ from dataclasses import replace
 import pytest
 
 from pyspec.lang import core, load_text
-from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine, suggest
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.lemmas import separate
@@ -140,28 +138,12 @@ def test_proofs_get_no_more_than_what_is_left_of_the_budget(monkeypatch: pytest.
         return real(spec, flaws, options)
 
     monkeypatch.setattr(engine, "prove", prove)
-    monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
+    monkeypatch.setattr(suggest, "derive", lambda *_: None)
     end = cpu_time() + 100
     _, result = lemma_table.searched(LOCK_SERVER, 100)
     assert result.status == "inductive"
     assert given
     assert max(given) < end
-
-
-def test_lemmas_of_a_partial_result_are_model_checked_in_the_remaining_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    given: list[float] = []
-
-    def explore(instance: Instance, seconds: float) -> CheckResult:
-        given.append(seconds)
-        return lemma_table.explore(instance, seconds)
-
-    monkeypatch.setattr(suggest, "derive", lambda *_: ((), False))
-    for search in (suggest.LemmaSearch, suggest.SubjectSearch):
-        monkeypatch.setattr(search, "_prove", lambda self: ("partial", (), "stopped"))
-    result = suggest.suggest(load_text(LOCK_SERVER), explore, suggest.Options(100, lemma_table.PROOF))
-    assert result.status == "partial"
-    assert result.lemmas
-    assert [0 < seconds < 100 for seconds in given] == [True, True]
 
 
 def test_separators_are_minimal_and_hit_every_difference() -> None:
@@ -188,6 +170,18 @@ def test_separators_are_what_trying_all_sets_gives(seed: int) -> None:
         found = set(known.separators(row, most))
         assert found <= expected
         assert found == expected or len(found) == separate.MOST_FOUND
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_free_bits_do_not_count_and_are_kept_only_if_needed(seed: int) -> None:
+    chance, free = random.Random(seed), 0b111
+    known, row = separate.Known(8), chance.getrandbits(8)
+    known.add(other for _ in range(16) if (other := chance.getrandbits(8)) != row)
+    sets = {bits for bits in range(256) if all((row ^ other) & bits for other in known.rows)}
+    found = known.separators(row, 1, free=free)
+    assert bool(found) == any((bits & ~free).bit_count() <= 1 for bits in sets)
+    for bits in found:
+        assert [other for other in sets if other & bits == other] == [bits]
 
 
 def test_hints_are_part_of_the_vocabulary() -> None:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
 from pyspec.prove import suggest
+from pyspec.prove.lemmas.relational.circuit import GaveUp
+from pyspec.run.verbs import prove as verb
 from pyspec.run.verbs.prove import suggesting
 from pyspec.run.verbs.prove.request import Asked
 
@@ -47,22 +51,55 @@ FOLDED = "(fold n = 0, x in Item: 2 * n + 1)"
 
 @pytest.fixture
 def report_on(tmp_path):
-    def run(text):
+    def run(text, no_cache=True):
         path = tmp_path / "spec.pspec"
         path.write_text(text)
-        return suggesting.suggest_file(str(path), Asked(threads=1, no_cache=True), 100, lambda line: None)
+        return suggesting.suggest_file(str(path), Asked(threads=1, no_cache=no_cache), 100, lambda line: None)
 
     return run
 
 
-@pytest.mark.parametrize(("states", "printed"), [(1000, ["skips_three", "has_moved"]), (5, ["has_moved"])])
-def test_a_printed_lemma_is_proved_or_holds_in_every_model(states, printed, report_on, monkeypatch):
+@pytest.fixture
+def only_guesses(monkeypatch):
+    """Replaces the sources of lemmas by one that offers GUESSES."""
     guesses = load_text(STAIRS + GUESSES).properties[-3:]
-    monkeypatch.setattr(suggest, "suggest", lambda *_: suggest.Suggestions("partial", guesses, None, (), 1, 0.0))
-    monkeypatch.setattr(suggesting, "EXPLORE_STATES", states)
+
+    def offer(pool, *_):
+        pool.offer(lemma.body for lemma in guesses)
+        raise GaveUp("no more ideas")
+
+    monkeypatch.setattr(suggest, "applies", lambda _: False)
+    monkeypatch.setattr(suggest, "Strengthening", offer)
+
+
+def test_a_failure_prints_the_inductive_lemmas_and_one_counterexample(report_on, only_guesses):
     report = report_on(STAIRS)
-    assert [lemma["name"] for lemma in report["lemmas"]] == printed
-    assert [step["property"] for step in report["left"]] in (["skips_three"], ["skips_five"])
+    assert [lemma["text"].partition(": ")[2] for lemma in report["lemmas"]] == ["height > 0 implies moved"]
+    assert [step["property"] for step in report["left"]] == ["skips_five"]
+
+
+@pytest.mark.parametrize(
+    ("edit", "kept"),
+    [(("", ""), 1), (("!= 5", "!= 7"), 1), (("moved = true", "moved = false"), 0), (("moved", "left"), 0)],
+    ids=["unchanged", "another invariant", "now false", "now an error"],
+)
+def test_the_next_search_starts_from_the_lemmas_that_still_hold(edit, kept, report_on, only_guesses, monkeypatch):
+    report_on(STAIRS)
+    monkeypatch.setattr(suggest, "list_growing_sizes", lambda _: [])
+    assert len(report_on(STAIRS.replace(*edit), no_cache=False)["lemmas"]) == kept
+    assert not report_on(STAIRS.replace(*edit))["lemmas"]
+
+
+def test_an_interrupted_search_reports_its_lemmas(tmp_path, only_guesses, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(suggest, "add_counterexample", interrupt)
+    monkeypatch.setattr(verb, "call_with_retry", lambda work, show: work(show))
+    (tmp_path / "spec.pspec").write_text(STAIRS)
+    report = verb._reported(str(tmp_path / "spec.pspec"), True, partial(verb._suggest, Asked(threads=1)))
+    assert (report["status"], report["exit_code"], report["interrupted"]) == ("partial", 3, True)
+    assert "implies moved" in report["lemmas"][0]["text"]
 
 
 @pytest.mark.slow
@@ -71,7 +108,7 @@ def test_sizes_with_too_many_byzantine_nodes_are_not_searched(report_on):
 
 
 def test_no_search_starts_without_an_encoding(report_on, monkeypatch):
-    monkeypatch.delattr(suggest, "_in_turn")
+    monkeypatch.delattr(suggest, "suggest")
     head = "protocol folded\nordered sort Item\nvar total: int = 0\nmodel ci: Item = 2\n"
     with pytest.raises(SpecError, match="E0881"):
         report_on(f"{head}action add: total = {FOLDED}\ninvariant positive: total >= 0\n")

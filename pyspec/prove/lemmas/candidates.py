@@ -2,6 +2,8 @@
 
 The known rows (see `rows`, `separate`) come from sampled states, and from states that no lemma in the vocabulary can
 exclude. The latter are added by `teach`, and are forgotten when more templates are added.
+
+`prove --suggest` does not use these templates: see `subjects`. They remain for programs that import `Knowledge`.
 """
 
 from __future__ import annotations
@@ -21,7 +23,6 @@ from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import rows
-from pyspec.prove.lemmas.induct import Claim
 from pyspec.prove.lemmas.samples import reached, sample
 from pyspec.prove.lemmas.separate import MOST_LITERALS, Known, price
 from pyspec.prove.lemmas.stable import steady
@@ -38,6 +39,16 @@ MOST_OFFERS = 200
 #: The fraction of the remaining time for listing templates. Preparing them takes several times as long.
 TEMPLATE_SHARE = 0.1
 Table = list[set[int]]
+
+
+@dataclass(frozen=True)
+class Claim:
+    """A lemma, as literals that never all hold. `kinds` are the types of its variables. A literal is an atom over
+    `argument 0`, `argument 1`, ..., the indices of those arguments among the variables, and a truth value."""
+
+    prop: core.Property
+    kinds: tuple[ty.Type, ...]
+    literals: tuple[tuple[core.Expr, tuple[int, ...], bool], ...]
 
 
 @dataclass(frozen=True)

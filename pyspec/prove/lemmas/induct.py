@@ -1,331 +1,269 @@
-"""Incremental induction checks in a finite instance, for a changing set of lemmas.
+"""Incremental induction checks in a small instance, for a changing set of lemmas.
 
-Each run of an action has one solver, which holds the step, the invariants and every lemma. Each lemma is enabled by an
-assumption literal, and so is each goal that a conjunct fails after the step. An unsatisfiable core names the lemmas
-that were needed. Only those must be inductive in turn, and the check is not repeated while they remain.
+One solver holds the invariants and every lemma, each lemma under an assumption literal. A check adds one step and the
+failure of one claim after it. An unsatisfiable core names the lemmas that were needed, and the check is not repeated
+while they remain.
 """
 
 from __future__ import annotations
 
-import itertools
-import math
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from typing import Any
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import Any, Literal, NamedTuple
 
 import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
-from pyspec.model.data.values import Bag, Value, ordered
+from pyspec.model.data.values import Value
+from pyspec.model.instances.bounds import item_type
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.prove.conditions import free, limits
-from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
-from pyspec.prove.counterexamples.confirm import Confirmation, Target, Unconfirmed
-from pyspec.prove.counterexamples.induction import Cti
-from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.counterexamples.confirm import Target
+from pyspec.prove.counterexamples.sizes import instance
 from pyspec.prove.encoding.decode import Decoder, TooLarge
 from pyspec.prove.encoding.defined import defined
 from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.execute import Run
-from pyspec.prove.encoding.logic import Truth, conj, disj, implies, neg
+from pyspec.prove.encoding.logic import Truth, array, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import lift
-from pyspec.prove.encoding.values import Val
+from pyspec.prove.lemmas.relational.predicates import all_parts
+from pyspec.prove.lemmas.worlds import SmallInstance, World
 
 #: The limit of one solver call, in seconds of work.
-PATIENCE = 10.0
-#: A lemma with more instances keeps its quantifiers.
+PATIENCE = 1.0
+#: A lemma with more instances keeps its inner quantifiers.
 MOST_EXPANDED = 20_000
 START = "the start"
-Literal = tuple[core.Expr, tuple[int, ...], bool]
+
+
+class Duty(NamedTuple):
+    """That an action preserves a property, or that one of the two is defined; the other is then ""."""
+
+    prop: str
+    action: str
+    kind: Literal["step", "defined"] = "step"
+
+    @classmethod
+    def of(cls, target: Target) -> Duty:
+        """The duty that an obligation of the prover belongs to."""
+        if target.kind == "defined" and not (target.prop and target.action):
+            return cls(target.prop, target.action or "", "defined")
+        return cls(target.prop, target.action or START)
 
 
 @dataclass(frozen=True)
-class Claim:
-    """A lemma, as literals that never all hold. `kinds` are the types of its variables. A literal is an atom over
-    `argument 0`, `argument 1`, ..., the indices of those arguments among the variables, and a truth value."""
+class FailedDuty:
+    """A counterexample to induction. It has no `after` if something is undefined."""
 
-    prop: core.Property
-    kinds: tuple[ty.Type, ...]
-    literals: tuple[Literal, ...]
-
-
-@dataclass
-class _Goal:
-    """A conjunct after a run, with the assumption literal that asserts its failure."""
-
-    part: Part
-    obligation: Obligation
-    fails: Any
-    core: frozenset[str] | None = None  # the lemmas that proved it in the last check
-
-
-@dataclass
-class _Step:
-    """One run of an action, its solver, and its goals by the name of their property."""
-
-    action: core.Action
-    number: int
-    run: Run
-    given: list[tuple[str, Truth]]
-    solver: Any
-    goals: dict[str, list[_Goal]] = field(default_factory=dict)
-    asserted: set[tuple[str, int]] = field(default_factory=set)
-
-    def changed(self, before: Mapping[str, Val]) -> frozenset[str]:
-        """The variables that the run writes."""
-        return frozenset(var for var, value in self.run.state.items() if value is not before[var])
+    duty: Duty
+    before: World
+    args: tuple[Value, ...] = ()
+    after: World | None = None
 
 
 class Induction:
-    """Repeatedly checks whether a set of lemmas makes the invariants of an instance inductive."""
+    """Checks duties in one instance. Where the solver gives up, the main one counts all lemmas as used, and another
+    one none."""
 
-    def __init__(self, spec: core.Spec, made: Instance, sizes: Sizes) -> None:
-        self.spec, self.instance, self.sizes = spec, made, sizes
-        self.problem = Obligations(made.spec, finite=True, flaws=made.flaws)
-        self.problem.leave_out_unsupported()
-        self.promises = [part for part in self.problem.step_parts if part.prop.kind == "step"]
-        self.problem.step_parts = []
-        self.machine = Machine(free.settled(made, free.names(spec)))
-        self.base = list(self.problem.parts)
-        self.literals: dict[str, Any] = {}
-        self.atoms: dict[object, dict[tuple[Value, ...], tuple[Truth, Truth]]] = {}
-        self.functions: dict[tuple[core.Expr, tuple[ty.Type, ...]], core.Function] = {}
-        self.steps = [
-            _Step(action, number, run, given, z3.Solver(ctx=self.problem.encoder.u.ctx))
-            for action in self.problem.spec.actions
-            for number, (run, given) in enumerate(self.problem.runs(action))
-        ]
-        for step in self.steps:
-            step.solver.set("smt.core.minimize", True)
-            self._begin(step)
+    def __init__(self, small: SmallInstance, *, is_main: bool) -> None:
+        made = instance(with_start(small.spec), small.sizes, ())
+        assert made is not None, "it differs from a sampled instance by one action"
+        self.small = small
+        self._is_main = is_main
+        # Counting the messages in the network, to keep within its capacity, would take most of the solver's time.
+        variables = tuple(
+            replace(var, type=ty.Set(var.type.item)) if var.kind == "pool" and isinstance(var.type, ty.Set) else var
+            for var in made.spec.vars
+        )
+        # Without the start among its actions, it knows which variables keep their initial values.
+        steps = tuple(action for action in made.spec.actions if action.name != START)
+        self._problem = problem = Obligations(replace(made.spec, actions=steps, vars=variables), finite=True)
+        problem.leave_out_unsupported()
+        self.machine = Machine(free.settled(made, small.free))
+        self._u = problem.encoder.u
+        self._solver = z3.SimpleSolver(ctx=self._u.ctx)
+        self._solver.set("smt.core.minimize", True)
+        self._solver.set("smt.phase_selection", 0)  # guess "false", so that counterexamples have few messages
+        self._atoms: dict[core.Expr, dict[tuple[Value, ...], Truth]] = {}
+        self._axioms: set[str] = set()
+        self._switches: dict[str, Any] = {}
+        self._goals: dict[Duty, list[tuple[Run | None, Truth]]] = {}
+        self._used: dict[tuple[Duty, int], frozenset[str]] = {}
+        self._actions = {action.name: action for action in made.spec.actions}
+        self._list_runs = cache(lambda name: [run for run, _ in problem.runs(self._actions[name])])
+        # An `int` has a range only in an instance, so leaving it is no error for any size.
+        unbounded = {var.name for var in small.spec.vars if ty.Int() in all_parts(var.type)}
+        stores = (node for node in descendants(small.spec.actions) if isinstance(node, core.Assign))
+        self._harmless = {store.span for store in stores if store.var in unbounded}
+        self._assert(conj(formula for _, formula in (*problem.types(), *problem.induction())))
+
+    def check(
+        self, duty: Duty, claim: core.Property | None, lemmas: Mapping[str, core.Property], until: float
+    ) -> FailedDuty | frozenset[str]:
+        """A counterexample, or else the lemmas that exclude all of them."""
+        if duty not in self._goals:
+            with self._u.collecting() as facts:
+                goals = list(self._list_goals(duty, claim))
+            self._goals[duty] = [(run, conj((*facts, goal))) for run, goal in goals if goal is not False]
+        used: set[str] = set()
+        for at, (run, goal) in enumerate(self._goals[duty]):
+            if (duty, at) not in self._used or not self._used[duty, at] <= lemmas.keys():
+                answer = self._solve(duty, run, goal, lemmas, until)
+                if isinstance(answer, FailedDuty):
+                    return answer
+                self._used[duty, at] = answer
+            used |= self._used[duty, at]
+        return frozenset(used)
+
+    def _assert(self, formula: Truth) -> None:
+        term = self._u.term(formula)
+        z3.Z3_solver_assert(self._u.ctx.ctx, self._solver.solver, term.ast)
+
+    def _solve(
+        self, duty: Duty, run: Run | None, goal: Truth, lemmas: Mapping[str, core.Property], until: float
+    ) -> FailedDuty | frozenset[str]:
+        switches = [] if duty.action == START else [self._find_switch(lemma) for lemma in lemmas.values()]
+        self._assert(conj(axiom.formula for name, axiom in self._u.axioms.items() if name not in self._axioms))
+        self._axioms.update(self._u.axioms)
+        solver = self._solver
+        solver.push()
+        try:
+            self._assert(goal)
+            with limits.limited(solver, PATIENCE if self._is_main else PATIENCE / 3, until):
+                answer = z3.Z3_solver_check_assumptions(self._u.ctx.ctx, solver.solver, len(switches), array(switches))
+                if answer == z3.Z3_L_FALSE:  # minimizing the core is more solving, so it is within the limit
+                    return frozenset(switch.decl().name().removeprefix("use ") for switch in solver.unsat_core())
+            if answer == z3.Z3_L_TRUE:
+                with suppress(TooLarge):
+                    return self._decode(duty, run, Decoder(self._u, solver.model()))
+            return frozenset(lemmas if self._is_main else ())
+        finally:
+            solver.pop()
+
+    def _decode(self, duty: Duty, run: Run | None, decoder: Decoder) -> FailedDuty:
+        symbols = self._problem.before
+        variables = self._problem.spec.vars
+        before = World(self.small, {var.name: decoder.value(var.type, symbols[var.name]) for var in variables})
+        if run is None:
+            return FailedDuty(duty, before)
+        written = (var for var in variables if run.state[var.name] is not symbols[var.name])
+        after = before.values | {var.name: decoder.value(var.type, run.state[var.name]) for var in written}
+        args = tuple(decoder.value(param.type, run.locals[param.name]) for param in self._actions[duty.action].params)
+        return FailedDuty(duty, before, args, World(self.small, after))
 
     # ---------------------------------------------------------------------------------------------- encoding
 
-    def _term(self, formula: Truth) -> Any:
-        return self.problem.encoder.u.term(formula)
+    def _list_goals(self, duty: Duty, claim: core.Property | None) -> Iterator[tuple[Run | None, Truth]]:
+        """The ways in which a duty can fail."""
+        encoder = self._problem.encoder
+        before = self._problem.before
+        runs = self._list_runs(duty.action) if duty.action in self._actions else []
+        if claim is None:
+            for run in runs:
+                checks = (check for check in run.checks if check.span not in self._harmless)
+                yield None, conj((*run.facts, disj(conj((check.guard, neg(check.cond))) for check in checks)))
+            return
+        body = self.small.make_concrete(claim.body)
+        if duty.kind == "defined":
+            yield None, neg(defined(encoder, body, Env(before)))
+            return
+        for run in runs:
+            step = conj((*run.facts, *run.conds, *(implies(check.guard, check.cond) for check in run.checks)))
+            if claim.kind == "step":
+                yield run, conj((step, neg(encoder.truth(body, Env(before, run.state)))))
+            elif duty.action == START or any(run.state[name] is not before[name] for name in self._problem.reads(body)):
+                yield run, conj((step, self._encode_failure(body, Env(run.state), duty.action != START)))
 
-    def _begin(self, step: _Step) -> None:
-        self._assert(step, step.given)
-        self._assert(step, [(f"{part.label} is defined", self._defined(part)) for part in self.base])
-        step.solver.add(self._term(conj(implies(check.guard, check.cond) for check in step.run.checks)))
-        for part in (*self.base, *self.promises) if step.action.name != START else ():
-            self._goals(step, part)
+    def _encode_failure(self, body: core.Expr, env: Env, held_before: bool) -> Truth:
+        """That a claim fails for some values. Stating that it held for these very values spares the solver all cases
+        that the step does not touch."""
+        encoder = self._problem.encoder
+        inside = []
+        was_inside = []
+        while isinstance(body, core.Quant) and body.kind == "all":
+            value, guard = encoder.value(body.domain, env).pick(body.var)
+            inside.append(guard)
+            was_inside.append(encoder.value(body.domain, replace(env, state=self._problem.before)).contains(value))
+            env = env.bind(body.var, value, item_type(body.domain, env.types))
+            body = body.body
+        if held_before:
+            inside.append(implies(conj(was_inside), encoder.truth(body, replace(env, state=self._problem.before))))
+        return conj((*inside, neg(encoder.truth(body, env))))
 
-    def _assert(self, step: _Step, formulas: Iterable[tuple[str, Truth]]) -> None:
-        for label, formula in formulas:
-            key = (label, formula if isinstance(formula, bool) else formula.get_id())
-            if key not in step.asserted:
-                step.asserted.add(key)
-                step.solver.add(self._term(formula))
+    def _find_switch(self, lemma: core.Property) -> Any:
+        if lemma.name not in self._switches:
+            switch = z3.Bool(f"use {lemma.name}", ctx=self._u.ctx)
+            with self._u.collecting() as facts:
+                holds = self._expand(self.small.make_concrete(lemma.body), {}, MOST_EXPANDED)({})
+            self._assert(conj((*facts, implies(switch, holds))))
+            self._switches[lemma.name] = switch
+        return self._switches[lemma.name]
 
-    def _defined(self, part: Part) -> Truth:
-        e = self.problem.encoder
-        with e.u.collecting() as facts:
-            made = defined(e, part.body, Env(self.problem.before))
-        return conj((*facts, made))
+    def _expand(self, expr: core.Expr, types: dict[str, ty.Type], room: int) -> Callable[[dict[str, Value]], Truth]:
+        """Encodes a condition for given values of its variables. An atom is encoded once for the values that it reads,
+        where the prover's encoder would do so for all values of all variables."""
+        match expr:
+            case core.Quant(kind="all") if 0 < cardinality(of := item_type(expr.domain, types)) <= room:
+                inside = core.Op(expr.type, "set.in", (core.Local(of, expr.var), expr.domain))
+                body = core.Op(expr.type, "implies", (inside, expr.body))
+                each = self._expand(body, types | {expr.var: of}, room // cardinality(of))
+                items = values_of(of)
+                return lambda values: conj(each(values | {expr.var: item}) for item in items)
+            case core.Op(op="and" | "or"):
+                parts = [self._expand(arg, types, room) for arg in expr.args]
+                join = conj if expr.op == "and" else disj
+                return lambda values: join(part(values) for part in parts)
+            case core.Op(op="implies"):
+                premise, claim = (self._expand(arg, types, room) for arg in expr.args)
+                return lambda values: (given := premise(values)) is False or implies(given, claim(values))
+        return self._prepare_atom(expr, types)
 
-    def _goals(self, step: _Step, part: Part) -> None:
-        goals = step.goals.setdefault(part.prop.name, [])
-        name = step.action.name if step.number == 0 else f"{step.action.name} #{step.number + 1}"
-        for one in self.problem.kept(name, step.run, step.given, part):
-            self._assert(step, one.hypotheses)
-            fails = z3.Bool(f"{part.label} fails", ctx=self.problem.encoder.u.ctx)
-            step.solver.add(z3.Implies(fails, self._term(neg(one.goal))))
-            goals.append(_Goal(part, one, fails))
+    def _prepare_atom(self, atom: core.Expr, types: dict[str, ty.Type]) -> Callable[[dict[str, Value]], Truth]:
+        # Of a message, an atom mostly reads one field, which has far fewer values.
+        places: dict[tuple[str, str], core.Local] = {}
 
-    def add(self, claim: Claim) -> None:
-        """Encodes a lemma. It is assumed only in the checks that list it."""
-        name, u = claim.prop.name, self.problem.encoder.u
-        part = Part(self._concrete(properties=(claim.prop,)).properties[0], 0, claim.prop.body)
-        part = replace(part, body=part.prop.body)
-        literal = self.literals[name] = z3.Bool(f"use {name}", ctx=u.ctx)
-        holds = z3.Not(self._violated(claim, self.problem.before))
-        for step in self.steps:
-            if step.action.name != START:
-                step.solver.add(z3.Implies(literal, holds))
-        reads = self.problem.reads(part.body)
-        for step in self.steps:
-            if step.action.name == START or reads & step.changed(self.problem.before):
-                fails = z3.Bool(f"{name} fails", ctx=u.ctx)
-                step.solver.add(z3.Implies(fails, self._violated(claim, step.run.state)))
-                obligation = Obligation("step", step.action.name, part, (), False)
-                step.goals.setdefault(name, []).append(_Goal(part, obligation, fails))
+        def name_place(part: core.Expr) -> core.Expr | None:
+            match part:
+                case core.Field(item=core.Local(name=name, type=ty.Record(fields=fields))) if name in types:
+                    local = core.Local(dict(fields)[part.name], f"{name} {part.name}")
+                    return places.setdefault((name, part.name), local)
+                case core.Local() if part.name in types:
+                    return places.setdefault((part.name, ""), core.Local(types[part.name], part.name))
+            return None
 
-    def _violated(self, claim: Claim, state: Mapping[str, Val]) -> Any:
-        """The condition that all literals of a lemma hold for some values of its variables."""
-        used = sorted({at for _, places, _ in claim.literals for at in places})
-        if math.prod(cardinality(self._type(claim.kinds[at])) for at in used) > MOST_EXPANDED:
-            return self._term(neg(self._atom(self._function(claim.prop.body, ()), (), state)))
-        domains = {at: values_of(self._type(claim.kinds[at])) for at in used}
-        tests = [self._prepare(claim, literal, state) for literal in claim.literals]
-        rows = (dict(zip(used, row, strict=True)) for row in itertools.product(*domains.values()))
-        return self._term(disj([conj(test(values) for test in tests) for values in rows]))
+        atom = rewritten(atom, name_place)
+        known = self._atoms.setdefault(atom, {})
+        own = {local.name: local.type for local in places.values()}
 
-    def _prepare(
-        self, claim: Claim, literal: Literal, state: Mapping[str, Val]
-    ) -> Callable[[Mapping[int, Value]], Truth]:
-        """Encodes a literal for given values. States that agree on what it reads share the terms."""
-        atom, places, truth = literal
-        function = self._function(atom, tuple(claim.kinds[at] for at in places))
-        read = tuple(id(state[name]) for name in sorted(self.problem.reads(function.body)))
-        terms = self.atoms.setdefault((id(function), read), {})
-
-        def encode(values: Mapping[int, Value]) -> Truth:
-            args = tuple(values[at] for at in places)
-            if args not in terms:
-                term = self._atom(function, args, state)
-                terms[args] = (neg(term), term)
-            return terms[args][truth]
+        def encode(values: dict[str, Any]) -> Truth:
+            key = tuple(values[name][field] if field else values[name] for name, field in places)
+            if key not in known:
+                known[key] = self._encode_atom(atom, own, dict(zip(own, key, strict=True)))
+            return known[key]
 
         return encode
 
-    def _atom(self, function: core.Function, values: tuple[Value, ...], state: Mapping[str, Val]) -> Truth:
-        """Encodes a shared atom in a state. An undefined atom counts as false."""
-        e = self.problem.encoder
-        if not self.problem.reads(function.body):
-            named = dict(zip(dict(function.params), values, strict=True))
+    def _encode_atom(self, atom: core.Expr, types: dict[str, ty.Type], values: dict[str, Value]) -> Truth:
+        if not self._problem.reads(atom):
             with suppress(EvaluationError):
-                return bool(evaluate(function.body, Scope({}, None, self.problem.functions, named)))
-        given = {name: lift(e.u, of, value) for (name, of), value in zip(function.params, values, strict=True)}
-        env = Env(state, None, given)
-        with e.u.collecting() as facts:
-            formula = conj((defined(e, function.body, env), e.truth(function.body, env)))
-        for step in self.steps if facts else ():
-            step.solver.add(self._term(conj(facts)))
-        return formula
-
-    def _type(self, kind: ty.Type) -> ty.Type:
-        return self._function(core.Lit(ty.Bool(), True), (kind,)).params[0][1]
-
-    def _function(self, atom: core.Expr, kinds: tuple[ty.Type, ...]) -> core.Function:
-        """A shared atom as a function of the instance."""
-        if (atom, kinds) not in self.functions:
-            params = tuple((f"argument {at}", kind) for at, kind in enumerate(kinds))
-            made = core.Function("the atom", params, ty.Bool(), atom)
-            self.functions[atom, kinds] = self._concrete(functions=(*self.spec.functions, made)).functions[-1]
-        return self.functions[atom, kinds]
-
-    def _concrete(self, **parts: Any) -> core.Spec:
-        """Instantiates parts of a specification at this instance's sizes."""
-        bare = replace(self.spec, **{"properties": (), "actions": (), "refines": (), **parts})
-        made = instance(bare, self.sizes, ())
-        assert made is not None, "the instance without them could be made"
-        return made.spec
-
-    # -------------------------------------------------------------------------------------------- questions
-
-    def counterexamples(self, lemmas: Sequence[core.Property], until: float) -> Iterator[Cti]:
-        """Yields counterexamples to the invariants and to the lemmas that their proofs use, at most one for each run
-        and conjunct."""
-        active = {lemma.name for lemma in lemmas}
-        for step, goal in self._goals_of(active):
-            if goal.core is None or not goal.core <= active:
-                goal.core = None
-                answer = self._check(step, active, goal, until)
-                if answer == z3.unsat:
-                    goal.core = (
-                        frozenset(one.decl().name().removeprefix("use ") for one in step.solver.unsat_core()) & active
-                    )
-                elif answer == z3.sat and (cti := self._decoded(step, goal)) is not None:
-                    yield cti
-
-    def _goals_of(self, active: Set[str]) -> Iterator[tuple[_Step, _Goal]]:
-        """Yields the goals of invariants and step properties, then those of the lemmas that earlier goals used."""
-        todo = list(dict.fromkeys(part.prop.name for part in (*self.base, *self.promises)))
-        for name in todo:
-            for step in self.steps:
-                for goal in step.goals.get(name, ()):
-                    yield step, goal
-                    todo += sorted(one for one in goal.core or () if one in active and one not in todo)
-
-    def _check(self, step: _Step, active: Set[str], goal: _Goal, until: float) -> Any:
-        lemmas = (self.literals[name] for name in sorted(active))
-        return limits.check(step.solver, goal.fails, *lemmas, seconds=PATIENCE, until=until)
-
-    def _decoded(self, step: _Step, goal: _Goal) -> Cti | None:
-        """Decodes the solver's model as a counterexample; None if it cannot be decoded or confirmed."""
-        target = Target(step.action.name, goal.part.label, goal.part.prop.name, "step")
-        found = Confirmation(self.problem, self.machine, step.run, goal.obligation, target)
-        try:
-            trace = found.confirmed(Decoder(self.problem.encoder.u, step.solver.model()))
-        except (TooLarge, Unconfirmed):
-            return None
-        except EngineDisagreement:
-            if self.problem.encoder.u.list_ident_types():  # the model may tell equal collections apart
-                return None
-            raise
-        return Cti(target, self.sizes, trace, self.instance)
-
-    def find_essence(self, cti: Cti) -> dict[str, Value]:
-        """The first state of a counterexample, without the messages that its step can do without."""
-        goals = (goal for step in self.steps for goal in step.goals.get(cti.target.prop, ()))
-        part = next(goal.part for goal in goals if goal.part.label == cti.target.label)
-        runner = next(runner for runner in self.machine.runners if runner.name == cti.target.action)
-        args = tuple(value for _, value in cti.trace.steps[-1].args)
-        values = before(cti).values()
-
-        def holds(state: State) -> bool:
-            return bool(evaluate(part.body, Scope(state.values(), None, self.problem.functions)))
-
-        def still_fails(name: str, kept: frozenset[Value]) -> bool:
-            pool = values[name]
-            fewer = Bag({item: pool.count(item) for item in kept}) if isinstance(pool, Bag) else kept
-            state = self.machine.state({**values, name: fewer})
-            with suppress(EvaluationError):
-                is_enabled = args in self.machine.arguments(runner, state)
-                if is_enabled and holds(state) and not all(map(holds, self.machine.runs(runner, state, args))):
-                    values[name] = fewer
-                    return True
-            return False
-
-        for name in [var.name for var in self.spec.vars if var.kind == "pool" and part.prop.kind != "step"]:
-            pool = values[name]
-            assert isinstance(pool, Bag | frozenset)
-            kept = frozenset(pool.support() if isinstance(pool, Bag) else pool)
-            chunks = [ordered(kept)]
-            for chunk in chunks:
-                if still_fails(name, kept.difference(chunk)):
-                    kept = kept.difference(chunk)
-                elif half := len(chunk) // 2:
-                    chunks += [chunk[:half], chunk[half:]]
-        return values
-
-    def inductive(self, lemmas: Sequence[core.Property], until: float) -> bool:
-        """Whether no counterexample is found in time to the invariants and the lemmas that they need."""
-        return next(self.counterexamples(lemmas, until), None) is None and limits.cpu_time() < until
-
-    def needed(self, lemmas: Sequence[core.Property]) -> list[core.Property]:
-        """The lemmas that the proofs of the invariants used, directly first, then indirectly."""
-        by_name = {lemma.name: lemma for lemma in lemmas}
-        used = dict.fromkeys(goal.part.prop.name for _, goal in self._goals_of(by_name.keys()))
-        return [by_name[name] for name in used if name in by_name]
+                return bool(evaluate(atom, Scope({}, None, self._problem.functions, values)))
+        lifted = {name: lift(self._u, types[name], value) for name, value in values.items()}
+        return self._problem.encoder.truth(atom, Env(self._problem.before, None, lifted, types))
 
 
 def with_start(spec: core.Spec) -> core.Spec:
-    """Adds an action that leads to the initial states and assumes no lemma, since they depend on the free constants."""
+    """Adds an action that leads to the initial states."""
     body: list[core.Stmt] = []
     for number, var in enumerate(spec.vars):
         chosen = core.Local(var.type, f"chosen_at_the_start_{number}")
         body += [core.Any(chosen.name, var.choices, None)] if var.choices else []
         body.append(core.Assign(var.name, (), var.init or chosen))
     return replace(spec, actions=(core.Action(START, (), (*body, *map(core.When, spec.init_where))), *spec.actions))
-
-
-def before(cti: Cti) -> State:
-    """The state before the step of a counterexample."""
-    state = cti.trace.steps[0].state
-    assert state is not None
-    return state
-
-
-def after(cti: Cti) -> State | None:
-    """The state after the step of a counterexample; None if the step ends in an evaluation error."""
-    return cti.trace.steps[-1].state

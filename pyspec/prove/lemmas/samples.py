@@ -13,6 +13,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value
+from pyspec.model.instances.instance import Instance
 from pyspec.prove.conditions import free, limits
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.sizes import Sizes, instance, starting
@@ -55,7 +56,7 @@ def has_many_starts(spec: core.Spec) -> bool:
 
 def sample(spec: core.Spec, sizes: Sizes, seconds: float, most: int) -> list[Values]:
     """Sampled states in random order. Free constants are included as variables."""
-    others = _constants(spec, sizes) if sizes.free else []
+    others = choose_constants(spec, sizes) if sizes.free else []
     found = reached(spec, sizes, {}, seconds, most // 2)
     for chosen in others:
         found += reached(spec, sizes, chosen, seconds / len(others), most // 2 // len(others))
@@ -65,21 +66,21 @@ def sample(spec: core.Spec, sizes: Sizes, seconds: float, most: int) -> list[Val
 
 def reached(spec: core.Spec, sizes: Sizes, chosen: Values, seconds: float, most: int) -> list[Values]:
     """States that are reachable with the `chosen` constants instead of the model's, initial states first."""
-    made = instance(_with(spec, chosen), replace(sizes, free=False), ())
+    made = instantiate_with(spec, sizes, chosen)
     if made is None:
         return []
     constants = {name: made.constants[name] for name in free.names(spec) if sizes.free}
     return [one.values() | constants for one in rows.reach(made, seconds, most).states]
 
 
-def _with(spec: core.Spec, chosen: Values) -> core.Spec:
-    """The specification whose constants have these values in every model."""
+def instantiate_with(spec: core.Spec, sizes: Sizes, chosen: Values) -> Instance | None:
+    """The instance with the `chosen` constants instead of the model's; None if the specification does not allow it."""
     consts = (replace(d, default=core.Lit(d.type, chosen[d.name])) if d.name in chosen else d for d in spec.consts)
     models = (replace(m, settings=tuple(s for s in m.settings if s.name not in chosen)) for m in spec.models)
-    return replace(spec, consts=tuple(consts), models=tuple(models))
+    return instance(replace(spec, consts=tuple(consts), models=tuple(models)), replace(sizes, free=False), ())
 
 
-def _constants(spec: core.Spec, sizes: Sizes) -> list[Values]:
+def choose_constants(spec: core.Spec, sizes: Sizes) -> list[Values]:
     """Random values of the constants, chosen cell by cell subject to the assumptions."""
     assumed = tuple(prop for prop in spec.properties if prop.kind == "assume")
     made = instance(replace(spec, properties=assumed, actions=(), refines=()), sizes, ())

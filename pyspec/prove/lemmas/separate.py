@@ -56,23 +56,29 @@ class Known:
             left &= self.columns[at] if values >> at & 1 else ~self.columns[at]
         return bool(left)
 
-    def separators(self, row: int, most: int, allowed: int = -1) -> list[int]:
-        """Minimal sets of at most `most` of the `allowed` bits in whose values the row differs from every known one."""
-        if row in self.rows or not self.order or self._inseparable.get((row, allowed), 0) >= most:
+    def separators(self, row: int, most: int, allowed: int = -1, free: int = 0) -> list[int]:
+        """Minimal sets of at most `most` of the `allowed` bits in whose values the row differs from every known one.
+        The `free` bits do not count."""
+        if row in self.rows or not self.order or self._inseparable.get((row & allowed, allowed), 0) >= most:
             return []
         agreeing = self._agreeing(row)
-        found = self._covering(row, agreeing, most, allowed)
-        minimal = (bits for bits in found if all(_agree(bits ^ 1 << at, agreeing) for at in list_bits(bits)))
-        some = list(islice(minimal, MOST_FOUND))
+        left = (1 << len(self.order)) - 1
+        optional: list[tuple[int, int]] = []
+        for at in list_bits(free):
+            optional.insert(0, (at, left))
+            left &= agreeing[at]
+        found = self._covering(row, agreeing, left, most, allowed & ~free) if left else [0]
+        minimal = (bits for bits in found if all(left & _agree(bits ^ 1 << at, agreeing) for at in list_bits(bits)))
+        some = [_add_needed(bits, optional, agreeing) for bits in islice(minimal, MOST_FOUND)]
         if not some:
-            self._inseparable[row, allowed] = most
+            self._inseparable[row & allowed, allowed] = most
         return some
 
-    def _covering(self, row: int, agreeing: Sequence[int], most: int, allowed: int) -> Iterator[int]:
+    def _covering(self, row: int, agreeing: Sequence[int], left: int, most: int, allowed: int) -> Iterator[int]:
         """Yields sets of atoms that exclude every known row. Each atom excludes a row that the previous ones did not,
         and atoms already tried are not tried again deeper in the search, so no set is repeated."""
         order = self.order
-        todo = [(0, (1 << len(order)) - 1, allowed, most)]
+        todo = [(0, left, allowed, most)]
         for _ in range(MOST_STEPS):
             if not todo:
                 return
@@ -90,6 +96,16 @@ class Known:
             for at in list_bits(hard & allowed) if more > 1 else ():
                 allowed ^= 1 << at
                 todo.append((bits | 1 << at, left & agreeing[at], allowed, more - 1))
+
+
+def _add_needed(bits: int, optional: Sequence[tuple[int, int]], agreeing: Sequence[int]) -> int:
+    """Completes a separator. Each optional bit comes with the rows that agree in all later ones."""
+    left = _agree(bits, agreeing)
+    for at, later in optional:
+        if left & later:
+            bits |= 1 << at
+            left &= agreeing[at]
+    return bits
 
 
 def price(bits: int, cost: Sequence[int]) -> int:

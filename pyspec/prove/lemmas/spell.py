@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import rewritten
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.prove.lemmas.formulas import imply
 from pyspec.prove.lemmas.orders import fold_orders
 
 _MESSAGE = re.compile(r"\b(\w+)\(((?:[^()]|\([^()]*\))*)\) in network\.\1\b")
@@ -107,6 +109,13 @@ def _with_labels(spec: core.Spec, test: core.Expr, write: Callable[[core.Expr], 
     return core.Op(BOOL, "not", (either,)) if is_negated else either
 
 
+def _assume(premise: core.Expr, claim: core.Expr) -> core.Expr:
+    """An implication, inside the quantifiers of the claim."""
+    if isinstance(claim, core.Quant) and claim.kind == "all":
+        return replace(claim, body=_assume(premise, claim.body))
+    return imply(premise, claim)
+
+
 def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
     """Restricts each message pool in an expression to correct senders. In the core a pool holds the messages that were
     sent, but in a specification `network` also holds everything that a Byzantine node could forge."""
@@ -136,6 +145,9 @@ def _from_correct_nodes(spec: core.Spec, body: core.Expr) -> core.Expr:
                     return expr.args[0]  # what `message in network` stands for
             case core.Op(op="set.in", args=(message, core.StateVar(name=pool))) if pool in forgeable:
                 return core.Op(BOOL, "and", (expr, correct(message, pool)))
+            case core.Quant(kind="all", domain=core.StateVar(name=pool, type=ty.Set(item=item))) if pool in forgeable:
+                is_correct = correct(core.Local(item, expr.var), pool)
+                return replace(expr, body=_assume(is_correct, rewritten(expr.body, limited)))
             case core.StateVar(name=pool, type=ty.Set(item=item)) if pool in forgeable:
                 one = core.Local(item, "sent_message")
                 return core.SetComp(expr.type, (core.Gen(one.name, expr),), correct(one, pool), one)

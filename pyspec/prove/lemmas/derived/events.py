@@ -12,7 +12,7 @@ from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import rewritten
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.triggers import Consequences, Trigger, list_consequences
 from pyspec.prove.lemmas.orders import fold_orders
 from pyspec.prove.lemmas.vocabulary import domain, op

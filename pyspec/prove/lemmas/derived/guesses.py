@@ -10,7 +10,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions, rewritten, variables_named
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.events import ActionPath, Effect, list_literals
 from pyspec.prove.lemmas.derived.triggers import Trigger
 from pyspec.prove.lemmas.vocabulary import op

@@ -11,7 +11,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.processes import Process
 from pyspec.lang.core.typeops import BOOL, INT, same, value_type
 from pyspec.lang.core.walk import expressions, variables_named
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.vocabulary import op
 
 

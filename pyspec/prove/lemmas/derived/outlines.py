@@ -21,7 +21,7 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.counterexamples.sizes import Sizes, instance
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.guesses import guard_options
 from pyspec.prove.lemmas.derived.outline_atoms import (
     ProcessRunner,

@@ -10,7 +10,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.typeops import INT
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.events import ActionPath, Effect
 from pyspec.prove.lemmas.derived.triggers import Trigger
 from pyspec.prove.lemmas.vocabulary import domain, op

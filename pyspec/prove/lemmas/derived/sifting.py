@@ -20,11 +20,11 @@ from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, starting
 from pyspec.prove.lemmas import samples
 from pyspec.prove.lemmas.derived.events import PathReader
-from pyspec.prove.lemmas.derived.formulas import TRUE, count_nodes
 from pyspec.prove.lemmas.derived.guesses import guess_facts
 from pyspec.prove.lemmas.derived.outlines import guess_outlines
 from pyspec.prove.lemmas.derived.owners import guess_owners
 from pyspec.prove.lemmas.derived.triggers import Trigger
+from pyspec.prove.lemmas.formulas import TRUE, count_nodes
 from pyspec.prove.lemmas.naming import name_variables
 
 #: For each sampled instance: the seconds, the states that are kept, and those that one guess is tested in.

@@ -10,7 +10,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, expressions, locals_in, variables_named
-from pyspec.prove.lemmas.derived.formulas import TRUE, bind, imply, make_member, quantify, simplify, substitute
+from pyspec.prove.lemmas.formulas import TRUE, bind, imply, make_member, quantify, simplify, substitute
 from pyspec.prove.lemmas.vocabulary import domain, op
 
 

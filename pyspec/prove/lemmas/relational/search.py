@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
@@ -58,6 +58,7 @@ class Search:
         self.sampled: list[Instance] = []
         self.checked: list[Instance] = []  # those that are searched for counterexamples
         self.lemmas: dict[Cube, core.Property] = {}
+        self._proved: list[core.Property] = []
         self.banned: set[Cube] = set()
         self.stages, self.rounds = list(STAGES), 0
         taken = {prop.name for prop in spec.properties}
@@ -65,6 +66,12 @@ class Search:
 
     def run(self) -> list[core.Property]:
         """Lemmas with which the prover succeeded. Raises GaveUp."""
+        for _ in self.take_steps():
+            pass
+        return self._proved
+
+    def take_steps(self) -> Iterator[None]:
+        """Searches until the prover succeeds, and yields wherever it can be paused. Raises GaveUp."""
         larger = self.source.growing()
         for made in larger:  # lemmas that only hold in the smallest instances must not be found in the first place
             self._sample(made)
@@ -76,16 +83,17 @@ class Search:
         first = self.sampled[:2] + [one for one in self.sampled[2:] if len(one.system.atoms) <= FEW_ATOMS]
         later = [one for one in self.sampled if one not in first]
         for made in itertools.chain(first[:2], self.source.singles(first[0], first[:2][-1]), first[2:]):
-            self._check(made)
+            yield from self._check(made)
         seconds = FIRST_PROOF
         for added in itertools.chain(later, larger, [None]):
             fewest = [self.lemmas[cube] for cube in self._fewest()]
             self.report(f"no counterexample is left; {len(fewest)} lemmas go to the prover")
             if not (left := self.prove(fewest, math.inf if added is None else seconds * max(len(fewest), 10))):
-                return fewest
+                self._proved = fewest
+                return
             if added is not None:
                 self._sample(added)
-                self._check(added)
+                yield from self._check(added)
             seconds *= 2
         raise GaveUp(f"small instances have no counterexample; unproved for any size: {', '.join(left)}")
 
@@ -96,11 +104,12 @@ class Search:
             system = instance.system
             self.report(f"{instance.known.width} states and {len(system.atoms)} atoms sampled at {system.sizes.text()}")
 
-    def _check(self, added: Instance) -> None:
+    def _check(self, added: Instance) -> Iterator[None]:
         """Adds an instance. Excludes counterexamples, from the first instance that has one, until none is left."""
         self.checked.append(added)
         self.report(f"looking for counterexamples at {added.system.sizes.text()}")
         while cpu_time() < self.until:
+            yield
             self.rounds += 1
             if self.rounds in RESAMPLING:  # in a long search, most lemmas hold only because a rare state is missing
                 for instance in self.sampled[:2]:

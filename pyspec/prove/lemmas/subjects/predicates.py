@@ -1,8 +1,8 @@
-"""The conditions that a specification states itself: its hints, functions, and guards that count or compute."""
+"""The conditions and values that a specification states itself: its hints, functions, guards and sums."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
@@ -10,12 +10,14 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.typeops import BOOL, value_type
-from pyspec.lang.core.walk import bodies, expressions
+from pyspec.lang.core.walk import bodies, descendants_through_calls, expressions, rewritten, variables_named
 from pyspec.prove.conditions.free import changed
 from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas import mined
-from pyspec.prove.lemmas.derived import formulas as f
+from pyspec.prove.lemmas.flows import Flow, Flows, is_number
 from pyspec.prove.lemmas.naming import name_variables
+from pyspec.prove.lemmas.suggestions import Printable
 from pyspec.prove.lemmas.vocabulary import domain, op
 
 MOST_PARAMETERS = 3
@@ -26,33 +28,110 @@ LemmaSide = Literal["premise", "conclusion", "any"]
 
 
 class StatedCondition(NamedTuple):
-    """A condition as a function. One about a quorum is hard to prove things from, so a lemma has at most one."""
+    """A condition under a name of its own, with the classes of its parameters."""
 
-    function: core.Function
+    name: str
+    predicate: mined.Predicate
+    flows: Sequence[Flow]
     side: LemmaSide
     is_of_quorum: bool
+    cost: int
+
+    @property
+    def function(self) -> core.Function:
+        """As a function."""
+        params = tuple((param.name, param.type) for param in self.predicate.params)
+        return core.Function(self.name, params, BOOL, self.predicate.body)
 
 
-def list_predicates(spec: core.Spec) -> list[StatedCondition]:
-    """The conditions that can be encoded."""
+def list_predicates(spec: core.Spec, flows: Flows, printable: Printable) -> list[StatedCondition]:
+    """The conditions that can be encoded and printed."""
     actions = tuple(_split_parameters(action) for action in spec.actions if action.kind != "fault")
     plain = replace(spec, actions=changed(actions, _count_nodes), functions=changed(spec.functions, _count_nodes))
     happened, possible = mined.quorums(plain)
     sides: dict[mined.Predicate, LemmaSide] = dict.fromkeys(possible, "premise")
     sides |= dict.fromkeys(_hide_rounds(happened), "conclusion")
     sides |= dict.fromkeys(happened, "any")
-    conditions = {}
+    found = (*_list_conditions(spec), *sides, *mined.guards(plain), *mined.sums(plain))
+    conditions = []
+    for at, stated in enumerate(_keep_usable(spec, flows, printable, found)):
+        guarded = stated._replace(body=f.connect("and", (*f.list_guards(stated.body), stated.body)))
+        _, *classes = flows.classify(stated.body, *stated.params)
+        side = sides.get(stated, "any")
+        cost = 11 if stated in sides else _price(spec, stated)
+        conditions.append(StatedCondition(f"condition {at}", guarded, classes, side, stated in sides, cost))
+    return conditions
+
+
+def _price(spec: core.Spec, stated: mined.Predicate) -> int:
+    """A condition with a quantifier comes late, unless it is a hint: "is the next node" proves things only where chains
+    are short."""
+    if any(prop.kind == "hint" and prop.body is stated.body for prop in spec.properties):
+        return 9
+    parts = descendants_through_calls(stated.body, {function.name: function for function in spec.functions})
+    if not isinstance(stated.body, core.Call):
+        return 16
+    return 14 if any(isinstance(part, core.Quant) for part in parts) else 8
+
+
+def list_computed(spec: core.Spec, flows: Flows, printable: Printable) -> list[mined.Predicate]:
+    """The values that a specification computes: its functions, and its sums, such as the end of a lease."""
+    found = []
+    for function in spec.functions:
+        if function.result != BOOL and len(function.params) < MOST_PARAMETERS and not function.in_constants:
+            params = tuple(core.Local(of, f"parameter {at}") for at, (_, of) in enumerate(function.params))
+            found.append(mined.Predicate(params, core.Call(value_type(function.result), function.name, params)))
+    for part in expressions((*spec.functions, *(a for a in spec.actions if a.kind != "fault"), *spec.properties)):
+        match part:
+            case core.Op(op="add" | "sub", args=operands) if not any(isinstance(arg, core.Lit) for arg in operands):
+                found.append(_abstract(part))
+            case core.Op(op="seq.at", args=(_, core.Op(op="add" | "sub", args=(_, base)))) if not isinstance(
+                base, core.Lit
+            ):
+                found.append(_abstract(part))  # an entry of a log that does not start at 0
+            case core.Fold() | core.Op(op="set.size", args=(core.StateVar() | core.Op(op="map.at"),)):
+                found.append(_abstract(part))
+    small = (value for value in found if len(value.params) < MOST_PARAMETERS)
+    varying = (value for value in small if isinstance(value.body, core.Call) or not f.is_constant(value.body))
+    return _keep_usable(spec, flows, printable, varying)
+
+
+def _abstract(value: core.Expr) -> mined.Predicate:
+    """A value as a function of its locals, of their fields, and of the stored keys that it uses."""
+    outer = f.list_free(renew_binders(value))
+    params: dict[core.Expr, core.Local] = {}
+
+    def name(part: core.Expr) -> core.Local:
+        return params.setdefault(part, core.Local(part.type, f"parameter {len(params)}"))
+
+    def change(part: core.Expr) -> core.Expr | None:
+        match part:
+            case (core.Local() as local) | core.Field(item=core.Local() as local) if local in outer:
+                return name(part)
+            case core.Op(op="map.at", args=(table, key)) if variables_named(key) and set(f.list_free(key)) <= set(
+                outer
+            ):
+                return replace(part, args=(rewritten(table, change), name(key)))
+        return None
+
+    body = rewritten(value, change)
+    return mined.Predicate(tuple(params.values()), body)
+
+
+def _keep_usable(
+    spec: core.Spec, flows: Flows, printable: Printable, found: Iterable[mined.Predicate]
+) -> list[mined.Predicate]:
+    coherent = (stated for stated in dict.fromkeys(found) if flows.is_coherent(stated.body))
+    named = {f"part_{at}_of_a_lemma": stated for at, stated in enumerate(coherent)}
     claims = []
-    for at, stated in enumerate(
-        dict.fromkeys((*_list_conditions(spec), *sides, *mined.guards(plain), *mined.sums(plain)))
-    ):
-        name = f"predicate_{at}_of_a_lemma"
-        function = core.Function(name, tuple((param.name, param.type) for param in stated.params), BOOL, stated.body)
-        conditions[name] = StatedCondition(function, sides.get(stated, "any"), stated in sides)
-        closed = f.quantify((core.Gen(param.name, domain(param.type)) for param in stated.params), stated.body)
+    for name, (params, body) in named.items():
+        gens = (
+            core.Gen(param.name, domain(ty.Range(0, 1) if is_number(param.type) else param.type)) for param in params
+        )
+        closed = f.quantify(gens, body if body.type == BOOL else op("ne", body, body))
         claims.append(core.Property("lemma", name, name_variables(spec, closed)))
     unsupported = Obligations(replace(spec, properties=tuple(claims))).leave_out_unsupported()
-    return [condition for name, condition in conditions.items() if name not in unsupported]
+    return [named[claim.name] for claim in printable([claim for claim in claims if claim.name not in unsupported])]
 
 
 def _list_conditions(spec: core.Spec) -> Iterator[mined.Predicate]:
@@ -102,7 +181,7 @@ def _split_parameters(action: core.Action) -> core.Action:
         if isinstance(param.type, ty.Record) and isinstance(param.domain, core.Domain):
             fields = (core.Local(value_type(of), f"{name} of {param.name}") for name, of in param.type.fields)
             rows[param.name] = core.RecordExpr(param.type, tuple(fields))
-    return replace(action, body=changed(action.body, lambda part: f.bind(part, rows))) if rows else action
+    return replace(action, body=changed(action.body, lambda part: f.simplify(f.bind(part, rows)))) if rows else action
 
 
 def _count_nodes(part: core.Expr) -> core.Expr | None:

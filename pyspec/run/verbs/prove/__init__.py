@@ -36,7 +36,7 @@ from pyspec.run.verbs.arguments import (
 from pyspec.run.verbs.prove import exporting
 from pyspec.run.verbs.prove.explaining import explain_file
 from pyspec.run.verbs.prove.explaining import write as write_fragment
-from pyspec.run.verbs.prove.interim import InterimReport, SolverNews
+from pyspec.run.verbs.prove.interim import InterimReport, News
 from pyspec.run.verbs.prove.proof_files import point_to_proofs
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
 from pyspec.run.verbs.prove.retrying import call_with_retry
@@ -233,7 +233,7 @@ def _reported(path: str, quiet: bool, make: Make) -> FileReport:
     line = progress_line(quiet=quiet)
     interim = InterimReport()
 
-    def show(done: int, total: int, what: str, news: ProofReport | SolverNews | None = None) -> None:
+    def show(done: int, total: int, what: str, news: News | None = None) -> None:
         if news is not None:
             interim.add(news)
             return
@@ -244,11 +244,16 @@ def _reported(path: str, quiet: bool, make: Make) -> FileReport:
     try:
         return call_with_retry(partial(make, path), show)
     except KeyboardInterrupt:
+        if interim.suggested is not None:
+            interim.suggested["interrupted"] = True
+            return interim.suggested
         if (so_far := interim.build()) is None:
             raise
         so_far["interrupted"] = True
         return _with_proof_files(so_far)
     except SpecError as wrong:
+        if wrong.diagnostics[0].code == OUT_OF_TIME and interim.suggested is not None:
+            return interim.suggested
         if wrong.diagnostics[0].code == OUT_OF_TIME and (so_far := interim.build()) is not None:
             so_far["out_of_time"] = True
             return _with_proof_files(so_far)
@@ -295,7 +300,8 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
         if progress is not None:
             progress(0, 0, line)
 
-    report = suggest_file(path, request, request.max_seconds, on_progress)
+    on_news = None if progress is None else partial(progress, 0, 0, "")
+    report = suggest_file(path, request, request.max_seconds, on_progress, on_news)
     if not tla.is_tla(path):
         return report
     from pyspec.run.verbs.prove.tla_lemmas import in_tla

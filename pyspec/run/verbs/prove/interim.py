@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from pyspec.run.verbs.prove.schema import ObligationReport, ProofReport
+from pyspec.run.verbs.prove.schema import ObligationReport, ProofReport, SuggestionReport
 
 
 @dataclass(frozen=True)
@@ -20,6 +20,9 @@ class SolverNews:
     seconds: float
 
 
+News = ProofReport | SolverNews | SuggestionReport
+
+
 class InterimReport:
     """Collects the news of one proof."""
 
@@ -27,13 +30,17 @@ class InterimReport:
         self._opening: ProofReport | None = None
         self._proved: dict[str, ObligationReport] = {}
         self._seconds = 0.0
+        #: The latest report of a search for lemmas.
+        self.suggested: SuggestionReport | None = None
 
-    def add(self, news: ProofReport | SolverNews) -> None:
+    def add(self, news: News) -> None:
         """Records an answer, or starts afresh with the obligations of a report."""
         if isinstance(news, SolverNews):
             self._seconds = news.seconds
             if news.obligation["status"] == "proved":
                 self._proved[news.obligation["name"]] = news.obligation
+        elif "lemmas" in news:
+            self.suggested = news
         else:
             self._proved = {}
             self._opening = news

@@ -231,6 +231,7 @@ class SuggestionReport(FileFields):
     properties: NotRequired[list[ClaimReport]]  # those that a search found false, at `sizes`
     sizes: NotRequired[str]
     setting: NotRequired[str]  # of a TLA+ module
+    interrupted: NotRequired[bool]
     hints: NotRequired[list[str]]
 
 

@@ -14,23 +14,19 @@ from pyspec.run.reports import exits
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimReport
 from pyspec.run.reports.text import Printer, plain
-from pyspec.run.search.runner import Request, load
+from pyspec.run.search.runner import load
 from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked
 from pyspec.run.verbs.prove.schema import OpenStepReport, SuggestionReport
 from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope, write_lists, write_wrapped
-from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
     from pyspec.lang import core
-    from pyspec.model.instances.instance import Instance
-    from pyspec.model.traces.result import CheckResult
     from pyspec.prove.counterexamples.induction import Cti
+    from pyspec.prove.lemmas.suggestions import Lemmas
     from pyspec.prove.suggest import Suggestions
     from pyspec.run.verbs.prove.small_sizes import Violation
 
-#: States and seconds of one search of the explored model for states that violate candidates.
-EXPLORE_STATES, EXPLORE_SECONDS = 1_000_000, 20.0
 #: The fraction of the time for model checking the invariants before the search.
 SEARCH_SHARE = 0.05
 #: The most seconds for other small sizes: before the search for lemmas, and after it has failed.
@@ -42,17 +38,22 @@ SUGGESTED_FOR = ("invariant", "lemma", "step", "initially")
 #: The message for each status of the search.
 ENDS = {
     "inductive": "inductive: with these lemmas every invariant is proved for any size",
-    "partial": "partial: these lemmas hold in the models and help, but do not make the invariants inductive",
-    "nothing": "nothing: no candidate lemma has passed the checks so far",
+    "partial": "partial: these lemmas are inductive given the invariants, but do not yet prove them",
+    "nothing": "nothing: no inductive lemma was found",
     "false": "false: there is a counterexample, so no lemma can help",
 }
 
 
-def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Callable[[str], None]) -> SuggestionReport:
-    """Searches for lemmas and returns the report."""
+def suggest_file(
+    path: str,
+    asked: Asked,
+    max_seconds: float,
+    on_progress: Callable[[str], None],
+    on_news: Callable[[SuggestionReport], None] | None = None,
+) -> SuggestionReport:
+    """Searches for lemmas and returns the report. `on_news` gets the report to give if the search is cut off."""
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.lemmas.samples import has_many_starts
-    from pyspec.prove.lemmas.spell import lemma_line
     from pyspec.prove.suggest import Suggestions
     from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
@@ -91,14 +92,27 @@ def suggest_file(path: str, asked: Asked, max_seconds: float, on_progress: Calla
     if searchable and (violation := _find_violation(spec, asked, seconds)) is not None:
         return _of_violation(report, spec, violation, cpu_time() - began)
     found = Suggestions("nothing", (), None, (), 0, 0.0)
+
+    def announce(lemmas: Lemmas) -> None:
+        so_far = Suggestions("partial" if lemmas else "nothing", tuple(lemmas), None, (), 0, cpu_time() - began)
+        if on_news is not None:
+            on_news(_of_search(report, spec, replace(so_far, reason="the search was cut off"), asked))
+
     if not hopeless:
-        found = _search(path, spec, asked, began + max_seconds, on_progress)
+        announce(())
+        found = _search(path, spec, asked, began + max_seconds, on_progress, announce)
     found = replace(found, reason="; ".join(filter(None, (found.reason, *reasons))))
     if searchable and not hopeless and found.status != "inductive":
         until = min(max(began + max_seconds, cpu_time() + SEARCH_SHARE * max_seconds), cpu_time() + LAST_SECONDS)
         if (violation := search_small_sizes(spec, asked.flaws, until)) is not None:
             return _of_violation(report, spec, violation, cpu_time() - began)
-    report |= {
+    return _of_search(report, spec, found, asked)
+
+
+def _of_search(report: SuggestionReport, spec: core.Spec, found: Suggestions, asked: Asked) -> SuggestionReport:
+    from pyspec.prove.lemmas.spell import lemma_line
+
+    report = report | {
         "status": found.status,
         "reason": found.reason,
         "lemmas": [{"name": one.name, "text": lemma_line(spec, one)} for one in found.lemmas],
@@ -130,23 +144,37 @@ def _list_unencoded(spec: core.Spec) -> dict[str, str]:
     return {name: diagnostic.message for name, diagnostic in reasons.items()}
 
 
-def _search(path: str, spec: core.Spec, asked: Asked, until: float, on_progress: Callable[[str], None]) -> Suggestions:
+def _search(
+    path: str,
+    spec: core.Spec,
+    asked: Asked,
+    until: float,
+    on_progress: Callable[[str], None],
+    announce: Callable[[Lemmas], None],
+) -> Suggestions:
     """Searches for lemmas, and checks them as they will be printed."""
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.engine import Options as ProofOptions
+    from pyspec.prove.lemmas.naming import name_lemmas
     from pyspec.prove.lemmas.suggestions import add_counterexample
-    from pyspec.prove.pasted import confirmed, drop_doubtful, keep_printable
+    from pyspec.prove.pasted import confirmed, keep_printable, recall, remember
     from pyspec.prove.suggest import Options, suggest
 
     source = read(path)
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
     budget = max(1.0, until - cpu_time())
-    found = suggest(spec, _explore, Options(budget, proof, partial(keep_printable, source, spec)), on_progress)
+
+    def keep(lemmas: Lemmas) -> None:
+        remember(source, spec, lemmas)
+        announce(name_lemmas(spec, lemmas))
+
+    known = () if asked.no_cache else recall(source, spec)
+    found = suggest(spec, None, Options(budget, proof, partial(keep_printable, source, spec), known, keep), on_progress)
+    if found.lemmas:
+        keep(found.lemmas)
     until = max(until, cpu_time() + CONFIRM_SHARE * budget + 1)
     checked = confirmed(source, spec, found, replace(proof, max_seconds=until - cpu_time()))
-    seconds = min(EXPLORE_SECONDS, max(FIRST_SECONDS, until - cpu_time()))
-    checked = drop_doubtful(source, spec, checked, _explore, seconds)
     if checked.lemmas == found.lemmas:
         return checked
     return add_counterexample(spec, checked, budget)
@@ -182,6 +210,8 @@ def _of_violation(report: SuggestionReport, spec: core.Spec, violation: Violatio
     names = (prop.name for prop in spec.properties if prop.kind in CLAIMS)
     fates = ((name, "false" if name in traces else "untried") for name in names)
     reason = f"{properties[0]['name']} is violated"
+    if violation.hint:
+        reason += f"; {violation.hint}"
     report = report | {"status": "false", "reason": reason, "properties": properties, "sizes": violation.sizes}
     return with_scope(report | {"exit_code": exits.FAILED, "seconds": round(seconds, 3)}, scope_of(fates, "", (), ()))
 
@@ -206,11 +236,6 @@ def _scope(spec: core.Spec, found: Suggestions, asked: Asked) -> VerdictScope:
     return VerdictScope((), found.proof.axioms if found.proof else (), (*unproved, *skipped))
 
 
-def _explore(instance: Instance, seconds: float) -> CheckResult:
-    limits = Request("", max_states=EXPLORE_STATES, keep_going=True, use_cache=False, symmetry=False)
-    return search_for(min(seconds, EXPLORE_SECONDS), limits, instance)
-
-
 def _left(cti: Cti) -> OpenStepReport:
     return {
         "action": cti.target.action,
@@ -231,7 +256,9 @@ def write(out: Printer, report: SuggestionReport) -> None:
     """Writes the lemmas as lines to paste, and the remaining counterexamples to induction."""
     end = ENDS[report["status"]].replace("any size", report.get("setting", "any size"))
     out.print(plain(f"{report['protocol']}  {end}"))
-    what = f"{plural(report['rounds'], 'round')} in {duration(report['seconds'])}"
+    what = duration(report["seconds"])
+    if report["rounds"]:
+        what = f"{plural(report['rounds'], 'round')} in {what}"
     write_wrapped(out, what + (f"; {report['reason']}" if report["reason"] else ""))
     for lemma in report["lemmas"]:
         out.print(lemma.get("tla", lemma["text"]))

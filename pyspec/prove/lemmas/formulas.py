@@ -46,6 +46,11 @@ def count_nodes(expr: core.Expr) -> int:
     return sum(1 for _ in descendants(expr))
 
 
+def count_quantifiers(expr: core.Expr) -> int:
+    """The number of variables that quantifiers and comprehensions bind."""
+    return sum(isinstance(part, core.Quant | core.Gen) for part in descendants(expr))
+
+
 def make_member(collection: core.Expr, spelling: str = "x") -> core.Local:
     """A new local for an element of a collection."""
     assert isinstance(collection.type, ty.Set | ty.Bag | ty.Seq)
@@ -218,3 +223,40 @@ def _split_equation(term: core.Expr, value: core.Expr) -> Iterator[core.Expr]:
             yield from (op("le", term, part) for part in value.args)
         case core.Op(op="add", args=(base, core.Lit())):
             yield op("lt", base, term)
+
+
+def make_within(value: core.Expr, of: ty.Type) -> core.Expr:
+    """That a value is within a range; true for another type."""
+    if not isinstance(of, ty.Range):
+        return TRUE
+    low, high = (core.Lit(ty.Int(), end) if isinstance(end, int) else end for end in (of.lo, of.hi))
+    return op("set.in", value, op("range", low, high, of=ty.Set(ty.Int())))
+
+
+def list_guards(expr: core.Expr) -> list[core.Expr]:
+    """Conditions under which the options, indices and ends in an expression exist, the innermost first. Parts that are
+    evaluated only under a condition are left out."""
+    if isinstance(expr, core.Field | core.Proj):
+        return list_guards(expr.item)
+    if not isinstance(expr, core.Op | core.Call) or getattr(expr, "op", "") in ("and", "or", "implies"):
+        return []
+    guards = [guard for arg in expr.args for guard in list_guards(arg)]
+    zero = core.Lit(ty.Int(), 0)
+    match expr:
+        case core.Op(op="unwrap", args=(option,)):
+            guards.append(op("ne", option, core.Lit(option.type, None)))
+        case core.Op(op="seq.at", args=(items, index)):
+            guards += [op("le", zero, index), op("lt", index, op("seq.len", items, of=ty.Int()))]
+        case core.Op(op="seq.first" | "seq.last", args=(items,)):
+            guards.append(op("lt", zero, op("seq.len", items, of=ty.Int())))
+        case core.Op(op="map.at", args=(core.Expr(type=ty.Map(key=keys)), core.Op(op="add" | "sub") as key)):
+            guards.append(make_within(key, keys))
+    return guards
+
+
+def has_witnesses(expr: core.Expr) -> bool:
+    """Whether a formula says that some value or some set exists."""
+    parts = descendants(expr)
+    return any(
+        isinstance(part, core.SetComp) or (isinstance(part, core.Quant) and part.kind == "exists") for part in parts
+    )
