@@ -175,7 +175,7 @@ def search(text, seconds):
 @pytest.mark.parametrize(
     ("text", "form"),
     [
-        (FENCING, "implies majority({"),
+        (FENCING, ": majority({"),
         (REPAIR, "[0:checked], "),
         (CURSOR, "(m.epoch, m.index) <= "),
         (TALLY, "acked <= sent"),

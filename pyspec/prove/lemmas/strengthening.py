@@ -51,6 +51,8 @@ PROOF_SECONDS = 5.0
 SIMPLE_COST = 18
 #: A candidate with more quantifiers takes too long to test in the samples.
 MOST_NESTED = 4
+#: Among so many lemmas against a counterexample, one that needs no further lemma is preferred.
+MOST_COMPARED = 5
 VARIANTS = 8
 Named = dict[str, core.Property]
 
@@ -86,6 +88,7 @@ class Strengthening:
         self._assumed: dict[str, core.Property] = {}
         self._conjectures: dict[str, Conjecture] = {}
         self._invented: set[str] = set()
+        self._simple: set[str] = set()
         self._limits = list(COST_LIMITS)
         self._dead_ends: list[_DeadEnd] = []
         self._open: set[Duty] = set()  # those that a brief proof for any size has failed on
@@ -213,7 +216,7 @@ class Strengthening:
         return not any(dead_end.breaks(conjecture) for dead_end in reversed(self._dead_ends))
 
     def _exclude(self, suspect: Suspect) -> list[core.Property]:
-        """Lemmas that exclude a state: several of the simplest, since those are nearly always inductive, or else one."""
+        """Lemmas that exclude a state: several of the simplest, which are nearly always inductive, or else one."""
         whole = Suspect(suspect.world, suspect.world, frozenset())
         simple: list[core.Property] = []
 
@@ -224,7 +227,23 @@ class Strengthening:
 
         for lemma in self._invent(whole, SIMPLE_COST, is_new):
             simple.append(lemma)
-        return simple or list(islice(self._list_excluding(suspect), 1))
+        self._simple.update(lemma.name for lemma in simple)
+        if simple:
+            return simple
+        tried = []
+        for lemma in islice(self._list_excluding(suspect), MOST_COMPARED):
+            if self._needs_nothing(lemma):
+                return [lemma]
+            tried.append(lemma)
+        return tried[:1]
+
+    def _needs_nothing(self, lemma: core.Property) -> bool:
+        """Whether the lemmas so far preserve one more. It is then no accident of the samples, and leads to no others."""
+        lemmas = self._assumed | {lemma.name: lemma}
+        answers = (
+            self._inductions[0].check(duty, lemma, lemmas, self._deadline) for duty in self._list_duties(lemma.name)
+        )
+        return not any(isinstance(answer, FailedDuty) for answer in answers)
 
     def _list_excluding(self, suspect: Suspect) -> Iterator[core.Property]:
         yield from self._reuse(suspect.world, suspect.ignored)
@@ -288,7 +307,9 @@ class Strengthening:
     def _try_briefly(self, used: Named) -> None:
         pool = self._pool
         fewest = self._shorten(used)
-        self._assumed = dict(fewest)  # the others would lead the checks in larger instances astray
+        # The others would lead the checks in larger instances astray.
+        self._assumed = {name: lemma for name, lemma in self._assumed.items() if name in self._simple} | fewest
+        self._find_failure(fewest)  # so that the checks remember proofs from these
         if frozenset(fewest) in self._tried:
             return
         self._tried[frozenset(fewest)] = None

@@ -78,6 +78,9 @@ def list_growing_sizes(spec: core.Spec) -> list[Sizes]:
     first = varied(first, spec, 2)
     for sort in sorted(_list_voters(spec)):  # the only majority of two nodes is both
         first = fitted(spec, first.but(sort, max(3, dict(first.values)[sort])), first, ())
+    for name, value in _list_bounds(spec, first):  # nothing has an order within one epoch or one entry
+        if value == 1 and any(decl.name == name for decl in spec.consts) and instance(spec, first.but(name, 2), ()):
+            first = first.but(name, 2)
     wide = _widen(spec, first)
     found = dict.fromkeys((first, _deepen(spec, first), wide, _raise_threshold(spec, first) or _add_nodes(spec, wide)))
     return [sizes for sizes in found if instance(spec, sizes, ()) is not None]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import heapq
 import itertools
+import math
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
@@ -23,6 +24,8 @@ from pyspec.prove.lemmas.suggestions import Printable
 UNRELATED = 12
 #: By how much a conjecture is put off if it excludes no variant of the counterexample.
 ACCIDENTAL = 8
+#: How much more than the first conjecture the further ones may cost.
+WINDOW = 8
 
 
 class _Query(NamedTuple):
@@ -67,7 +70,8 @@ class SubjectKnowledge:
         seen: set[tuple[SubjectClause, int]] = set()
         weighed: set[SubjectClause] = set()
         repeated: set[_Query] = set()
-        while queue:
+        last = math.inf
+        while queue and queue[0][0] <= last:
             reached, _, query, clause = heapq.heappop(queue)
             if clause is None:
                 repeated.discard(query)
@@ -87,6 +91,7 @@ class SubjectKnowledge:
                     and is_wanted(conjecture)
                     and not (refutation := self._samples.refute(conjecture))
                 ):
+                    last = min(last, reached + WINDOW)
                     yield conjecture
                 if refutation and self._learn(query, clause, refutation) and query not in repeated:
                     repeated.add(query)  # it may now have other clauses, but its next few are tried first

@@ -59,8 +59,21 @@ def list_predicates(spec: core.Spec, flows: Flows, printable: Printable) -> list
         _, *classes = flows.classify(stated.body, *stated.params)
         side = sides.get(stated, "any")
         cost = 11 if stated in sides else _price(spec, stated)
-        conditions.append(StatedCondition(f"condition {at}", guarded, classes, side, stated in sides, cost))
+        conditions.append(
+            StatedCondition(f"condition {at}", guarded, classes, side, stated in sides or _counts(spec, stated), cost)
+        )
     return conditions
+
+
+def _counts(spec: core.Spec, stated: mined.Predicate) -> bool:
+    systems = {decl.name for decl in spec.consts if decl.quorum is not None}
+    for part in descendants_through_calls(stated.body, {function.name: function for function in spec.functions}):
+        match part:
+            case core.Op(op="set.majority" | "set.size"):
+                return True
+            case core.Const() if part.name in systems:
+                return True
+    return False
 
 
 def _price(spec: core.Spec, stated: mined.Predicate) -> int:
