@@ -127,8 +127,9 @@ class AtomCompiler:
         reads = self.list_read((*gens, *(atom for atom, _ in literals)))
         return Conjecture(gens, literals, reads, self._define((), text))
 
-    def _define(self, params: Iterable[str], text: str) -> Any:
-        return eval(f"lambda w, {self._list_names(params)}: {text}", self._space)
+    def _define(self, params: Iterable[str], text: str) -> Callable[..., Any]:
+        function: Callable[..., Any] = eval(f"lambda w, {self._list_names(params)}: {text}", self._space)
+        return function
 
     def _name(self, value: object) -> str:
         name = f"value_{len(self._space)}"

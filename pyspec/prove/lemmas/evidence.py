@@ -139,7 +139,7 @@ class SampledStates:
         key = (small, frozenset(chosen.items()))
         if key not in self._wanderers:
             made = instantiate_with(small.spec, small.sizes, chosen)
-            self._wanderers[key] = made and _Wanderer(small, Machine(made))
+            self._wanderers[key] = None if made is None else _Wanderer(small, Machine(made))
         found = []
         if wanderer := self._wanderers[key]:
             with suppress(OutOfTime, EvaluationError), cpu_limit(cpu_time() + 0.2 + SLOW_STEP * steps):

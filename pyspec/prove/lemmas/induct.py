@@ -207,7 +207,7 @@ class Induction:
             self._switches[lemma.name] = switch
         return self._switches[lemma.name]
 
-    def _expand(self, expr: core.Expr, types: dict[str, ty.Type], room: int) -> Callable[[dict[str, Value]], Truth]:
+    def _expand(self, expr: core.Expr, types: dict[str, ty.Type], room: float) -> Callable[[dict[str, Value]], Truth]:
         """Encodes a condition for given values of its variables. An atom is encoded once for the values that it reads,
         where the prover's encoder would do so for all values of all variables."""
         match expr:

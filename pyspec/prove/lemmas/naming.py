@@ -21,6 +21,7 @@ _VERBS = {
     "eq": ("matches", "matches"),
     "ne": ("differs_from", "differs_from"),
     "set.subset": ("is_within", "covers"),
+    "seq.prefix": ("is_prefix_of", "extends"),
 }
 _CONSTANTS = (core.Lit, core.SetLit, core.Domain)
 
@@ -58,6 +59,8 @@ def _describe(lemma: core.Property) -> str:
             return f"{subject}_excludes_{member}"
         case _ if others and _is_denial(claim):
             return f"{subject}_excludes_{new or _join(others)}"
+        case core.Op(op="set.majority") | core.Op(op="ge" | "gt", args=(core.Op(op="set.size"), _)) if new:
+            return f"{subject}_has_quorum_{new}"
         case core.Op(op="not") if (given + stated).count(subject) > 1:
             return f"{subject}_has_no_conflict"
         case core.Op(op=name, args=(left, right)) if name in _VERBS and not isinstance(right, _CONSTANTS):
@@ -106,6 +109,8 @@ def _list_nouns(node: object) -> Iterator[str]:
         case core.Op(op="eq", args=(left, core.Lit(type=ty.Enum(), value=member))) if variables_named(left):
             is_line = NUMBERED.match(str(member))
             yield from _list_nouns(left) if is_line else (str(member),)
+        case core.StateVar(name=name) if name.endswith(".byzantine"):
+            pass
         case core.Op(op="set.in" | "bag.in", args=(_, whole)) if variables_named(whole):
             yield from _list_nouns(whole)
         case core.StateVar() | core.Call() | core.Const():

@@ -238,7 +238,7 @@ class Strengthening:
         return tried[:1]
 
     def _needs_nothing(self, lemma: core.Property) -> bool:
-        """Whether the lemmas so far preserve one more. It is then no accident of the samples, and leads to no others."""
+        """Whether the lemmas so far preserve one more. It is then no accident of the samples."""
         lemmas = self._assumed | {lemma.name: lemma}
         answers = (
             self._inductions[0].check(duty, lemma, lemmas, self._deadline) for duty in self._list_duties(lemma.name)

@@ -107,7 +107,7 @@ class AtomLister:
             yield PricedAtom(priced.expr, priced.cost, condition.side, condition.is_of_quorum)
 
     def _list_agreements(self, first: SubjectTerm, second: SubjectTerm) -> Iterator[PricedAtom]:
-        """That two logs agree up to an index."""
+        """That two logs agree up to an index, or that the entries in a message are those of a log from an index."""
         for end in self._list_values(INT, self._flows.find_key(first.flow, first.type)):
             if not end.is_length and self._covers((first, second, end)):
                 is_inside = any(s.is_position and s.local is end.expr for s in end.subjects)
@@ -116,6 +116,11 @@ class AtomLister:
                 reaches = op("le", length, op("seq.len", first.expr, of=INT))
                 agrees = op("and", reaches, op("seq.prefix", start, second.expr))
                 yield _price(agrees, 12, first, second, end, side="conclusion")
+                if first.cost == end.cost == 0 and first.subjects == end.subjects:
+                    length = op("seq.len", second.expr, of=INT)
+                    rest = op("seq.slice", second.expr, end.expr, length, of=second.expr.type)
+                    continues = op("and", op("le", end.expr, length), op("seq.prefix", first.expr, rest))
+                    yield _price(continues, 12, first, second, end, side="conclusion")
 
     def _list_lexicographic(self) -> Iterator[PricedAtom]:
         """Comparisons of two pairs such as (epoch, index), each of one node or message."""
@@ -215,7 +220,9 @@ def _list_comparisons(first: SubjectTerm, second: SubjectTerm) -> Iterator[Price
     is_ordered = is_number(of) or (isinstance(of, ty.Sort) and of.ordered)
     # As premises, these relate values by accident.
     side: LemmaSide = "conclusion" if isinstance(of, ty.Option | ty.Set | ty.Seq) else "any"
-    tests = [(op("eq", first.expr, second.expr), 16 if isinstance(of, ty.Bool | ty.Enum) else 8 + is_ordered)]
+    tests: list[tuple[core.Expr, int]] = [
+        (op("eq", first.expr, second.expr), 16 if isinstance(of, ty.Bool | ty.Enum) else 8 + is_ordered)
+    ]
     if (first.guards or second.guards) and not is_ordered and side == "any":
         # Without this, "they are equal if both exist" would take up to three literals.
         yield _price(op("ne", first.expr, second.expr), tests[0][1] + 2, first, second, side="premise")

@@ -127,6 +127,13 @@ class SubjectVocabulary:
                 return None
             function = renew_binders(self._conditions[part.name].function)
             body = f.bind(function.body, dict(zip(dict(function.params), part.args, strict=True)))
-            return f.connect("and", (fact for fact in f.list_operands("and", body) if f.simplify(fact) != f.TRUE))
+            return rewritten(body, _drop_trivial)
 
         return rewritten(expr, inline)
+
+
+def _drop_trivial(part: core.Expr) -> core.Expr | None:
+    """Removes conjuncts such as `s.term == s.term`, which a condition has with some arguments."""
+    if isinstance(part, core.Op) and part.op == "and":
+        return f.connect("and", (fact for fact in part.args if f.simplify(fact) != f.TRUE))
+    return None
