@@ -113,15 +113,15 @@ def test_the_derived_lemmas_are_sufficient_and_needed(text, monkeypatch):
 
 def test_a_guess_that_only_the_samples_support_is_dropped():
     text = """protocol meter
-const WRAP: int = 100000
-message Reading(value: int)
-var total, shown: int = 0
+const WRAP: int = 1000
+message Reading(value: 0..WRAP)
+var total, shown: 0..WRAP = 0
 action tick:
     total = 0 if total == WRAP else total + 1
-    send Reading(total)
+action report: send Reading(total)
 on Reading(value): shown = value
 invariant never_ahead: shown <= total
-model ci: WRAP = 100000
+model ci: WRAP = 1000
 """
     spec = without_crashes(load_text(text))
     pool = LemmaPool(spec, None, tuple, print, print)

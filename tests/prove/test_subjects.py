@@ -1,4 +1,4 @@
-"""The templates about nodes, messages and positions find lemmas that can be pasted."""
+"""Conjectures about nodes, messages and positions give lemmas that can be pasted."""
 
 from __future__ import annotations
 
@@ -10,9 +10,14 @@ from pyspec.base.source import Source
 from pyspec.lang import load_text
 from pyspec.prove import engine, pasted, suggest
 from pyspec.prove.lemmas import mined
+from pyspec.prove.lemmas.evidence import SampledStates
 from pyspec.prove.lemmas.flows import Flows
 from pyspec.prove.lemmas.formulas import list_free
+from pyspec.prove.lemmas.orders import expand_orders
 from pyspec.prove.lemmas.spell import lemma_line
+from pyspec.prove.lemmas.subjects.clauses import ClauseFinder
+from pyspec.prove.lemmas.subjects.templates import SubjectVocabulary
+from pyspec.prove.lemmas.worlds import list_growing_sizes
 from tests.prove import lemma_table
 
 pytestmark = pytest.mark.solver
@@ -219,6 +224,26 @@ def test_the_printed_lemmas_prove_it(text):
 @pytest.mark.slow
 def test_no_lemmas_prove_a_flawed_variant():
     assert search(RECEIPTS.replace("when awaited == none", "when awaited != d"), 20)[0] != "inductive"
+
+
+@pytest.mark.parametrize("text", [RECEIPTS, TICKER, SEALS, REPAIR, CURSOR], ids=lambda text: text.split()[1])
+def test_compiled_atoms_agree_with_the_evaluator(text):
+    spec = load_text(text)
+    samples = SampledStates(spec, list_growing_sizes(spec)[:1])
+    samples.extend(0.02)
+    vocabulary = SubjectVocabulary(spec, tuple)
+    truths = set()
+    for scope in (scope for scope in vocabulary.subjects.list_scopes() if len(scope) < 3):
+        finder = ClauseFinder(vocabulary, scope, ())
+        atoms = [expand_orders(vocabulary.unfold(atom.expr)) for atom in finder.template.atoms]
+        for world in samples.worlds[:6]:
+            for values in finder.choose(world, 1):
+                row = finder.template.evaluate(world, values)
+                names = {subject.local.name: value for subject, value in zip(scope, values, strict=True)}
+                expected = [world.instance.evaluate(atom, world.values, names) for atom in atoms]
+                assert [bool(row >> at & 1) for at in range(len(atoms))] == expected
+                truths.update(expected)
+    assert truths == {True, False}
 
 
 def test_a_name_that_is_both_chosen_and_bound_stays_in_no_predicate():

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Literal
 
+from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.prove.conditions.faults import without_crashes
-from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.parts import parts_of
-from pyspec.prove.counterexamples.finder import Finder
-from pyspec.prove.counterexamples.induction import Cti
+from pyspec.prove.counterexamples.confirm import Target
+from pyspec.prove.counterexamples.induction import Cti, Places, first_of
 from pyspec.prove.result import ProofResult
 
 #: The fraction of the budget and the maximum seconds for examining a partial result.
@@ -45,7 +47,13 @@ def add_counterexample(spec: core.Spec, found: Suggestions, budget: float) -> Su
         return found
     asked = tuple(prop for prop in spec.properties if prop.kind not in ("refines", "law"))
     whole = without_crashes(replace(spec, properties=(*asked, *found.lemmas)))
-    seconds = min(LAST_SECONDS, LAST_SHARE * budget)
-    parts = (part for prop in asked if prop.kind in ("invariant", "lemma", "step") for part in parts_of(prop))
-    cti = Finder(whole, (), None, seconds).first(parts, cpu_time() + seconds)
-    return replace(found, left=(cti,) if cti else ())
+    parts = [part for prop in asked if prop.kind in ("invariant", "lemma", "step") for part in parts_of(prop)]
+    actions = [action.name for action in whole.actions]
+    targets = [Target(action, part.label, part.prop.name, "step") for part in parts for action in actions]
+    until = cpu_time() + min(LAST_SECONDS, LAST_SHARE * budget)
+    places: Places = {}
+    with suppress(OutOfTime), cpu_limit(until + GRACE):
+        for some in (targets, [Target(action, "", "", "defined") for action in actions]):
+            if cti := first_of(whole, some, (), until, places):
+                return replace(found, left=(cti,))
+    return replace(found, left=())

@@ -239,7 +239,7 @@ def _scope(spec: core.Spec, found: Suggestions, asked: Asked) -> VerdictScope:
 def _left(cti: Cti) -> OpenStepReport:
     return {
         "action": cti.target.action,
-        "property": cti.target.prop,
+        "property": cti.target.prop or "evaluation",
         "sizes": cti.sizes.text(),
         "trace": of_trace(cti.focused),
     }
