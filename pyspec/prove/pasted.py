@@ -21,6 +21,8 @@ from pyspec.prove.lemmas.spell import lemma_line, spelled
 from pyspec.prove.lemmas.suggestions import Suggestions
 from pyspec.prove.realtime import confirm_proof
 
+MOST_REMEMBERED = 80
+
 
 def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
     """The suggestions whose text parses. They stay "inductive" only if the file with that text is proved."""
@@ -68,8 +70,9 @@ def _load_with_lemmas(source: Source, spec: core.Spec, lemmas: Iterable[core.Pro
 
 
 def remember(source: Source, spec: core.Spec, lemmas: Sequence[core.Property]) -> None:
-    """Caches lemmas for the next search in this file."""
-    cache.write("proof", _make_key(source), json.dumps([spelled(spec, lemma.body) for lemma in lemmas]).encode())
+    """Caches the first lemmas for the next search in this file."""
+    texts = list(dict.fromkeys(spelled(spec, lemma.body) for lemma in lemmas))
+    cache.write("proof", _make_key(source), json.dumps(texts[:MOST_REMEMBERED]).encode())
 
 
 def recall(source: Source, spec: core.Spec) -> tuple[core.Property, ...]:

@@ -209,6 +209,7 @@ class _LemmaSources:
         pool = self._pool
         pool.promising = pool.offer(lemma.body for lemma in self._options.known)
         pool.report(f"{len(pool.promising)} lemmas are known from the last search")
+        pool.secure(len(pool.promising), min(until, cpu_time() + DERIVE_SECONDS))
         if (needed := BriefProofs(self._spec, pool.promising, until).find_needed()) is not None:
             pool.submit(needed)
 
@@ -218,7 +219,8 @@ class _LemmaSources:
     @cached_property
     def _strengthening(self) -> Strengthening:
         if not (growing := list_growing_sizes(self._spec)):
-            raise GaveUp("the specification has no instance to sample states from")
+            self._pool.submit((), DERIVE_SECONDS)  # it may need no lemma
+            raise GaveUp("the specification has no instance to sample states from: add a small `model`")
         return Strengthening(self._pool, growing, self._until)
 
     def _strengthen(self, until: float) -> None:

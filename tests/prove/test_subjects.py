@@ -149,6 +149,22 @@ action report: send Seen(epoch, index)
 on Seen(e, i): is_behind = (e, i) > (epoch, index)
 invariant never_behind: not is_behind
 """
+RENEWAL = """protocol renewal
+const TERM: int = 2
+const END: int = 3
+assume positive: TERM >= 0
+message Renewed(at: 0..END)
+var now: 0..END = 0
+var granted, believed: 0..END + TERM = 0
+action tick:
+    when now < END
+    now += 1
+action renew:
+    granted = max(granted, now + TERM)
+    send Renewed(now)
+on Renewed(t): believed = t + TERM
+invariant covered: believed <= granted
+"""
 TALLY = """protocol tally
 const MAX: int = 3
 var sent, acked: 0..MAX = 0
@@ -184,8 +200,9 @@ def search(text, seconds):
         (REPAIR, "[0:checked], "),
         (CURSOR, "(m.epoch, m.index) <= "),
         (TALLY, "acked <= sent"),
+        (RENEWAL, "m.at + TERM <= granted"),
     ],
-    ids=["a quorum has", "agreement up to an index", "lexicographic order", "a range error"],
+    ids=["a quorum has", "agreement up to an index", "lexicographic order", "a range error", "a sum with a constant"],
 )
 def test_a_form_is_found(text, form):
     status, lines = search(text, 200)

@@ -8,7 +8,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import load_text
-from pyspec.prove import suggest
+from pyspec.prove import engine, suggest
 from pyspec.prove.lemmas.relational.circuit import GaveUp
 from pyspec.run.verbs import prove as verb
 from pyspec.run.verbs.prove import suggesting
@@ -131,3 +131,32 @@ model ci: Item = 2
     assert (report["status"], report["exit_code"]) == ("partial", 3)
     assert "was_armed" in report["proved"]
     assert "odd has no encoding" in report["reason"]
+
+
+COMPUTED = """protocol computed
+const F: 0..9 = 1
+const LIMIT: int = F + 1
+var used: int = 0
+action use:
+    when used < LIMIT
+    used += 1
+invariant within: used <= F + 1
+"""
+
+
+def test_a_value_that_the_proof_does_not_cover_is_no_pass(tmp_path):
+    (tmp_path / "spec.pspec").write_text(COMPUTED)
+    report = suggesting.suggest_file(
+        str(tmp_path / "spec.pspec"), Asked(consts=(("LIMIT", "1"),), threads=1), 100, print
+    )
+    assert (report["status"], report["exit_code"]) == ("inductive", 3)
+    assert "-c LIMIT" in str(report["skipped"])
+
+
+def test_a_constant_that_a_scenario_sets_is_not_assumed_to_have_its_default():
+    spec = load_text(COMPUTED + "scenario generous with LIMIT = 5:\n    use\n")
+    assert engine.prove(spec, options=engine.Options(seconds=1, cti_seconds=0, threads=1)).verdict != "proved"
+
+
+def test_a_file_without_an_instance_is_proved_if_it_needs_no_lemma(report_on):
+    assert report_on(COMPUTED.replace("0..9 = 1", "0..9"))["status"] == "inductive"

@@ -51,9 +51,10 @@ def constant(e: Encoder, name: str) -> Val:
 
 
 def list_given(spec: core.Spec, decl: core.ConstDecl, flaws: tuple[str, ...] = ()) -> list[ConstantHypothesis]:
-    """The hypotheses about a constant. They hold in every model, also with these flaws."""
+    """The hypotheses about a constant. They hold in every model and scenario, also with these flaws."""
     settings = [setting for model in (*spec.models, *spec.imported_models) for setting in model.settings]
     settings += [setting for flaw in spec.flaws if flaw.name in flaws for setting in flaw.overrides]
+    settings += [setting for scenario in spec.scenarios for setting in scenario.overrides]
     return list_declared_hypotheses(decl, is_set=any(setting.name == decl.name for setting in settings))
 
 

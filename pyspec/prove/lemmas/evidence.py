@@ -2,7 +2,7 @@
 
 A false conjecture is usually false only in rare states. Two methods reach those. Each walk gives the actions its own
 weights (swarm testing: Groce et al., ISSTA 2012), so that in some walks no early crash or election ends all progress.
-And most walks start where an earlier one did something rare.
+And most walks start where an earlier one did something rare, or refuted a conjecture.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, singles, smaller
 from pyspec.prove.lemmas.evaluation import Conjecture, Refutation
 from pyspec.prove.lemmas.samples import Values, choose_constants, instantiate_with
-from pyspec.prove.lemmas.worlds import SmallInstance, World
+from pyspec.prove.lemmas.worlds import SmallInstance, World, list_lopsided_sizes
 
 #: The steps in each of the growing instances, and in any other one.
 STEPS, FEW_STEPS = (6000, 8000, 4000, 2000), 300
@@ -35,6 +35,9 @@ MOST_STARTS = 2000
 MOST_FIRINGS = 6
 #: A first test of a conjecture uses this many states, besides those that have refuted others.
 GLANCED = 200
+MOST_FOLLOWED = 4
+#: Finding the states that differ takes long, so new ones are tested one by one until there are so many.
+MOST_RECENT = 1000
 
 
 class _Wanderer:
@@ -53,23 +56,25 @@ class _Wanderer:
         #: By an action and how often it had fired: the states after it, with the counts of all actions.
         self._landmarks: dict[tuple[str, int], list[tuple[State, Counter[str]]]] = {}
 
-    def walk(self, steps: int) -> Iterator[World]:
-        """Yields the new states among the next steps."""
-        for state in itertools.islice(self._wander(), steps):
+    def walk(self, steps: int, start: World | None = None) -> Iterator[World]:
+        """Yields the new states among the next steps. With a `start`, all walks begin there."""
+        for state in itertools.islice(self._wander(start), steps):
             if state not in self._seen:
                 self._seen.add(state)
                 yield World(self._small, state.values() | self._constants)
 
-    def _wander(self) -> Iterator[State]:
+    def _wander(self, start: World | None) -> Iterator[State]:
         random = self._random
         self._starts = self._starts or list(itertools.islice(self._machine.each_initial(), MOST_STARTS))
         while self._starts:
             state, fired = random.choice(self._starts), Counter[str]()
-            if self._landmarks and random.random() < 0.7:
+            if start is not None:
+                state = self._machine.state(start.values)
+            elif self._landmarks and random.random() < 0.7:
                 rare = min(random.choices(list(self._landmarks.values()), k=3), key=len)
                 state, fired = random.choice(rare)
             yield state
-            weights = [random.choice((1, 10, 10, 40)) for _ in self._machine.runners]
+            weights = [random.choice((1, 5, 50, 50, 200)) for _ in self._machine.runners]
             self._is_sticky = random.random() < 0.5
             for _ in range(WALK_LENGTH):
                 if (step := self._take_step(state, weights)) is None:
@@ -105,13 +110,17 @@ class SampledStates:
     def __init__(self, spec: core.Spec, growing: Sequence[Sizes]) -> None:
         self.worlds: list[World] = []
         self._telling: list[World] = []  # those that have refuted a conjecture
+        self._followed = 0
+        self._recent: list[World] = []
         self._wanderers: dict[object, _Wanderer | None] = {}
         self._columns: dict[str, list[int]] = {}
         self._distinct: dict[frozenset[str], list[World]] = {}
         others = [*singles(growing[0], spec), *smaller(growing[0], spec), *flipped(growing[0])]
+        others += list_lopsided_sizes(spec, growing[0])
         if honest := [(var.name, 0) for var in spec.vars if var.kind == "byzantine"]:
             others.append(replace(growing[0], values=(*growing[0].values, *honest)))
-        steps = dict(zip(growing, STEPS)) | {sizes: 2 * FEW_STEPS for sizes in others if instance(spec, sizes, ())}
+        steps = dict(zip(growing, STEPS))
+        steps |= {sizes: 3 * FEW_STEPS for sizes in others if sizes not in steps and instance(spec, sizes, ())}
         self.instances = [SmallInstance(spec, sizes) for sizes in steps]
         self._plan: list[tuple[SmallInstance, Values, int]] = []
         for small in self.instances:
@@ -131,11 +140,21 @@ class SampledStates:
             return []
         return self._add(self._walk(world.instance, chosen, FEW_STEPS))
 
+    def follow_refutations(self) -> list[World]:
+        """Walks on from the latest states that refuted a conjecture. Such a state is rare, like those after it."""
+        starts = self._telling[self._followed :][-MOST_FOLLOWED:]
+        self._followed = len(self._telling)
+        found = []
+        for start in starts:
+            chosen = {name: start.values[name] for name in start.instance.free}
+            found += self._walk(start.instance, chosen, FEW_STEPS / MOST_FOLLOWED, start)
+        return self._add(found)
+
     def add_reachable(self, world: World) -> None:
         """Adds a state that is known to be reachable."""
         self._telling.append(world)
 
-    def _walk(self, small: SmallInstance, chosen: Values, steps: float) -> list[World]:
+    def _walk(self, small: SmallInstance, chosen: Values, steps: float, start: World | None = None) -> list[World]:
         key = (small, frozenset(chosen.items()))
         if key not in self._wanderers:
             made = instantiate_with(small.spec, small.sizes, chosen)
@@ -143,15 +162,18 @@ class SampledStates:
         found = []
         if wanderer := self._wanderers[key]:
             with suppress(OutOfTime, EvaluationError), cpu_limit(cpu_time() + 0.2 + SLOW_STEP * steps):
-                for world in wanderer.walk(int(steps)):
+                for world in wanderer.walk(int(steps), start):
                     found.append(world)
         return found
 
     def _add(self, worlds: list[World]) -> list[World]:
-        self.worlds += worlds
-        Random(0).shuffle(self.worlds)
-        self._columns.clear()
-        self._distinct.clear()
+        self._recent += worlds
+        if len(self._recent) > min(MOST_RECENT, len(self.worlds)):
+            self.worlds += self._recent
+            self._recent = []
+            Random(0).shuffle(self.worlds)
+            self._columns.clear()
+            self._distinct.clear()
         return worlds
 
     def glance(self, conjecture: Conjecture) -> Refutation | None:
@@ -160,7 +182,10 @@ class SampledStates:
 
     def refute(self, conjecture: Conjecture, new: Sequence[World] = ()) -> Refutation | None:
         """Tests a conjecture in all states that differ in what it reads, or only in the `new` ones if they are few."""
-        found = conjecture.refute(new if 0 < len(new) <= FEW_STEPS else self._list_distinct(conjecture.reads))
+        if 0 < len(new) <= MOST_RECENT:
+            found = conjecture.refute(new)
+        else:
+            found = conjecture.refute(self._recent) or conjecture.refute(self._list_distinct(conjecture.reads))
         if found:
             self._telling.append(found.world)
         return found

@@ -49,10 +49,12 @@ class Flows:
         self._named: dict[object, Flow] = {}
         self._locals: dict[str, Flow] = {}
         self._numbers: set[Flow] = set()
+        self._sites: dict[int, tuple[object, Flow]] = {}  # by the id of a node, which the entry keeps from being reused
         self._types = {var.name: var.type for var in spec.vars}
         #: Each use of an integer constant, and each range that is used as a set, with the class of the numbers there.
         self.constants: list[tuple[core.Const, Flow]] = []
         self.ranges: list[tuple[ty.Range, Flow]] = []
+        self._equated: list[Flow] = []
         self._ranks: list[tuple[Flow, Flow]] = []
         for function in spec.functions:
             self._locals = {name: self.find_named(function.name, at) for at, (name, _) in enumerate(function.params)}
@@ -88,6 +90,14 @@ class Flows:
     def list_ranks(self) -> list[tuple[Flow, Flow]]:
         """The pairs of classes that the specification orders lexicographically, such as epochs and positions."""
         return list(dict.fromkeys((self.find(major), self.find(minor)) for major, minor in self._ranks))
+
+    def is_equated(self, flow: Flow) -> bool:
+        """Whether the specification tests these numbers for equality, or looks things up by them."""
+        return flow in map(self.find, self._equated)
+
+    def find_site(self, expr: core.Expr) -> Flow:
+        """The class of an expression where it stands in the specification. `t + LEASE` has none by itself."""
+        return self.find(self._sites[id(expr)][1])
 
     def classify(self, expr: core.Expr, *params: core.Local) -> list[Flow]:
         """The classes of a coherent expression and of its parameters."""
@@ -139,6 +149,7 @@ class Flows:
                 flow = self._combine(node, flow, [self._visit(child) for child in children(node)])
         if isinstance(node, core.Expr) and is_number(node.type):
             self._numbers.add(flow)
+        self._sites.setdefault(id(node), (node, flow))
         return flow
 
     def _bind(self, name: str, domain: core.Expr, binder: object) -> Flow:
@@ -210,4 +221,9 @@ class Flows:
                 flow, *places = (related[role] if role in related else self._create() for role in _ROLES[node.op])
         for place, operand in zip(places, operands):
             self._unite(place, operand)
+        match node:
+            case core.Op(op="eq" | "ne" | "map.at" | "seq.at", args=(_, other)) if not isinstance(other, core.Lit):
+                self._equated.append(operands[1])
+            case core.Op(op="set.in", args=(core.RecordExpr(fields=parts) | core.TupleExpr(items=parts), _)):
+                self._equated += map(self.find_site, parts)
         return flow

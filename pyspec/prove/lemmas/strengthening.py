@@ -94,6 +94,7 @@ class Strengthening:
         self._open: set[Duty] = set()  # those that a brief proof for any size has failed on
         self._waived: set[Duty] = set()  # those about errors that may exist only in an instance
         self._tried: dict[frozenset[str], list[Duty] | None] = {}  # what the prover left open, once it has run
+        self._proofs: dict[tuple[Induction, Duty], frozenset[str]] = {}  # the lemmas that the last checks used
         self._rounds = 0
 
     def run(self, until: float) -> None:
@@ -109,7 +110,12 @@ class Strengthening:
             if self._rounds in SAMPLING:
                 self._reject_false(self._samples.extend(SAMPLING[self._rounds]))
             self._reject_false(self._samples.visit(failed.before))
-            if not failed.duty.prop or self._find_claim(failed.duty.prop):
+            self._reject_false(self._samples.follow_refutations())
+            name = failed.duty.prop
+            if name in self._assumed and self._is_superseded(name):
+                del self._assumed[name]
+                self._pool.report(f"dropped {name}: later lemmas do its work")
+            elif not name or self._find_claim(name):
                 self._repair(failed)
 
     def _find_claim(self, name: str) -> core.Property | None:
@@ -132,6 +138,7 @@ class Strengthening:
     def _find_failure(self, lemmas: Named) -> tuple[FailedDuty | None, Named]:
         """The first counterexample to the invariants or to a lemma that they need, and the lemmas used until then."""
         used: Named = {}
+        self._proofs.clear()
         for count in range(1, len(self._inductions) + 1):
             names = [*self._goals, ""]
             for duty in (duty for name in names for duty in self._list_duties(name)):
@@ -139,10 +146,20 @@ class Strengthening:
                     answer = self._check(induction, duty, lemmas)
                     if isinstance(answer, FailedDuty):
                         return answer, used
+                    self._proofs[induction, duty] = answer
                     for name in sorted(answer.difference(names)):
                         names.append(name)
                         used[name] = lemmas[name]
         return None, used
+
+    def _is_superseded(self, name: str) -> bool:
+        """Whether the checks that used a lemma now succeed without it."""
+        others = _without(self._assumed, name)
+        for (induction, duty), used in self._proofs.items():
+            is_user = name in used and (duty.prop in others or duty.prop in (*self._goals, ""))
+            if is_user and isinstance(self._check(induction, duty, others), FailedDuty):
+                return False
+        return True
 
     def _check(self, induction: Induction, duty: Duty, lemmas: Named) -> FailedDuty | frozenset[str]:
         if duty.kind == "defined":
@@ -357,7 +374,7 @@ class Strengthening:
             answer = self._check(self._inductions[0], duty, used)
             suspects |= answer if isinstance(answer, frozenset) else set()
         if not suspects:
-            raise GaveUp(f"the prover cannot decide {', '.join(self._goals)} for any size")
+            raise GaveUp(f"the prover cannot decide {', '.join(self._goals) or 'evaluation'} for any size")
         longest = max(sorted(suspects), key=lambda name: count_nodes(used[name].body))
         self._reject(longest, "the prover cannot decide it for any size")
 

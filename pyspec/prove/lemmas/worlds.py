@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 from typing import Any
 
@@ -14,6 +15,7 @@ from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Given
 from pyspec.prove.conditions import free
+from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.counterexamples.sizes import Sizes, fitted, instance, starting, varied
 
 MOST_NODES = 7
@@ -78,12 +80,21 @@ def list_growing_sizes(spec: core.Spec) -> list[Sizes]:
     first = varied(first, spec, 2)
     for sort in sorted(_list_voters(spec)):  # the only majority of two nodes is both
         first = fitted(spec, first.but(sort, max(3, dict(first.values)[sort])), first, ())
+    thresholds = _list_thresholds(spec)
+    bounds = {decl.name for decl in spec.consts} - thresholds
     for name, value in _list_bounds(spec, first):  # nothing has an order within one epoch or one entry
-        if value == 1 and any(decl.name == name for decl in spec.consts) and instance(spec, first.but(name, 2), ()):
+        if value == 1 and name in bounds and instance(spec, first.but(name, 2), ()):
             first = first.but(name, 2)
     wide = _widen(spec, first)
-    found = dict.fromkeys((first, _deepen(spec, first), wide, _raise_threshold(spec, first) or _add_nodes(spec, wide)))
+    found = dict.fromkeys(
+        (first, _deepen(spec, first, thresholds), wide, _raise_threshold(spec, first) or _add_nodes(spec, wide))
+    )
     return [sizes for sizes in found if instance(spec, sizes, ()) is not None]
+
+
+def list_lopsided_sizes(spec: core.Spec, sizes: Sizes) -> list[Sizes]:
+    """These sizes with one bound raised alone, such as the end of time against the length of a lease."""
+    return [sizes.but(name, value + 2) for name, value in _list_bounds(spec, sizes)]
 
 
 def _list_voters(spec: core.Spec) -> set[str]:
@@ -100,9 +111,16 @@ def _list_bounds(spec: core.Spec, sizes: Sizes) -> list[tuple[str, int]]:
     return [(name, value) for name, value in sizes.values if name not in spec.sorts and type(value) is int]
 
 
-def _deepen(spec: core.Spec, sizes: Sizes) -> Sizes:
+def _list_thresholds(spec: core.Spec) -> set[str]:
+    """The constants that an assumption relates to the size of a sort. Raised alone, they make quorums unanimous."""
+    claims = (part for prop in spec.properties if prop.kind == "assume" for part in conjuncts(prop.body))
+    sized = (claim for claim in claims if any(isinstance(part, core.Domain) for part in expressions(claim)))
+    return {part.name for claim in sized for part in expressions(claim) if isinstance(part, core.Const)}
+
+
+def _deepen(spec: core.Spec, sizes: Sizes, kept: Container[str] = ()) -> Sizes:
     for name, value in _list_bounds(spec, sizes):
-        if instance(spec, sizes.but(name, value + 1), ()):
+        if name not in kept and instance(spec, sizes.but(name, value + 1), ()):
             sizes = sizes.but(name, value + 1)
     return sizes
 

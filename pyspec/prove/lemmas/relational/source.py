@@ -12,6 +12,8 @@ from pyspec.prove.lemmas.suggestions import Lemmas
 
 #: The seconds for removing the pool's lemmas from a proof that does not need them.
 SHORTEN_SECONDS = 8.0
+#: A proof may take so many seconds even at the end of a turn.
+PROOF_SECONDS = 10.0
 
 
 class CircuitSource:
@@ -19,7 +21,7 @@ class CircuitSource:
 
     def __init__(self, pool: LemmaPool, seed: int, deadline: float) -> None:
         self._pool = pool
-        self._deadline = deadline
+        self._until = self._deadline = deadline
         # All of these go into each proof of the search, which an unneeded `exists` can keep from ending.
         self._given = [lemma for lemma in pool.inductive if not has_witnesses(lemma.body)]
         spec = replace(pool.spec, properties=(*pool.spec.properties, *self._given))
@@ -27,11 +29,13 @@ class CircuitSource:
         self._steps = self._search.take_steps()
 
     def _submit(self, lemmas: Lemmas, seconds: float) -> list[str]:
-        return self._pool.submit((*lemmas, *self._given), seconds)
+        most = max(self._until - cpu_time(), PROOF_SECONDS)  # a failing proof must not take the others' turns
+        return self._pool.submit((*lemmas, *self._given), min(seconds, most))
 
     def run(self, until: float) -> None:
         """Continues until the pool has a solution, or until a time. Raises GaveUp."""
         pool = self._pool
+        self._until = until
         try:
             for _ in self._steps:
                 pool.rounds += 1

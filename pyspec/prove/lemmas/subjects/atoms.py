@@ -69,11 +69,12 @@ class AtomLister:
                 yield from (_price(test, cost, term) for test, cost in _list_tests(term))
             if isinstance(term.type, ty.Set | ty.Bag | ty.Seq):
                 yield from self._list_members(term, term.type.item)
-        for terms in list(self._by_kind.values()):
+        for terms in list(filter(None, self._by_kind.values())):
+            are_names = not is_number(terms[0].type) or self._flows.is_equated(terms[0].flow)
             for first, second in itertools.combinations(terms, 2):
                 if min(first.cost, second.cost) < INDIRECT:
                     if self._covers((first, second)):
-                        yield from _list_comparisons(first, second)
+                        yield from _list_comparisons(first, second, are_names)
                     if isinstance(first.type, ty.Seq):
                         yield from self._list_agreements(first, second)
         yield from self._list_lexicographic()
@@ -140,7 +141,8 @@ class AtomLister:
                     yield _price(op("seq.in", value.expr, holder.expr), 14, holder, value)
                 else:
                     is_group = not holder.subjects and isinstance(item, ty.Sort) and value.cost == 0
-                    yield _price(op("set.in", value.expr, members), CHEAP - 1 if is_group else 7, holder, value)
+                    cost = 10 if is_number(item) else 7  # a bound on a number says more than a set that has it
+                    yield _price(op("set.in", value.expr, members), CHEAP - 1 if is_group else cost, holder, value)
         # "Each message has a predecessor" proves things only where chains are short.
         is_source = any(subject.source and subject.source.expr == holder.expr for subject in self._scope)
         if isinstance(item, ty.Record | ty.Tuple) and not isinstance(holder.type, ty.Seq) and not is_source:
@@ -199,7 +201,7 @@ def _list_tests(term: SubjectTerm) -> Iterator[tuple[core.Expr, int]]:
         case ty.Union(cases=cases):
             yield from ((core.IsCase(BOOL, value, case.name), 7) for case in cases)
         case ty.Int() | ty.Range():
-            yield op("lt", ZERO, value), 13
+            yield op("lt", ZERO, value), CHEAP if isinstance(value, core.Local) else 10
             if isinstance(term.type, ty.Int) and not term.is_length:
                 yield op("lt", value, ZERO), 12
         case ty.Set(item=ty.Sort() as sort):
@@ -213,7 +215,7 @@ def _list_tests(term: SubjectTerm) -> Iterator[tuple[core.Expr, int]]:
                 yield core.Quant(BOOL, "exists", place.name, make_positions(value), is_case), 12
 
 
-def _list_comparisons(first: SubjectTerm, second: SubjectTerm) -> Iterator[PricedAtom]:
+def _list_comparisons(first: SubjectTerm, second: SubjectTerm, are_names: bool) -> Iterator[PricedAtom]:
     of = first.type
     if isinstance(of, ty.Map | ty.Bag) or (of == BOOL and first.cost and second.cost):
         return
@@ -239,8 +241,12 @@ def _list_comparisons(first: SubjectTerm, second: SubjectTerm) -> Iterator[Price
             yield _price(op("eq", following, large), UNUSUAL, first, second)
     if isinstance(first.expr, core.Local) and isinstance(second.expr, core.Local):
         tests = [(test, CHEAP) for test, _ in tests]
+    elif is_number(of) and isinstance(first.expr, core.Local):  # "for all indices up to ..."
+        tests[1:] = [(test, cost - 3) for test, cost in tests[1:]]
     equality, *others = (_price(test, cost, first, second, side=side) for test, cost in tests)
     is_name = isinstance(of, ty.Sort | ty.Range) and not (first.is_length or second.is_length)
-    if is_name and first.subjects != second.subjects:
+    if not are_names and (first.cost or second.cost):  # that two times or amounts are equal is a special case
+        equality = replace(equality, discount=-6)
+    elif is_name and first.subjects != second.subjects:
         equality = replace(equality, discount=tests[0][1] - CHEAP - bool(first.cost or second.cost))
     yield from (equality, *others)

@@ -7,8 +7,11 @@ from random import Random
 from typing import NamedTuple
 
 from pyspec.base.lazy import cached_property
-from pyspec.lang.core.walk import locals_in
+from pyspec.lang import core
+from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.model.data.values import Value
+from pyspec.prove.lemmas.flows import is_number
+from pyspec.prove.lemmas.formulas import list_operands
 from pyspec.prove.lemmas.separate import Known, list_bits
 from pyspec.prove.lemmas.subjects.atoms import CHEAP, UNUSUAL
 from pyspec.prove.lemmas.subjects.templates import SubjectClause, SubjectTemplate, SubjectVocabulary, price_scope
@@ -121,4 +124,13 @@ def is_usable(clause: SubjectClause) -> bool:
     used = locals_in(parts)
     if any((s.source is None or s.is_position) and s.local.name not in used for s in clause.scope):
         return False
+    if any(s.source is None and is_number(s.of) and _is_only_compared(s.local, parts) for s in clause.scope):
+        return False
     return sum(atom.is_of_quorum for atom, _ in clause.literals) <= 1
+
+
+def _is_only_compared(number: core.Local, parts: tuple[core.Expr, ...]) -> bool:
+    """Whether a variable can be eliminated, as in `k < x implies k < y`."""
+    tests = (test for part in parts for test in list_operands("and", part) if isinstance(test, core.Op))
+    compared = sum(test.args.count(number) for test in tests if test.op in ("eq", "lt", "le"))
+    return compared == list(expressions(parts)).count(number)

@@ -25,6 +25,8 @@ MOST_PARAMETERS = 3
 
 #: Where in a lemma an atom may stand.
 LemmaSide = Literal["premise", "conclusion", "any"]
+#: An expression with parameters, and the classes of its value and of those.
+ComputedValue = tuple[mined.Predicate, tuple[Flow, ...]]
 
 
 class StatedCondition(NamedTuple):
@@ -87,29 +89,31 @@ def _price(spec: core.Spec, stated: mined.Predicate) -> int:
     return 14 if any(isinstance(part, core.Quant) for part in parts) else 8
 
 
-def list_computed(spec: core.Spec, flows: Flows, printable: Printable) -> list[mined.Predicate]:
+def list_computed(spec: core.Spec, flows: Flows, printable: Printable) -> list[ComputedValue]:
     """The values that a specification computes: its functions, and its sums, such as the end of a lease."""
-    found = []
+    found: list[ComputedValue] = []
     for function in spec.functions:
         if function.result != BOOL and len(function.params) < MOST_PARAMETERS and not function.in_constants:
             params = tuple(core.Local(of, f"parameter {at}") for at, (_, of) in enumerate(function.params))
-            found.append(mined.Predicate(params, core.Call(value_type(function.result), function.name, params)))
+            call = core.Call(value_type(function.result), function.name, params)
+            found.append((mined.Predicate(params, call), tuple(flows.classify(call, *params))))
     for part in expressions((*spec.functions, *(a for a in spec.actions if a.kind != "fault"), *spec.properties)):
         match part:
             case core.Op(op="add" | "sub", args=operands) if not any(isinstance(arg, core.Lit) for arg in operands):
-                found.append(_abstract(part))
+                found.append(_abstract(part, flows))
             case core.Op(op="seq.at", args=(_, core.Op(op="add" | "sub", args=(_, base)))) if not isinstance(
                 base, core.Lit
             ):
-                found.append(_abstract(part))  # an entry of a log that does not start at 0
+                found.append(_abstract(part, flows))  # an entry of a log that does not start at 0
             case core.Fold() | core.Op(op="set.size", args=(core.StateVar() | core.Op(op="map.at"),)):
-                found.append(_abstract(part))
-    small = (value for value in found if len(value.params) < MOST_PARAMETERS)
+                found.append(_abstract(part, flows))
+    small = (value for value, _ in found if len(value.params) < MOST_PARAMETERS)
     varying = (value for value in small if isinstance(value.body, core.Call) or not f.is_constant(value.body))
-    return _keep_usable(spec, flows, printable, varying)
+    usable = _keep_usable(spec, flows, printable, varying)
+    return [computed for computed in dict.fromkeys(found) if computed[0] in usable]
 
 
-def _abstract(value: core.Expr) -> mined.Predicate:
+def _abstract(value: core.Expr, flows: Flows) -> ComputedValue:
     """A value as a function of its locals, of their fields, and of the stored keys that it uses."""
     outer = f.list_free(renew_binders(value))
     params: dict[core.Expr, core.Local] = {}
@@ -128,7 +132,7 @@ def _abstract(value: core.Expr) -> mined.Predicate:
         return None
 
     body = rewritten(value, change)
-    return mined.Predicate(tuple(params.values()), body)
+    return mined.Predicate(tuple(params.values()), body), tuple(map(flows.find_site, (value, *params)))
 
 
 def _keep_usable(

@@ -12,7 +12,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.flows import ITEM, Flow, Flows, is_number
-from pyspec.prove.lemmas.mined import Predicate
+from pyspec.prove.lemmas.subjects.predicates import ComputedValue
 from pyspec.prove.lemmas.vocabulary import domain, op
 
 ZERO = core.Lit(INT, 0)
@@ -102,10 +102,10 @@ def combine(expr: core.Expr, parts: Sequence[SubjectTerm], flow: Flow = -1) -> S
 class Subjects:
     """Lists the scopes of a specification, and their terms. Scopes share their subjects, and so most atoms."""
 
-    def __init__(self, spec: core.Spec, flows: Flows, computed: Sequence[Predicate]) -> None:
+    def __init__(self, spec: core.Spec, flows: Flows, computed: Sequence[ComputedValue]) -> None:
         self._spec = spec
         self._flows = flows
-        self._computed = [(value, flows.classify(value.body, *value.params)) for value in computed]
+        self._computed = computed
         self._made: dict[object, Subject] = {}
         self._terms: dict[Scope, list[SubjectTerm]] = {}
         self._queues = {var.name for var in spec.vars if var.kind == "channel"}
@@ -239,7 +239,9 @@ class Subjects:
         entry = combine(
             op(operator, whole.expr, key.expr, of=value_type(of)), (whole, key), self._find_item(whole.flow)
         )
-        return replace(entry, type=of, root=whole.root, keys=(*whole.keys, key), cost=max(1, entry.cost))
+        # An entry such as `n.heard[n]` is mostly unused, and so at most anything.
+        cost = max(1, entry.cost) + 4 * any(earlier.expr is key.expr for earlier in whole.keys)
+        return replace(entry, type=of, root=whole.root, keys=(*whole.keys, key), cost=cost)
 
     def _list_entries(self, log: SubjectTerm, of: ty.Type, indices: Sequence[SubjectTerm]) -> Iterator[SubjectTerm]:
         """The entries at some indices, which may count from 0 or from 1, and those at the ends."""

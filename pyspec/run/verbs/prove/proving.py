@@ -503,6 +503,8 @@ def _line(prop: ClaimProofReport, width: int) -> Line:
         detail = f" (its proof depends on {name_first(prop['needs'], 70 - width)})"
     elif verdict == "undecided":
         detail = f" ({prop['proved']} of {prop['total']} obligations proved)"
+        if 0 < prop["proved"] == prop["total"]:
+            detail = f" ({prop['proved']} obligations proved; the proof was not finished)"
     return Line.assemble("  ", label, (word, f"bold {STYLES.get(verdict, 'red')}"), detail)
 
 

@@ -75,7 +75,7 @@ def suggest_file(
         "skipped": [],
     }
     for name in (const.name for const in spec.consts if const.name in dict(asked.consts)):
-        on_progress(f"the lemmas are for every value of {name}, despite -c; an `assume` in the file restricts it")
+        on_progress(f"-c does not choose the value of {name} in the proof; an `assume` in the file restricts it")
     searchable = not has_many_starts(spec)
     try:
         unencoded = _list_unencoded(spec)
@@ -96,7 +96,16 @@ def suggest_file(
     def announce(lemmas: Lemmas) -> None:
         so_far = Suggestions("partial" if lemmas else "nothing", tuple(lemmas), None, (), 0, cpu_time() - began)
         if on_news is not None:
-            on_news(_of_search(report, spec, replace(so_far, reason="the search was cut off"), asked))
+            on_news(
+                _of_search(
+                    report,
+                    spec,
+                    replace(
+                        so_far, reason="the search was cut off later, and the next one starts from the cached lemmas"
+                    ),
+                    asked,
+                )
+            )
 
     if not hopeless:
         announce(())
@@ -166,7 +175,7 @@ def _search(
     budget = max(1.0, until - cpu_time())
 
     def keep(lemmas: Lemmas) -> None:
-        remember(source, spec, lemmas)
+        remember(source, spec, (*lemmas, *known))  # there may have been no time to check the known ones
         announce(name_lemmas(spec, lemmas))
 
     known = () if asked.no_cache else recall(source, spec)
@@ -221,11 +230,15 @@ def _scope(spec: core.Spec, found: Suggestions, asked: Asked) -> VerdictScope:
     nothing counts as checked."""
     from pyspec.check.claims import list_unimported
     from pyspec.prove.conditions.faults import excluded_faults
+    from pyspec.prove.encoding.constants import list_given
 
     asked_for = replace(spec, properties=tuple(p for p in spec.properties if p.kind not in ("refines", "law")))
     skipped = [*left_out(spec, asked_for, "--suggest; `pyspec prove` proves this"), *of_translation(spec)]
     skipped += list_unimported(spec)
     skipped += [SkippedClaim(f"flaw {flaw}", "lemmas are searched with every flaw off") for flaw in asked.flaws]
+    for decl in spec.consts:
+        if decl.name in dict(asked.consts) and "definition" in list_given(spec, decl):
+            skipped.append(SkippedClaim(f"-c {decl.name}", "the proof is for its default; set it in a model instead"))
     if excluded_faults(spec):
         faults = (name for name, _ in asked.consts if name.rpartition(".")[2] in ("crashes", "disconnects"))
         skipped += [SkippedClaim(f"-c {name}", "the proof has only the faults of the models") for name in faults]
