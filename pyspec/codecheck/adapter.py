@@ -18,6 +18,7 @@ from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
+from pyspec.codecheck.faults import FAULT_ROWS, NODE_FAULTS
 from pyspec.codecheck.leftovers import measure_variables
 from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
@@ -26,17 +27,13 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import find_actions
 from pyspec.lang.queries.phrases import load_vocabulary
-from pyspec.services.deployments import CASE_OF, DEFAULTS, SERVICE_FAULTS, Deployment
+from pyspec.services.deployments import DEFAULTS, Deployment
 from pyspec.services.loading import load_service
 
 ATTRIBUTE = "__pyspec_implements__"
 MOST_NODES = 32
 #: The time scale of a program with services. Measuring would find the timers of their clients, not the program's.
 SERVICE_TIMESCALE = 1.0
-CRASHES = ("crash", "power_loss", "crash_in_write")
-FAULTS = ("delay", "pause", "preemption", "partition", "reset", "loss", "duplication", "reordering", *CRASHES)
-#: Correct programs may rely on the absence of these, so they are injected only on request.
-OPTIONAL_FAULTS = ("drift", "unreliable_send", "sqlite_rollback")
 #: The methods of an adapter, with their parameters.
 METHODS = MappingProxyType(
     {
@@ -342,25 +339,25 @@ def _check_assumptions(checker: Checker) -> VerdictScope:
 
 def _faults(given: Declaration, checker: Checker | None, services: Mapping[str, Deployment]) -> frozenset[str]:
     """The faults that the specification and the services allow, changed as `faults=` asks."""
-    chosen = set(FAULTS) if checker is None else _allowed(checker)
+    chosen = _allowed(checker)
     of_services = sorted({fault for deployment in services.values() for fault in deployment.faults})
     chosen.update(of_services)
-    known = (*FAULTS, *OPTIONAL_FAULTS, *of_services)
+    known = (*NODE_FAULTS, *of_services)
     changes = {} if given.faults is None else given.faults
     if isinstance(changes, list | tuple | set):
         chosen, changes = set(), dict.fromkeys(map(str, changes), True)
     if not isinstance(changes, Mapping):
         raise given.invalid("faults= must be a list of names or a dict", "for example faults={'power_loss': False}")
     for name, wanted in changes.items():
-        if name in SERVICE_FAULTS and name not in known and wanted:
+        if name in FAULT_ROWS and name not in known and wanted:
             hint = f"they have {', '.join(of_services)}" if services else "name one with services="
             raise given.invalid(f"no service of this test has the fault {name!r}", hint)
-        if name not in known and name not in SERVICE_FAULTS:
+        if name not in FAULT_ROWS:
             raise given.invalid(f"there is no fault {name!r}", _suggestion(name, known))
         chosen = chosen | {name} if wanted else chosen - {name}
-    if not changes.get("crash", True):
-        chosen -= {name for name in CRASHES if not changes.get(name)}
-    chosen -= {case for case, fault in CASE_OF.items() if not changes.get(fault, True) and not changes.get(case)}
+    for row in FAULT_ROWS.values():
+        if row.case_of is not None and not changes.get(row.case_of, True) and not changes.get(row.name):
+            chosen.discard(row.name)
     if "sqlite_rollback" in chosen and changes.get("power_loss", True):
         chosen.add("power_loss")
     return frozenset(chosen)
@@ -372,13 +369,14 @@ def _named_faults(given: Declaration) -> frozenset[str]:
     return frozenset(map(str, given.faults or ()))
 
 
-def _allowed(checker: Checker) -> set[str]:
-    allowed = {"delay", "pause", "preemption", *checker.network}
+def _allowed(checker: Checker | None) -> set[str]:
+    """The faults of nodes that are on by default."""
+    if checker is None:
+        return {name for name in NODE_FAULTS if FAULT_ROWS[name].allowed_with != "request"}
+    sources = {"always", *checker.network}
     if checker.crashes:
-        allowed |= set(CRASHES)
-    if "loss" in allowed:
-        allowed |= {"partition", "reset"}
-    return allowed
+        sources.add("crashes")
+    return {name for name in NODE_FAULTS if FAULT_ROWS[name].allowed_with in sources}
 
 
 def _ignored(given: Declaration) -> tuple[type[BaseException], ...]:

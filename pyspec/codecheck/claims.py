@@ -4,35 +4,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from types import MappingProxyType
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker
 from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
-DISK_FAULTS = ("crash_in_write", "power_loss", "sqlite_rollback")
 MOST_FILES = 3
-#: Why a fault may have had no effect.
-NO_EFFECT = MappingProxyType(
-    {
-        "crash_in_write": "no crash fell on a file operation",
-        "power_loss": "no node with files or connections lost power",
-        "sqlite_rollback": "no node with an SQLite database lost power",
-        **dict.fromkeys(("loss", "duplication", "reordering"), "no datagram met it"),
-        **dict.fromkeys(("delay", "partition", "reset"), "no message or connection met it"),
-        "preemption": "no thread was switched between two lines",
-        "unreliable_send": "no message of `me.send` was lost, duplicated or reordered",
-        **dict.fromkeys(("lost_reply", "failover", "unsynced_restart"), "no write met it"),
-        "expiry_in_pause": "no key expired while its writer was paused",
-        "rollback": "it met no write that lacked a majority",
-        "retried_write": "no driver repeated a write that had taken effect",
-        "stale_read": "no read missed a write",
-    }
-)
 
 
 def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictScope:
@@ -198,7 +180,7 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
         elif reach.effects[fault]:
             yield CheckedClaim(fault, "sampled", f"took effect {plural(reach.effects[fault], 'time')}")
         else:
-            reason = "not in this schedule" if is_replay else NO_EFFECT.get(fault, "it never took effect")
+            reason = "not in this schedule" if is_replay else FAULT_ROWS[fault].no_effect
             yield SkippedClaim(fault, reason, excused)
     if reach.uninterleaved:
         claim = f"races between nodes on {name_files(sorted(reach.uninterleaved))}"

@@ -12,9 +12,10 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
-from pyspec.codecheck.claims import DISK_FAULTS, find_scope, list_unchecked_properties, name_files
+from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
+from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.strength import list_flaws

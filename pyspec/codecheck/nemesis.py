@@ -17,6 +17,7 @@ from typing import Any
 
 from pyspec.codecheck.copies import Copier
 from pyspec.codecheck.execution import STALL, Run, Signature
+from pyspec.codecheck.faults import MIXED_FAULTS
 from pyspec.codecheck.schedule import ENDED_BY
 from pyspec.codecheck.views import label
 from pyspec.sim import Step
@@ -110,7 +111,7 @@ class Nemesis:
             "crash_in_write": (self._crash_in_write,),
         }
         faults = self.faults | {"crash"} if "power_loss" in self.faults else self.faults
-        every = [one for fault, injectors in offered.items() if fault in faults for one in injectors]
+        every = [injector for fault in MIXED_FAULTS if fault in faults for injector in offered[fault]]
         if not every:
             return [lambda node, receivers: None]
         return self.random.sample(every, min(len(every), self.random.choice((1, 2, 3, 3, 5))))

@@ -16,13 +16,14 @@ from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.durability import Suspicions, aim_crashes
 from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.faults import LEASE_FAULTS
 from pyspec.codecheck.handovers import LENGTH, Handovers
 from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.service_faults import LEASE_FAULTS, LeaseExpiry, ServiceNemesis
+from pyspec.codecheck.service_faults import LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.strength import Sightings, Sought, find_sightings

@@ -11,13 +11,12 @@ from dataclasses import replace
 from functools import partial
 
 from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.faults import FAULT_ROWS, LEASE_FAULTS
 from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
 from pyspec.codecheck.schedule import SERVICE_ACTIONS
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault
 from pyspec.sim import Step
 
-LEASE_FAULTS = ("expiry_in_pause", "session_expiry")
-FORGETFUL_FAULTS = ("failover", "unsynced_restart", "rollback")
 LONGEST_LEASE = 3600.0  # in seconds
 #: In time scales. All nodes sleep through most of a longer lease, since polling for it would use up the run's steps.
 LONGEST_POLLED = 12
@@ -56,7 +55,7 @@ class ServiceNemesis(Nemesis):
         values = {"service": service, "node": node, "count": self.random.choice(counts), "positive": seconds}
         self._add(0, action, *(values[kind] for kind in SERVICE_ACTIONS[action].arguments))
         self.reserved = self.run.sim.now + seconds
-        if SERVICE_ACTIONS[action].fault in FORGETFUL_FAULTS:
+        if FAULT_ROWS[SERVICE_ACTIONS[action].fault].forgets_writes:
             self._exploit_loss(node, seconds)
 
     def _exploit_loss(self, node: str, seconds: float) -> None:

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 
 from pyspec.codecheck.execution import IDLE_STEPS, Run, Signature
+from pyspec.codecheck.faults import LONG_FAULTS, SINGLE_FAULTS
 from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
 from pyspec.sim import Step
 
@@ -35,7 +36,7 @@ class SingleFault(Nemesis):
         self.is_armed = False
 
     def _list_kinds(self) -> dict[str, Injector]:
-        return {
+        kinds: dict[str, Injector] = {
             "power_loss": partial(self._stop_node, "power_loss"),
             "partition": self._partition,
             "crash_in_write": self._stop_in_write,
@@ -45,6 +46,7 @@ class SingleFault(Nemesis):
             "delay": self._isolate,
             **{fault: partial(self._spoil_datagrams, fault) for fault in ("duplication", "reordering", "loss")},
         }
+        return {fault: kinds[fault] for fault in SINGLE_FAULTS}
 
     def _stop_node(self, action: str, node: str, receivers: Sequence[str]) -> None:
         self._add(0, action, node, None)
@@ -97,10 +99,9 @@ class LongFault(SingleFault):
 
     def _list_kinds(self) -> dict[str, Injector]:
         kinds = super()._list_kinds()
-        faults = ["pause", "partition", "delay", "crash", "power_loss"]
         if "pause" in self.faults and not self.run.sim.transmissions:  # nodes that share only files have no link to cut
             kinds["partition"] = kinds["delay"] = self._pause
-        return {fault: kinds[fault] for fault in faults}
+        return {fault: kinds[fault] for fault in LONG_FAULTS}
 
     def _strike(self, kinds: list[Injector]) -> None:
         self.is_lasting = True

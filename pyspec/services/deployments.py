@@ -8,8 +8,6 @@ from types import MappingProxyType
 from typing import ClassVar, Literal
 
 COMMON_FAULTS = ("lost_reply", "outage")
-#: Each of these faults is a case of another, and is turned off with it.
-CASE_OF = MappingProxyType({"expiry_in_pause": "pause", "retried_write": "lost_reply", "rollback": "step_down"})
 MOST_SERVERS = 50
 
 
@@ -101,4 +99,3 @@ def _require_count(name: str, value: object, least: int) -> None:
 
 #: What the name of a kind stands for.
 DEFAULTS = MappingProxyType({deployment.kind: deployment for deployment in (Redis(), ZooKeeper(), MongoDB())})
-SERVICE_FAULTS = frozenset(Redis(replicas=0).faults).union(*(deployment.faults for deployment in DEFAULTS.values()))

@@ -9,8 +9,8 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck import coverage
-from pyspec.codecheck.adapter import FAULTS, OPTIONAL_FAULTS
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.faults import NODE_FAULTS
 from pyspec.codecheck.schedule import ACTIONS, SERVICE_ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker, Outcome
@@ -22,7 +22,7 @@ from tests.codecheck.planted import BUGS, PROGRAMS, copy_of
 
 
 def test_every_kind_of_event_replays_from_a_file(tmp_path):
-    cls = gossip({"finish": None, "view": lambda self, node: {"value": node.value}}, faults=FAULTS + OPTIONAL_FAULTS)
+    cls = gossip({"finish": None, "view": lambda self, node: {"value": node.value}}, faults=NODE_FAULTS)
     actions = set()
     for seed in range(25):
         first = explored(cls, seed)
