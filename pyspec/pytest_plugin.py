@@ -62,11 +62,31 @@ def pytest_pycollect_makeitem(collector: Any, name: str, obj: object) -> pytest.
         return None
     if obj.__init__ is object.__init__:  # type: ignore[misc]
         return None
-    # In a tuple, or pytest would collect it as a nested class.
-    members = {"__pyspec_adapter__": (obj,), "__module__": obj.__module__, "pytestmark": getattr(obj, "pytestmark", [])}
-    item = pytest.Class.from_parent(collector, name=name)
-    item.obj = type(name, (), members | {"test_implements": obj.test_implements})  # type: ignore[attr-defined]
-    return item
+    return AdapterClass.from_parent(collector, name=name)
+
+
+class AdapterClass(pytest.Class):
+    """An adapter with `__init__`. Its stand-in is a subclass, and so has its marks and fixtures."""
+
+    def _getobj(self) -> type:
+        adapter = super()._getobj()  # type: ignore[no-untyped-call]  # pytest's
+        # In a tuple, or pytest would collect it as a nested class.
+        members = {"__pyspec_adapter__": (adapter,), "__module__": adapter.__module__, "__init__": object.__init__}
+        # Other tests of the class would run without what `__init__` sets.
+        others = [name for name in dir(adapter) if self.istestfunction(getattr(adapter, name, None), name)]
+        members |= {name: None for name in others if name != "test_implements"}
+        return type(self.name, (adapter,), members)
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Warns that most of what an adapter's fixtures can do does not reach its search."""
+    if (
+        hasattr(getattr(item, "cls", None), "__pyspec_implements__")
+        and item.name.partition("[")[0] == "test_implements"
+    ):
+        for name in (name for mark in item.iter_markers("usefixtures") for name in mark.args):
+            text = f"of the fixture {name}, only changes of the environment and of files reach the search's process"
+            item.warn(UserWarning(text))
 
 
 def run_adapter(cls: type, config: pytest.Config) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import defaultdict
 
 from pyspec.codecheck.coverage import actions_taken
@@ -57,11 +58,14 @@ def _list_remarks(run: Run, last: int) -> list[Step]:
         for remark in run.services.remarks.get(step.index, ()):
             if remark.is_write or remark.command is None:
                 reads.clear()
-            place = reads.setdefault((step.node, remark.client, remark.text), len(shown))
+            text = remark.text
+            if remark.line is not None:
+                text += f"  ({os.path.basename(remark.line[0])}:{remark.line[1]})"
+            place = reads.setdefault((step.node, remark.client, text), len(shown))
             if place < len(shown):
-                shown[place] = shown[place]._replace(data=f"{remark.text} (repeated until {step.time:.3f})")
+                shown[place] = shown[place]._replace(data=f"{text} (repeated until {step.time:.3f})")
             else:
-                shown.append(step._replace(sender=remark.client, data=remark.text))
+                shown.append(step._replace(sender=remark.client, data=text))
     return shown
 
 

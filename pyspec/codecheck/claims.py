@@ -133,6 +133,10 @@ def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterat
                 # Excused, since a node may rightly take a lease or a range of numbers only when it starts.
                 reason = "only `start` sent commands; is an `await` or `execute()` missing?"
                 yield SkippedClaim(f"the use of {name} by `client`", reason, excused=True)
+            asked = sorted(key for service, key in totals.reach.asked_keys if service == name)
+            if asked and name not in totals.reach.with_asked_key:
+                reason = f"they read only what never existed: {name_files(asked)}; is the name or the database wrong?"
+                yield SkippedClaim(f"assertions on the data of {name}", reason, is_replay)
         else:
             yield SkippedClaim(f"the use of {name}", f"nothing was ever written to it, in {commands}", is_replay)
 

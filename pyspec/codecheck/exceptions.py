@@ -27,10 +27,16 @@ CLIENT_ERRORS = frozenset(
 SERVICE_ERRORS = frozenset(
     {
         *("redis.ConnectionError", "redis.TimeoutError", "pymongo.ConnectionFailure"),
-        *("pymongo.WTimeoutError", "pymongo.ExecutionTimeout"),
+        *("pymongo.WTimeoutError", "pymongo.ExecutionTimeout", "valkey.ConnectionError", "valkey.TimeoutError"),
         *("kazoo.ConnectionLoss", "kazoo.ConnectionDropped", "kazoo.SessionExpiredError", "kazoo.KazooTimeoutError"),
     }
 )
+#: What the clients raise if a service answers with an error.
+ERROR_REPLIES = frozenset(
+    {"redis.ResponseError", "valkey.ResponseError", "pymongo.OperationFailure", "kazoo.ZookeeperError"}
+)
+#: Redis's answers after a demotion. Its clients have no class for the second, nor for either in a transaction.
+DEMOTED = re.compile(r"write against a read only replica|\bUNBLOCKED force unblock")
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
 #: Nor with a `RuntimeError` in which Python reports a race, or the misuse of a lock.
@@ -39,6 +45,7 @@ MISUSE = re.compile(
 )
 FRAME = re.compile(r'^[ |]*File "(.*)", line (\d+), in (.*)$', re.MULTILINE)
 MOST_FRAMES = 6
+MOST_WRAPPERS = 5  # a chain of causes can be a cycle
 BREAKS = ("connection reset", "connection timed out", "link down")
 REFUSALS = ("connection refused", "port unreachable")
 
@@ -73,6 +80,39 @@ def is_bug(problem: BaseException, ignore: tuple[type[BaseException], ...] = ())
     is_misuse = type(problem) is RuntimeError and MISUSE.search(str(problem)) is not None
     is_misuse = is_misuse or (type(problem).__module__, type(problem).__name__) == ("sqlite3", "ProgrammingError")
     return (is_misuse or isinstance(problem, BUGS)) and not isinstance(problem, ignore)
+
+
+def is_mistake_with_service(problem: BaseException, ignore: tuple[type[BaseException], ...]) -> bool:
+    """Returns whether an exception is a service's error reply, or a `KeyError`, as for data that a fault has taken."""
+    if isinstance(problem, BaseExceptionGroup):
+        return any(is_mistake_with_service(member, ignore) for member in problem.exceptions)
+    if is_expected(problem, ignore) or reports_failover(problem):
+        return False
+    reply = _find_error_reply(problem)
+    return isinstance(problem, KeyError) or (reply is not None and not is_expected(reply, ignore))
+
+
+def reports_failover(problem: BaseException) -> bool:
+    """Returns whether an error reply only says that the master has changed. Any request can meet that."""
+    reply = _find_error_reply(problem)
+    if reply is None:
+        return False
+    names = _name_classes(reply)
+    if "pymongo.BulkWriteError" in names:
+        return not getattr(reply, "details", {}).get("writeErrors")
+    return "pymongo.WriteConcernError" in names or DEMOTED.search(str(reply)) is not None
+
+
+def _find_error_reply(problem: BaseException | None) -> BaseException | None:
+    """A library may raise its own class in place of the reply. If the user's code does, it has handled the reply."""
+    for _ in range(MOST_WRAPPERS):
+        if problem is None or ERROR_REPLIES & _name_classes(problem):
+            return problem
+        problem = problem.__cause__ or problem.__context__
+        catcher = None if problem is None else problem.__traceback__
+        if catcher is not None and is_user_code(catcher.tb_frame.f_code.co_filename):
+            return None
+    return None
 
 
 def uncover_assertion(problem: BaseException) -> BaseException:

@@ -23,15 +23,17 @@ from pyspec.codecheck.exceptions import (
     is_bug,
     is_bug_of_job,
     is_expected,
+    is_mistake_with_service,
     is_standard,
     locate_exception,
     refuses_connection,
+    reports_failover,
     uncover_assertion,
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
-from pyspec.codecheck.services import RunningServices
+from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
@@ -110,6 +112,8 @@ class Run:
             sqlite_rollback="sqlite_rollback" in adapter.faults,
         )
         self.sim.record_transmissions()
+        if tracer is not None and adapter.services:
+            self.sim.record_sending_lines()
         self.services = RunningServices(adapter, self.sim)
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
@@ -122,6 +126,7 @@ class Run:
         self._answered = -1  # the latest step in which a call of a client returned
         self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
+        self._is_application = bool(adapter.services) and schedule.form >= 5  # earlier forms lack its rules
         self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
@@ -295,6 +300,9 @@ class Run:
         settled = began + SETTLING * self.schedule.timescale
         # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
         lease = self.services.end_faults()
+        if self._is_application:
+            # A lease may be a time in any value, or in a node's memory, where no service can tell it from other data.
+            lease = max(lease, LONGEST_AWAITED_LEASE * self.schedule.timescale)
         periods = [(10, settled), (100, settled + lease)]
         longest = max(self.fault_lengths.values(), default=0)
         if self.schedule.form >= 4 and began + longest > settled:
@@ -357,10 +365,13 @@ class Run:
             raise assertion from None
         self.work.end_call(index in self.sim.dialed, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
-        if is_bug(problem, self.adapter.ignore):
+        if is_bug(problem, self.adapter.ignore) or self._is_mistake(problem):
             raise problem
         if not is_expected(problem, self.adapter.ignore):
             self._tolerate("a client call raised", problem, format_frames(problem))
+
+    def _is_mistake(self, problem: BaseException) -> bool:
+        return self._is_application and is_mistake_with_service(problem, self.adapter.ignore)
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
@@ -531,7 +542,8 @@ class Run:
         place = locate_exception(text) or self.adapter.place
         self.tolerated[f"{type(problem).__name__} {LOGGED}", place] += 1
         # A program that catches an exception itself has handled it, and a handler may refuse a request by raising one.
-        if is_bug(problem, self.adapter.ignore) and left_the_users_code(problem) and not self._is_released_form:
+        is_wrong = is_bug(problem, self.adapter.ignore) or self._is_mistake(problem)
+        if is_wrong and left_the_users_code(problem) and not self._is_released_form:
             kind = "assertion" if isinstance(problem, AssertionError) else "exception"
             reason = (*describe(problem, text), "a library caught this exception, and logged it")
             self._logged.append(Failure(kind, len(self.steps), reason))
@@ -565,7 +577,8 @@ class Run:
             raise error("E0876", message, self.adapter.place)
         if raised.in_start and all(event.action == "client" for _, event in self.applied):
             raise self.adapter.raised("start", problem, place)
-        if is_expected(problem, self.adapter.ignore):
+        starts_in_failover = self._is_application and raised.in_start and reports_failover(problem)
+        if is_expected(problem, self.adapter.ignore) or starts_in_failover:
             if raised.in_start:
                 self._tolerate("a node did not start: it raised", problem, raised.traceback)
                 self._start_again(raised.node)
@@ -573,6 +586,8 @@ class Run:
                 self._tolerate("a thread that `start` began has ended: it raised", problem, raised.traceback)
             return False
         if isinstance(problem, AssertionError | Deadlock) or raised.in_start:
+            return True
+        if self._is_mistake(problem) and not raised.is_held:
             return True
         if frames and frames[-1].function == "client" and frames[-1].file == self.adapter.place_of("client").file:
             raise self.adapter.raised("client", problem, place)

@@ -90,6 +90,7 @@ class Findings:
     compares_messages: bool = False
     # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
     possibly_exposed_flaws: tuple[str, ...] = ()
+    warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -145,6 +146,7 @@ def findings(
 ) -> Findings:
     """Sums up a search."""
     checker = adapter.checker
+    tolerated = totals.tolerated.most_common(5)
     warnings = [
         Diagnostic(
             "W0877" if what.endswith(LOGGED) else "W0878" if what.startswith(STUCK) else "W0872",
@@ -152,7 +154,7 @@ def findings(
             place,
             severity="warning",
         )
-        for (what, place), times in totals.tolerated.most_common(5)
+        for (what, place), times in tolerated
     ]
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
@@ -180,6 +182,7 @@ def findings(
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
+        warning_schedules=tuple(totals.tolerated_in[warning] for warning, _ in tolerated),
         counterexample=found,
         scope=scope,
         fault_counts=counts,

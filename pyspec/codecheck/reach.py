@@ -38,6 +38,8 @@ class Reach:
     commands: Counter[str] = field(default_factory=Counter)  # how many each service has answered
     writes: Counter[str] = field(default_factory=Counter)  # those of them that changed its data
     after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
+    asked_keys: set[tuple[str, str]] = field(default_factory=set)  # each service with what `read()` was asked for
+    with_asked_key: set[str] = field(default_factory=set)  # the services that ever had one of those
     has_real_sqlite: bool = False  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
@@ -50,6 +52,7 @@ class Reach:
         viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
         uncompared = len(run.steps) - len(run.compared)
         messages = [message for observation in run.compared for message in observation.messages]
+        records = {name: service.keys for name, service in run.services.by_name.items()}
         return cls(
             messages=Counter(message.name for message in messages),
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
@@ -59,6 +62,13 @@ class Reach:
             commands=run.services.commands,
             writes=run.services.writes,
             after_start=run.services.after_start,
+            asked_keys={
+                (name, key)
+                for name, record in records.items()
+                if not record.has_match
+                for key in record.describe_asked()
+            },
+            with_asked_key={name for name, record in records.items() if record.has_match},
             judged=run.judged,
             leniencies=run.outcome.leniencies if run.outcome else LeniencyTally(),
             guesses=run.outcome.guesses if run.outcome else GuessReport(),
@@ -96,6 +106,8 @@ class Reach:
         self.commands += other.commands
         self.writes += other.writes
         self.after_start += other.after_start
+        self.asked_keys |= other.asked_keys
+        self.with_asked_key |= other.with_asked_key
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
         self.gaps |= other.gaps

@@ -103,6 +103,7 @@ class Totals:
     actions: set[str] = field(default_factory=set)
     goals: set[str] = field(default_factory=set)
     tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
+    tolerated_in: dict[tuple[str, Span], Schedule] = field(default_factory=dict)  # the shortest for each
     reach: Reach = field(default_factory=Reach)
     sightings: Sightings = field(default_factory=Sightings)
     failed: Trial | None = None
@@ -122,6 +123,10 @@ class Totals:
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
+        for warning in trial.tolerated:
+            known = self.tolerated_in.get(warning)
+            if known is None or len(trial.schedule.events) < len(known.events):
+                self.tolerated_in[warning] = trial.schedule
         self.reach.add(trial.reach)
         if trial.failure is None:
             if self.liveliest is None or trial.changes > self.liveliest.changes:

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import cycle, islice
+from random import Random
 
 from pyspec.codecheck.execution import Run, Signature
 from pyspec.codecheck.faults import FAULT_ROWS, LEASE_FAULTS
@@ -22,14 +24,22 @@ LONGEST_LEASE = 3600.0  # in seconds
 LONGEST_POLLED = 12
 MOST_REQUESTS = 30  # one can take dozens of commands, and few bugs need many
 TOGETHER = 0.4  # of the client calls come with one at another node
+CROWDED, CROWD = 0.3, 6  # so many of the runs open with so many calls at once
 
 
 class ServiceNemesis(Nemesis):
     """Adds the faults of services to the mix, and makes client calls that race."""
 
+    opens_with_crowd = False
+
     def attach(self) -> None:
         self.requests_left = min(self.requests_left, MOST_REQUESTS)
         super().attach()
+
+    def _draw_conditions(self) -> None:
+        super()._draw_conditions()
+        # The race to create something happens once in a run, so calls at random times seldom meet in it.
+        self.opens_with_crowd = Random(f"{self.run.schedule.seed} crowd").random() < CROWDED
 
     def _draw_mix(self) -> list[Injector]:
         own = self._list_service_faults()
@@ -72,7 +82,12 @@ class ServiceNemesis(Nemesis):
         self._call_rival(node)
 
     def _random_call(self) -> None:
-        if self.requests_left > 0:
+        if self.opens_with_crowd:
+            if all(self.run.sim.program(node) is not None or not self.run.sim.is_up(node) for node in self.nodes):
+                self.opens_with_crowd = False
+                for node in islice(cycle(self.nodes), CROWD):
+                    self._call(0, node)
+        elif self.requests_left > 0:
             node = self.random.choice(self.nodes)
             self._call(0, node)
             if self.random.random() < TOGETHER:

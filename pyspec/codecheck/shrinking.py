@@ -60,6 +60,7 @@ class _Shrinker:
 
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
+        self._try_races()
         # These seldom succeed, so they must leave time for the rest.
         halfway = (time.process_time() + self._deadline) / 2
         any(map(self._try, takewhile(lambda _: time.process_time() < halfway, _endings(self.best))))
@@ -75,8 +76,14 @@ class _Shrinker:
             for variants in (_milder, _earlier):
                 while any(map(self._try, variants(self.best))):
                     pass
+            self._try_races()
             if self.best == before:
                 return self._found
+
+    def _try_races(self) -> None:
+        """A fault often only widens a race. Removing it does not show that, since the calls are then too far apart."""
+        if self.adapter.services and any(event.action != "client" for event in self.best.events):
+            any(map(self._try, _races(self.best, self.adapter.nodes)))
 
     def _remove(self, grouped: Callable[[Sequence[Event]], list[list[Event]]]) -> None:
         """Removes blocks of groups of events, of half the size each time.
@@ -166,6 +173,26 @@ def _endings(schedule: Schedule) -> Iterator[Schedule]:
         events = sorted(event._replace(time=event.time - cut) for event in kept if event.time > cut)
         for seed in range(8 if cut > 0 else 0):
             yield Schedule(seed, scale, schedule.until - cut, tuple(events))
+
+
+def _races(schedule: Schedule, nodes: Sequence[str]) -> Iterator[Schedule]:
+    """Variants without faults, in which the last call comes together with one of those before it.
+
+    Never with a copy of itself: a client may draw what it takes for a unique identifier.
+    """
+    calls = [event.arguments for event in schedule.events if event.action == "client"]
+    if not calls:
+        return
+    node, _ = calls[-1]
+    rival = next((other for other in nodes if other != node), node)
+    scale = schedule.timescale
+    for _, seed in calls[-3:-1]:
+        for latencies in (0.01, 0.5, 1, 2):
+            events = (
+                Event(scale, "client", (rival, seed)),
+                Event(scale + latencies * schedule.latency, "client", calls[-1]),
+            )
+            yield replace(schedule, until=2 * scale, events=events)
 
 
 def _milder(schedule: Schedule) -> Iterator[Schedule]:

@@ -17,6 +17,7 @@ class Remark(NamedTuple):
     command: str | None = None  #: its name
     is_write: bool = False  #: the command changed the data, or published a message
     fault: str | None = None
+    line: tuple[str, int] | None = None  #: of the program, which sent the command; known only in a traced run
 
 
 def shorten(text: str, most: int = LONGEST_TEXT) -> str:

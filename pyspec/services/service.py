@@ -6,9 +6,11 @@ import asyncio
 import socket
 from abc import ABC, abstractmethod
 from collections import Counter
+from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
+from pyspec.services.contents import DataKey, KeyRecord
 from pyspec.services.deployments import Deployment
 from pyspec.services.records import Remark, shorten
 from pyspec.sim import Simulation
@@ -30,6 +32,7 @@ class SimulatedService(ABC):
         self.remarks: list[Remark] = []
         self.effects: Counter[str] = Counter()  #: how often each fault took effect
         self.lacking: str | None = None  #: the first thing that a client asked for, and that is not simulated
+        self.keys = KeyRecord()
         self.is_down = False
         self._listeners: list[socket.socket] = []
         self._replies_before_loss: dict[str, int] = {}  # by client
@@ -37,6 +40,10 @@ class SimulatedService(ABC):
     @abstractmethod
     def read(self) -> dict[str, Any]:
         """Returns a copy of the present data."""
+
+    @abstractmethod
+    def list_keys(self) -> Iterable[DataKey]:
+        """Returns the keys that `read` would have now, of all databases."""
 
     @abstractmethod
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
@@ -72,7 +79,9 @@ class SimulatedService(ABC):
 
     def note_command(self, link: ClientLink, name: str, text: str, reply: str, *, is_write: bool) -> None:
         """Records a command on the data. Call it before the reply is written, which may then be lost."""
-        self.remarks.append(Remark(f"{shorten(text)} -> {shorten(reply)}", link.client, name, is_write))
+        self.remarks.append(Remark(f"{shorten(text)} -> {shorten(reply)}", link.client, name, is_write, line=link.line))
+        if is_write:
+            self.keys.note_stored(self.list_keys())
         if is_write and link.client in self._replies_before_loss and not link.is_closing():
             self._replies_before_loss[link.client] -= 1
             if self._replies_before_loss[link.client] < 0:
@@ -125,6 +134,7 @@ class ClientLink(asyncio.Transport):
         super().__init__({"peername": connection.getpeername()})
         self.client = service.sim.find_peer(service.host, connection.fileno())
         self.port: int = connection.getsockname()[1]
+        self.line: tuple[str, int] | None = None  #: of the program, which sent the latest request
         self._service = service
         self._socket = connection
         self._is_closed = False
@@ -142,6 +152,7 @@ class ClientLink(asyncio.Transport):
         except OSError:
             data = b""
         if data:
+            self.line = self._service.sim.find_sending_line(self._service.host, self._socket.fileno())
             self._handler.data_received(data)
         else:
             self.close()

@@ -19,7 +19,7 @@ from pyspec.base import implementations
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
-from pyspec.services.contents import ZooKeeperContents
+from pyspec.services.contents import DataKey, ZooKeeperContents
 from pyspec.services.deployments import ZooKeeper
 from pyspec.services.history import LONGEST_LAG
 from pyspec.services.records import Remark, format_bytes, shorten
@@ -62,8 +62,11 @@ class ZooKeeperService(SimulatedService):
         """Returns the data of each znode by its path, without ZooKeeper's own."""
         nodes = self.tree.nodes
         return ZooKeeperContents(
-            (path, nodes[path].data) for path in sorted(nodes) if path not in znodes.ZNODES.empty.nodes
+            {path: nodes[path].data for path in sorted(nodes) if path not in znodes.ZNODES.empty.nodes}, self.keys
         )
+
+    def list_keys(self) -> list[DataKey]:
+        return [(0, path) for path in self.tree.nodes if path not in znodes.ZNODES.empty.nodes]
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         return ZooKeeperHandler(self, random.choice(self._servers), link)

@@ -48,6 +48,7 @@ class FileUse:
     nodes: set[str] = field(default_factory=set)
     is_read: bool = False
     is_written: bool = False
+    is_raced: bool = False  #: a node has found it absent and then written it, so it cannot know that it is the first
 
     @property
     def is_shared(self) -> bool:

@@ -364,6 +364,8 @@ def _symlink(process: Process, src: Any, dst: Any, *args: Any, dir_fd: int | Non
 
 
 def _make_folder(process: Process, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
+    if dir_fd is None and os.path.abspath(os.fsdecode(path)) in process.missed_files:
+        take_turns(process, note_use(process, path, reads=False, writes=True))
     name = resolve(process, path, dir_fd)
     if process.dead or (name is not None and not posix.access(name, os.F_OK)):
         process.before_write()

@@ -70,6 +70,7 @@ class Network:
         #: For each node and port to which a connection or a datagram came: whether a socket ever took one.
         self.listened: dict[tuple[str, int], bool] = {}
         self.dialed: dict[int, set[str]] = {}  #: each "node:port" that a step addressed, if transmissions are recorded
+        self.notes_lines = False  #: whether a stream keeps the line that last wrote to it
         self.transmissions: dict[int, list[Transmission]] | None = None  #: by step, if they are recorded
 
     def note_sending(

@@ -111,6 +111,7 @@ class Process:
             int, int | None
         ] = {}  #: the id of a connection -> its thread; None if any may use it
         self.outer_files: WeakSet[Any] = WeakSet()  #: those outside its disk that it may rewrite
+        self.missed_files: set[str] = set()  #: those outside its disk that it has looked for in vain
         self.databases: dict[str, None] = {}  #: the paths that SQLite has opened, in order
         self.signal_handlers: dict[int, object] = {}
         self.exception_hook = self.outer_exception_hook = threading.excepthook

@@ -14,7 +14,8 @@ Origin = Literal["job", "discarded job"]
 #: SQLite is out of reach. An executor job ends within its step, and a wait with a timeout blocks the whole node.
 #: Version 2 allows much that Python or Linux does not: see `Machine.is_strict`.
 #: Up to version 3, no node runs between two accesses of another to a file that they share.
-MODEL_VERSION = 4
+#: Up to version 4, none runs before another creates a file that it has found absent; docs/simulator.md has the rest.
+MODEL_VERSION = 5
 
 
 class Step(NamedTuple):

@@ -24,14 +24,26 @@ def note_use(process: Process, path: Any, *, reads: bool, writes: bool) -> str |
     use.nodes.add(process.name)
     use.is_read |= reads
     use.is_written |= writes
+    use.is_raced |= writes and name in process.missed_files
     return name
+
+
+def note_absence(process: Process, path: str | None) -> None:
+    """Record that a node has found no file at an absolute path. Another may find the same before it creates one."""
+    is_part_of_run = not process.quiet and process.machine.version >= 5
+    if is_part_of_run and path is not None and not path.startswith(process.disk.root + os.sep):
+        process.missed_files.add(path)
 
 
 def take_turns(process: Process, name: str | None) -> None:
     """Perhaps let other nodes run before an access to a file that they use too."""
     elsewhere = process.disk.elsewhere
     # All nodes are one process to the kernel, so a record lock would keep none of them out.
-    if name is None or not elsewhere.uses[name].is_shared or elsewhere.has_record_locks:
+    if (
+        name is None
+        or not (elsewhere.uses[name].is_shared or elsewhere.uses[name].is_raced)
+        or elsewhere.has_record_locks
+    ):
         return
     threads = running_threads()
     # `start` usually makes the file on behalf of the test, which a deployment would do beforehand.

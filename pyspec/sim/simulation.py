@@ -93,7 +93,7 @@ class Simulation:
             raise ValueError("sector_size and step_seconds must be positive")
         self.nodes, self.seed = tuple(nodes), seed
         self._start, self._step_seconds = start, step_seconds
-        self._version = version
+        self.version = version
         self._scheduler = Scheduler()
         self._root = os.path.join(parent_folder(), f"pyspec-sim-{random.SystemRandom().getrandbits(64):016x}")
         self._machines = {}
@@ -122,7 +122,7 @@ class Simulation:
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
             for machine in self._machines.values():
                 os.makedirs(machine.folder)
-            resources.enter_context(replacing_functions(self._start, self.seed, self._version))
+            resources.enter_context(replacing_functions(self._start, self.seed, self.version))
             resources.callback(setattr, CURRENT, "node_ips", CURRENT.node_ips)
             CURRENT.node_ips = frozenset(machine.ip for machine in self._machines.values() if not is_local(machine.ip))
             COLLECTOR.take_over()
@@ -278,6 +278,17 @@ class Simulation:
         process = self._machine(node).process
         assert process is not None
         return str(process.sockets[descriptor].peer_node)
+
+    def record_sending_lines(self) -> None:
+        """Let `find_sending_line` know of all that is sent from now on."""
+        self._network.notes_lines = True
+
+    def find_sending_line(self, node: str, descriptor: int) -> tuple[str, int] | None:
+        """Return the line of the program that last wrote to the other end of an open connection of a node."""
+        process = self._machine(node).process
+        assert process is not None
+        line: tuple[str, int] | None = process.sockets[descriptor].line_of_peer
+        return line
 
     def stall_only_while(self, is_unchanged: Callable[[str], bool] | None) -> None:
         """Let a thread stall only if its step has sent nothing so far and `is_unchanged(node)`, an observer, holds."""

@@ -15,6 +15,7 @@ from pyspec.sim.addresses import LOOPBACK
 from pyspec.sim.fibers import running_threads
 from pyspec.sim.network import Channel, Link, Network, Packet
 from pyspec.sim.process import Process
+from pyspec.sim.program_files import find_responsible_line
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
 
@@ -38,6 +39,7 @@ class StreamSocket(Socket):
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
         self._has_vanished = False  #: its machine lost power, and the peer was not told
+        self.line_of_peer: tuple[str, int] | None = None
 
     def setsockopt(self, level: int, option: int, value: Any, length: int | None = None, /) -> None:
         super().setsockopt(level, option, value, length)
@@ -146,6 +148,8 @@ class StreamSocket(Socket):
         link, network = channel.link, self.network
         if peer._has_vanished:
             self._time_out_after(silence.write_seconds(self.options.given), link)
+        if network.notes_lines:
+            peer.line_of_peer = find_responsible_line()
         causes = network.note_sending(process, link.target, data, self._identity)
         conditions, last = network.conditions, self._last_write
         if conditions.coalescing and last and link.random() < conditions.coalescing and self._can_join(last):

@@ -15,6 +15,7 @@ from pyspec.sim.descriptors import describe_socket
 from pyspec.sim.disk import Disk, Times
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import Halt, Process
+from pyspec.sim.shared_files import note_absence
 
 _real_time_ns = time.time_ns
 _RECENT_NS = 3600 * 10**9  #: a file whose time is this close to the real time got it from the real kernel
@@ -85,7 +86,11 @@ def _stamp_unobserved(disk: Disk, path: str, status: os.stat_result) -> Times:
 def _stat(real: Callable[..., os.stat_result], process: Process, path: Any, **options: Any) -> os.stat_result:
     if isinstance(path, int) and path in process.sockets:
         return describe_socket(process.sockets[path])
-    status = real(path, **options)
+    try:
+        status = real(path, **options)
+    except FileNotFoundError:
+        note_absence(process, _locate(process, path, options.get("dir_fd")))
+        raise
     return _with_node_times(process, _locate(process, path, options.get("dir_fd")), status)
 
 

@@ -6,6 +6,7 @@ what depends on the time into plain writes.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
@@ -50,6 +51,29 @@ def force_insertion(command: Document) -> Document | None:
         case {"updates": [{"upsert": True, "q": query} as statement]}:
             return command | {"updates": [statement | {"q": {"$and": [query], "$nor": [{}]}}]}
     return None
+
+
+def fails_at_collision(upsert: Document, reply: Document) -> bool:
+    """Returns whether a single upsert fails if its insertion got this reply.
+
+    After a duplicate key MongoDB tries again, but only if the filter equates exactly the fields of that index.
+    """
+    query = upsert["query"] if "findAndModify" in upsert else upsert["updates"][0]["q"]
+    indexes = [error["keyPattern"] for error in (reply, *reply.get("writeErrors", ())) if "keyPattern" in error]
+    return any(set(index) != set(_list_equated(query)) for index in indexes)
+
+
+def _list_equated(query: Document) -> Iterator[str | None]:
+    """Yields the field of each equality of a filter, and None for each other condition."""
+    for field, condition in query.items():
+        has_operator = isinstance(condition, dict) and any(key.startswith("$") and key != "$eq" for key in condition)
+        if field == "$and":
+            for part in condition:
+                yield from _list_equated(part)
+        elif has_operator or field.startswith("$"):
+            yield None
+        else:
+            yield field
 
 
 def take_ttl_indexes(command: Document) -> list[TtlIndex]:

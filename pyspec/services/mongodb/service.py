@@ -21,10 +21,17 @@ from pyspec.base import implementations
 from pyspec.runtime.core.effects import Command, Failure
 from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
-from pyspec.services.contents import MongoContents
+from pyspec.services.contents import DataKey, MongoContents
 from pyspec.services.deployments import MongoDB
 from pyspec.services.history import LONGEST_LAG, Revision, WriteHistory
-from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, force_insertion, take_ttl_indexes
+from pyspec.services.mongodb.rewriting import (
+    TTL_PERIOD,
+    TtlIndex,
+    fails_at_collision,
+    fill_in_dates,
+    force_insertion,
+    take_ttl_indexes,
+)
 from pyspec.services.mongodb.texts import Document, format_command, format_reply, list_errors
 from pyspec.services.records import Remark, describe_loss, shorten
 from pyspec.services.service import ClientLink, SimulatedService
@@ -81,8 +88,12 @@ class MongoService(SimulatedService):
         """Returns the primary's documents by "database.collection", in the order of their insertion."""
         collections = self._history.latest.state.collections
         return MongoContents(
-            {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()}
+            {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()},
+            self.keys,
         )
+
+    def list_keys(self) -> list[DataKey]:
+        return [(0, name) for name in self._history.latest.state.collections]
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         handler: asyncio.Protocol = self._members[link.port].connect()
@@ -172,11 +183,12 @@ class MongoService(SimulatedService):
         outcome = self._execute(latest, command)
         if outcome[0].inserted == latest.state.inserted:
             raced = self._execute(latest, (command[0], bson.encode(insertion)))
-            # After a duplicate key, MongoDB tries the upsert again.
             if raced[0].inserted > latest.state.inserted:
                 outcome = raced
                 text = "its upsert found no match before the last write, and no unique index stops a second document"
                 self.remarks.append(Remark(text, REQUEST.get().link.client))
+            elif self.sim.version >= 5 and fails_at_collision(REQUEST.get().command, store.decode(raced[1])):
+                outcome = raced
         self._commit(concern, outcome, done)
 
     def _commit(self, concern: bytes, outcome: tuple[Any, Any], done: Done) -> None:

@@ -23,6 +23,7 @@ from fakeredis._socket._resp import convert_to_resp2
 from fakeredis.model import ExpiringMembersSet, Hash, XStream, ZSet
 
 from pyspec.runtime.core.effects import Failure, Status
+from pyspec.services.contents import DataKey
 from pyspec.services.records import format_bytes
 
 PINNED = "2.42.0"
@@ -77,6 +78,10 @@ class RedisData:
     def forget_scripts(self) -> None:
         """Empties the cache of scripts."""
         self.server.script_cache.clear()
+
+    def list_keys(self) -> list[DataKey]:
+        """Returns all keys, as text."""
+        return [(number, _copy_value(name)) for number, database in self.server.dbs.items() for name in database._dict]
 
     def list_deadlines(self) -> dict[Key, float]:
         """Returns the time at which each key with a time to live expires."""

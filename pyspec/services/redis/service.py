@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from pyspec.runtime.core.effects import OK, Command, Failure
 from pyspec.runtime.fronts.resp import Limits, Parser, ProtocolError
-from pyspec.services.contents import ServiceContents
+from pyspec.services.contents import DataKey, ServiceContents
 from pyspec.services.deployments import Redis
 from pyspec.services.history import LONGEST_LAG, WriteHistory
 from pyspec.services.records import Remark, describe_loss, format_bytes
@@ -50,7 +50,10 @@ class RedisService(SimulatedService):
 
     def read(self, db: int = 0) -> dict[str, Any]:
         """Returns the keys of a database with their values, as a client with `decode_responses=True` gets them."""
-        return ServiceContents(self.databases.read(db))
+        return ServiceContents(self.databases.read(db), self.keys, db)
+
+    def list_keys(self) -> list[DataKey]:
+        return self.databases.list_keys()
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         return RedisHandler(self, link)

@@ -8,7 +8,7 @@ import shlex
 import sys
 import tempfile
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from pyspec.base import user_modules
@@ -106,13 +106,26 @@ def _carry_out(job: Job, progress: bool) -> dict[str, Findings]:
 
 
 def _reported(job: Job, name: str, findings: Findings) -> AdapterCheck:
-    """Saves the schedule of a failure."""
+    """Saves the schedule of a failure, and those of warnings."""
+    if job.replay is None:
+        findings = _add_replays(job, name, findings)
     found, seed = findings.counterexample, None if job.replay else job.seed
     saved = job.replay or (found and _saved(job.file, name, found.schedule.to_text()))
     if found is None or not saved:
         return AdapterCheck(name, job.file, seed, findings)
-    command = shlex.join(["pyspec", "refine", f"{job.file}::{name}", "--replay", saved])
-    return AdapterCheck(name, job.file, seed, findings, saved, command)
+    return AdapterCheck(name, job.file, seed, findings, saved, _format_replay(job, name, saved))
+
+
+def _add_replays(job: Job, name: str, findings: Findings) -> Findings:
+    warnings = list(findings.warnings)
+    for index, schedule in enumerate(findings.warning_schedules):
+        if saved := _saved(job.file, name, schedule.to_text()):
+            warnings[index] = replace(warnings[index], hint=f"see it with: {_format_replay(job, name, saved)}")
+    return replace(findings, warnings=tuple(warnings))
+
+
+def _format_replay(job: Job, name: str, saved: str) -> str:
+    return shlex.join(["pyspec", "refine", f"{job.file}::{name}", "--replay", saved])
 
 
 def _saved(file: str, name: str, text: str) -> str | None:

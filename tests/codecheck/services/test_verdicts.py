@@ -1,0 +1,184 @@
+"""The verdict and the report of a test with services follow what happened in its runs."""
+
+import shlex
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import pymongo
+import pytest
+import redis
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoNodeError
+from pymongo.errors import DuplicateKeyError
+
+import pyspec.run
+from pyspec.codecheck import campaign
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import FORM, Event, Schedule
+from pyspec.codecheck.search import prepared
+from pyspec.codecheck.shrinking import shrink
+from tests.codecheck.conftest import checked, plain
+
+CACHE = {"cache": "redis"}
+
+
+def run_one_call(cls, form=FORM):
+    return Run(prepared(cls), Schedule(0, 1, 2, (Event(1, "client", ("n1", 0)),), form)).execute()
+
+
+def call_unknown_script():
+    redis.Redis().evalsha("0" * 40, 0)
+
+
+def read_absent_field():
+    return redis.Redis().hgetall("job")[b"state"]
+
+
+def read_absent_znode():
+    tree = KazooClient()
+    tree.start()
+    tree.get("/absent")
+
+
+def insert_twice():
+    items = pymongo.MongoClient().shop.items
+    items.insert_one({"_id": 1})
+    items.insert_one({"_id": 1})
+
+
+def call_unknown_script_in_pool():
+    ThreadPoolExecutor().submit(call_unknown_script)
+
+
+@pytest.mark.parametrize(
+    ("kind", "call", "raised"),
+    [
+        ("redis", call_unknown_script, redis.exceptions.NoScriptError),
+        ("redis", call_unknown_script_in_pool, redis.exceptions.NoScriptError),
+        ("redis", read_absent_field, KeyError),
+        ("zookeeper", read_absent_znode, NoNodeError),
+        ("mongodb", insert_twice, DuplicateKeyError),
+    ],
+)
+def test_an_unhandled_error_fails_unless_ignored_or_in_an_old_schedule(kind, call, raised):
+    members = {"client": lambda self, node, random: call()}
+    cls = plain(members, services={"s": kind})
+    assert raised.__name__ in run_one_call(cls).failure.reason[0]
+    assert run_one_call(cls, form=4).failure is None
+    assert run_one_call(plain(members, services={"s": kind}, ignore=[raised])).failure is None
+
+
+def test_an_error_reply_that_the_program_turns_into_a_refusal_is_handled():
+    def client(self, node, random):
+        try:
+            call_unknown_script()
+        except redis.ResponseError as problem:
+            raise ValueError("try later") from problem
+
+    assert run_one_call(plain({"client": client}, services=CACHE)).failure is None
+
+
+REFUSING = """
+import pyspec
+
+@pyspec.implements(nodes=1, timescale=1, faults=["crash"])
+class TestRefusing:
+    def start(self, me):
+        return me
+
+    def client(self, me, random):
+        if me.incarnation:
+            raise ValueError
+"""
+
+
+@pytest.mark.processes
+def test_a_warning_comes_with_a_schedule(tmp_path):
+    (tmp_path / "refusing.py").write_text(REFUSING)
+    warning = pyspec.run.refine(tmp_path / "refusing.py", runs=5, jobs=1).checks[0].findings.warnings[0]
+    *_, target, _, saved = shlex.split(warning.hint)
+    assert "a client call raised ValueError" in pyspec.run.refine(target, replay=saved).text
+
+
+@pytest.mark.parametrize(
+    ("look", "verdict"),
+    [
+        (lambda cache: cache.read().get("seats"), "unknown"),
+        (lambda cache: "seat" in cache.read(db=1), "unknown"),
+        (lambda cache: list(cache.read().values()), "unknown"),
+        (lambda cache: cache.read(db=1).get("seats"), "passed"),
+        (lambda cache: [cache.read(db=1).get("errors"), cache.read(db=1).get("seats")], "passed"),
+        (lambda cache: [(data := cache.read(db=1)).get("errors"), len(data)], "passed"),
+    ],
+)
+def test_assertions_must_read_a_key_that_existed_at_some_time(look, verdict):
+    def start(self, me):
+        cache = redis.Redis(db=1)
+        return cache.rpush("seats", "guest"), cache.lpop("seats")
+
+    members = {"start": start, "finish": lambda self, nodes: [look(self.services["cache"])]}
+    assert checked(plain(members, services=CACHE), runs=1).verdict == verdict
+
+
+@pytest.mark.parametrize(("lease", "form", "passes"), [(100, FORM, True), (100, 4, False), (1000, FORM, False)])
+def test_finish_waits_for_a_lease_in_a_value(lease, form, passes):
+    def reap(cache):
+        cache.zadd("taken", {"job": time.time() + lease})
+        while not cache.zremrangebyscore("taken", 0, time.time()):
+            time.sleep(10)
+
+    def finish(self, nodes):
+        assert not self.services["cache"].read()
+
+    members = {
+        "start": lambda self, me: [threading.Thread(target=reap, args=[redis.Redis()]).start()],
+        "finish": finish,
+    }
+    assert (run_one_call(plain(members, services=CACHE), form).failure is None) == passes
+
+
+def test_a_race_is_reported_without_the_fault_that_exposed_it_and_with_its_lines():
+    def client(self, cache, random):
+        if not cache.exists("order"):
+            cache.set("order", "paid")
+            self.charges += 1
+            assert self.charges == 1
+
+    members = {"start": lambda self, me: redis.Redis(), "client": client, "charges": 0}
+    adapter = prepared(plain(members, nodes=2, services=CACHE))
+    events = (Event(1, "client", ("n1", 0)), Event(2, "fail_over", ("cache", 1, 0.1)), Event(3, "client", ("n2", 1)))
+    run = Run(adapter, Schedule(0, 1, 5, events)).execute()
+    smallest = shrink(run, run.failure)[-1]
+    assert [event.action for event in smallest.events] == ["client", "client"]
+    chart = "\n".join(campaign.replay(adapter, smallest).counterexample.chart)
+    first = client.__code__.co_firstlineno
+    assert chart.count(f"EXISTS order -> 0  (test_verdicts.py:{first + 1})") == 2
+    assert chart.count(f"SET order paid -> OK  (test_verdicts.py:{first + 2})") == 2
+
+
+@pytest.mark.parametrize(
+    ("query", "form", "collides"),
+    [
+        (lambda day: {"day": day, "deleted": False}, FORM, True),
+        (lambda day: {"day": day, "deleted": False}, 4, False),
+        (lambda day: {"day": day, "n": {"$gte": 0}}, FORM, True),
+        (lambda day: {"$and": [{"day": {"$eq": day}}]}, FORM, False),
+        (lambda day: {"_id": day}, FORM, False),
+    ],
+)
+def test_a_colliding_upsert_is_repeated_only_if_its_filter_is_the_unique_key(query, form, collides):
+    counted = []
+
+    def start(self, me):
+        visits = pymongo.MongoClient().shop.visits
+        visits.create_index("day", unique=True, sparse=True)
+        for day in range(8):
+            time.sleep(0.5 - time.time() % 0.5)
+            with suppress(DuplicateKeyError):
+                counted.append(visits.update_one(query(day), {"$inc": {"n": 1}}, upsert=True))
+        return me
+
+    Run(prepared(plain({"start": start}, nodes=2, services={"db": "mongodb"})), Schedule(0, 1, 6, (), form)).execute()
+    assert (len(counted) < 16) == collides
