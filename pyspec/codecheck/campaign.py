@@ -9,7 +9,7 @@ from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.findings import Counterexample, Findings, counterexample, findings
-from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.codecheck.search import Totals, Trial
 from pyspec.codecheck.shrinking import shrink
 from pyspec.codecheck.timescale import Probe
@@ -21,13 +21,13 @@ def timescales_of(adapter: Adapter) -> tuple[float, ...]:
     return probe(adapter)[0]
 
 
-def probe(adapter: Adapter) -> tuple[tuple[float, ...], Trial | None]:
+def probe(adapter: Adapter, form: int = FORM) -> tuple[tuple[float, ...], Trial | None]:
     """Returns the time scales, and the run that measured them if it failed before its first fault.
 
     That run lasts far longer than those of a search, so it may be the only one to meet a late failure. If the time
     scale is given, a short one takes its place, so that the program's lazy imports come before the first run.
     """
-    measuring = Probe(adapter)
+    measuring = Probe(adapter, form)
     timescales = (adapter.timescale,) if adapter.timescale else measuring.timescales()
     if measuring.run.failure is None:
         return timescales, None

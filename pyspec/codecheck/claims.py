@@ -34,7 +34,12 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
     )
     scope = VerdictScope(
         (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
-        (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments, *totals.reach.leniencies.describe()),
+        (
+            *(f"the flaw {flaw} is tolerated" for flaw in flaws),
+            *deployments,
+            *_describe_sharing(totals),
+            *totals.reach.leniencies.describe(),
+        ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
     return totals.reach.guesses.amend(scope, "`implements`")
@@ -65,6 +70,14 @@ def name_files(files: list[str]) -> str:
     """Returns the first few of some files."""
     more = len(files) - MOST_FILES
     return ", ".join(files[:MOST_FILES]) + (f" and {more:,} more" if more > 0 else "")
+
+
+def _describe_sharing(totals: Totals) -> Iterator[str]:
+    if copied := ", ".join(sorted(totals.reach.copied_packages)):
+        yield (
+            f"a node keeps state only in its own copies of {copied}; "
+            "nodes share Python's library, packages with compiled code, and what was imported before me.load"
+        )
 
 
 def _describe_runs(totals: Totals) -> str:

@@ -34,6 +34,7 @@ from pyspec.codecheck.logged import left_the_users_code, noting_logged_exception
 from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
+from pyspec.codecheck.shared_state import SharedVariables
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import SourceLine, Tracer
 from pyspec.codecheck.transcript import Transcript
@@ -115,6 +116,7 @@ class Run:
         if tracer is not None and adapter.services:
             self.sim.record_sending_lines()
         self.services = RunningServices(adapter, self.sim)
+        self.shared = None if tracer is None else SharedVariables(adapter.cls)  # too slow for every run
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
@@ -140,7 +142,7 @@ class Run:
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
-        with separating_clients() if self.adapter.services else nullcontext():
+        with separating_clients(self.schedule.form) if self.adapter.services else nullcontext():
             return self._execute(attach)
 
     def _execute(self, attach: Callable[[], None] | None) -> Run:
@@ -376,6 +378,8 @@ class Run:
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
             self.lines.append(self.tracer.pause())
+        if self.shared is not None and step.node in self.adapter.roles:
+            self.shared.note_step(step.node)
         if self._dormant is not None and self.sim.has_threads:
             self.applied.insert(0, (0, self._dormant))
             self._dormant = None

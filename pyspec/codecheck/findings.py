@@ -159,6 +159,10 @@ def findings(
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    if found is None and totals.reach.contested:
+        message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
+        hint = "import the program only in `start`, with me.load"
+        warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
     if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
         hint = "write `restart action` for one that stands for a crash"
         warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))

@@ -40,6 +40,8 @@ class Reach:
     after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
     asked_keys: set[tuple[str, str]] = field(default_factory=set)  # each service with what `read()` was asked for
     with_asked_key: set[str] = field(default_factory=set)  # the services that ever had one of those
+    copied_packages: set[str] = field(default_factory=set)  # as in `Simulation`
+    contested: set[str] = field(default_factory=set)  # the shared variables that several nodes have changed
     has_real_sqlite: bool = False  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
@@ -69,6 +71,8 @@ class Reach:
                 for key in record.describe_asked()
             },
             with_asked_key={name for name, record in records.items() if record.has_match},
+            copied_packages=sim.copied_packages,
+            contested=run.shared.contested if run.shared else set(),
             judged=run.judged,
             leniencies=run.outcome.leniencies if run.outcome else LeniencyTally(),
             guesses=run.outcome.guesses if run.outcome else GuessReport(),
@@ -108,6 +112,8 @@ class Reach:
         self.after_start += other.after_start
         self.asked_keys |= other.asked_keys
         self.with_asked_key |= other.with_asked_key
+        self.copied_packages |= other.copied_packages
+        self.contested |= other.contested
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
         self.gaps |= other.gaps

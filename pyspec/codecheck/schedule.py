@@ -163,6 +163,14 @@ def read_schedule(path: str, nodes: Collection[str], services: Collection[str] =
         raise error("E0877", f"not a valid schedule: {wrong}", Span(path)) from None
 
 
+def read_form(path: str) -> int:
+    """Returns the version of a saved schedule; the present one for an invalid file, which `read_schedule` reports."""
+    try:
+        return int(json.loads(read_text(path))["form"])
+    except (OSError, ValueError, Undecodable, RecursionError, OverflowError, KeyError, TypeError):
+        return FORM
+
+
 def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:
     if not isinstance(data, dict) or type(data.get("form")) is not int:
         raise ValueError("it has no `form`")

@@ -11,11 +11,13 @@ from itertools import takewhile
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.sim.imports import has_copied_libraries
 
 MOST_RUNS = 600
 LONG_WAIT = 5  # in time scales
 TRIES = 500  # of the checker's fast search, for each step of a candidate
 MOST_SECONDS = 6.0  # of CPU time
+SECONDS_WITH_IMPORTS = 20.0  # if each node imports its libraries, a run takes about one
 
 
 def shrink(
@@ -23,9 +25,11 @@ def shrink(
     failure: Failure,
     on_run: Callable[[int], object] | None = None,
     most_runs: int = MOST_RUNS,
-    seconds: float = MOST_SECONDS,
+    seconds: float | None = None,
 ) -> list[Schedule]:
     """Returns ever smaller schedules that seem to fail like a run: they got only the checker's fast search."""
+    if seconds is None:
+        seconds = SECONDS_WITH_IMPORTS if has_copied_libraries() else MOST_SECONDS
     return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, seconds, on_run).shrink()
 
 

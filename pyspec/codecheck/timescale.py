@@ -12,7 +12,7 @@ from statistics import median_high
 from pyspec.base.diagnostics import error
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run, Signature
-from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.sim import Step, outside
 
 DEFAULT = 1.0  # for a program without timers
@@ -32,8 +32,8 @@ class Probe:
     adapter gives one, it only starts the program and lets it run briefly.
     """
 
-    def __init__(self, adapter: Adapter) -> None:
-        self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST))
+    def __init__(self, adapter: Adapter, form: int = FORM) -> None:
+        self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST, form=form))
         self.run.settles = False
         self.run.waits_for_tasks = False
         self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout

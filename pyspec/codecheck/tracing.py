@@ -6,12 +6,13 @@ import functools
 import linecache
 import sys
 from collections.abc import Callable
-from types import FrameType
+from types import FrameType, GetSetDescriptorType
 from typing import Any, NamedTuple
 
 from pyspec.base.code_owners import find_owner
 from pyspec.codecheck.views import ATOMS
 from pyspec.sim.cleanup import trace_nothing
+from pyspec.sim.process import CURRENT
 from pyspec.sim.program_files import SERVICE_LIBRARIES
 
 MOST_LINES = 100_000  # in one step; an endless loop must not fill the memory
@@ -75,6 +76,8 @@ class Tracer:
         module_file = frame.f_globals.get("__file__")
         if type(module_file) is str and not _is_traced(module_file):
             return None
+        if CURRENT.process is not None and CURRENT.process.quiet:  # the import of a library
+            return None
         code = frame.f_code
         place = (code.co_filename, code.co_name)
         if place not in self._line_tracers:
@@ -106,7 +109,15 @@ def _digest(value: Any, depth: int) -> Any:
         return frozenset(_digest(item, depth - 1) for item in value)
     if kind is dict or kind.__name__ == "FrameLocalsProxy":
         return tuple(_digest(item, depth - 1) for item in list(value.values())[-50:])
-    file = getattr(sys.modules.get(kind.__module__), "__file__", None)
+    file = getattr(sys.modules.get(str(kind.__module__)), "__file__", None)
     if file and is_program(file) and kind.__dictoffset__:
-        return _digest(object.__getattribute__(value, "__dict__"), depth)
+        return _digest(read_attributes(value), depth)
     return None
+
+
+def read_attributes(value: object) -> dict[str, Any]:
+    """Returns an object's own attributes. A proxy may define `__dict__` as a property, which must not run."""
+    for base in type(value).__mro__:
+        if type(descriptor := vars(base).get("__dict__")) is GetSetDescriptorType:
+            return dict(descriptor.__get__(value))
+    return {}

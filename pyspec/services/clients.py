@@ -19,12 +19,14 @@ from typing import Any
 from unittest.mock import patch
 
 from pyspec.sim.process import CURRENT, Process
+from pyspec.sim.records import MODEL_VERSION
 
 _REDIS = ("redis", "redis.asyncio")
-_POOLS = [f"{package}.{name}" for package in _REDIS for name in ("ConnectionPool", "BlockingConnectionPool")]
+_VALKEY = ("valkey", "valkey.asyncio")  #: a fork of redis-py
+_POOLS = ("ConnectionPool", "BlockingConnectionPool")
 _UNCOPIED = ("kazoo.client.KazooClient", "pymongo.MongoClient", "pymongo.AsyncMongoClient")
 #: Programs keep these in sets, as for Redlock, whose order would depend on their addresses.
-_IN_SETS = [f"{package}.{name}" for package in _REDIS for name in ("Redis", "Connection")]
+_IN_SETS = ("Redis", "Connection")
 #: Each use of the network goes through one of these methods.
 _ENTRANCES = ("get_connection", "start_async", "_call", "_get_topology")
 _TIDYING = ("release", "disconnect")
@@ -36,18 +38,20 @@ Substitute = Callable[[Process, Any], Any]
 
 
 @contextmanager
-def separating_clients() -> Iterator[None]:
+def separating_clients(version: int = MODEL_VERSION) -> Iterator[None]:
     """Patches the clients that are imported, for one run."""
+    packages = _REDIS + _VALKEY if version >= 5 else _REDIS
+    pools = [f"{package}.{name}" for package in packages for name in _POOLS]
     with ExitStack() as patches:
         # Outside a node, "localhost" may be a real server with real data.
         patches.enter_context(patch.object(CURRENT, "is_offline", True))
         owners = _ClientOwners()
-        for names, substitute in ((_POOLS, _copy_pool), (_UNCOPIED, _refuse_client)):
+        for names, substitute in ((pools, _copy_pool), (_UNCOPIED, _refuse_client)):
             for cls in _find_classes(names):
                 methods = vars(cls).keys() & (*_ENTRANCES, *_TIDYING)
                 wrappers: dict[str, Any] = {name: owners.wrap(vars(cls)[name], substitute) for name in methods}
                 patches.enter_context(patch.multiple(cls, __init__=owners.wrap_constructor(cls.__init__), **wrappers))
-        for cls in _find_classes(_IN_SETS):
+        for cls in _find_classes(f"{package}.{name}" for package in packages for name in _IN_SETS):
             constructor = owners.wrap_constructor(cls.__init__)
             patches.enter_context(patch.multiple(cls, __init__=constructor, __hash__=_hash_by_age))
         for cls in _find_classes(["kazoo.client.KazooClient"]):

@@ -12,6 +12,7 @@ Messages arrive at different times, so their handlers would never meet within a 
 from __future__ import annotations
 
 import math
+import signal
 from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_loop, current_task
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -55,6 +56,8 @@ class Fiber:
         self.is_waiting = True
         self.is_done = False
         self.is_lasting = False  #: it began before `start` returned, so it is probably meant to last
+        self.is_worker = False  #: `run_as_main` has started it
+        self.alarm = math.inf  #: the time at which a worker gets SIGALRM
         self.has_failed = False
         self.is_traced = False
         self.has_new_tracers = False
@@ -100,6 +103,7 @@ class Threads:
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
         self.has_only_monitors = False  #: all threads so far are those with which pymongo watches its servers
+        self.has_async_start = False
         self.may_stall = True
         self.overdue_step = -1  #: the last step in which a thread went on after a stall, or after its timeout
         self.met_break: tuple[str, str] | None = None  #: the peer and the event, if a thread has read of a break late
@@ -259,6 +263,25 @@ class Threads:
         self._release_host(fiber)
         return self._suspend(seconds)
 
+    def wait_until(self, end: float | None) -> bool:
+        """Like `wait`, up to a true time, or to the thread's alarm if that is earlier. Call `deliver_alarm` next."""
+        machine = self.process.machine
+        end = min(self.me.alarm, math.inf if end is None else end)
+        return self.wait(max(end - machine.time, 0) * machine.rate)
+
+    def deliver_alarm(self) -> bool:
+        """Call the handler of SIGALRM if that is due, and return whether it was."""
+        if self.process.machine.time < self.me.alarm - 1e-6:  # as in `_time_out`
+            return False
+        self.me.alarm = math.inf
+        handler = self.process.signal_handlers.get(signal.SIGALRM, signal.SIG_DFL)
+        if callable(handler):
+            handler(signal.SIGALRM, None)
+        elif handler == signal.SIG_DFL:
+            self.process.die()
+            raise Halt
+        return True
+
     def wait_for(self, key: object, seconds: float | None) -> bool:
         """Wait for `notify(key)`; return whether it came in time."""
         fiber = self.me
@@ -298,6 +321,12 @@ class Threads:
 
     def sleep(self, seconds: float) -> None:
         """Let the other threads, and time, go on."""
+        machine = self.process.machine
+        end = machine.time + seconds / machine.rate
+        while self.me.alarm < end:
+            self.wait_until(end)
+            self.deliver_alarm()
+            seconds = (end - machine.time) * machine.rate
         if seconds > 0:
             self.wait(seconds)
         else:

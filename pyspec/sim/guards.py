@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import _thread
 import atexit
-import importlib._bootstrap
 import logging
 import os
 import signal
@@ -21,14 +20,12 @@ from typing import Any, NoReturn
 from pyspec.sim import sqlite
 from pyspec.sim.descriptors import find_simulated, refuse_call
 from pyspec.sim.files import note_database, note_memory_map
-from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Halt, Process
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket
 from pyspec.sim.sqlite_threads import note_connection
 from pyspec.sim.thread_hooks import note_tracing
-from pyspec.sim.trio_support import adapt_trio
 
 _THREAD = "starts a real thread, which cannot be simulated; use threading.Thread"
 _SIGNAL = "sends a signal, which cannot be simulated"
@@ -146,33 +143,12 @@ def _register_for_exit(process: Process, function: object, /, *args: object, **k
     return function
 
 
-def _import(real: Callable[..., object], process: Process, name: str, *args: object, **kwargs: object) -> object:
-    """Import quietly: only the first run in a process executes a shared module, and it must equal later runs."""
-    quiet, dead = process.quiet, process.dead
-    if name.partition(".")[0] in process.private_packages and process.threads is not None:
-        process.threads.imports += 1
-        try:
-            return real(name, *args, **kwargs)
-        finally:
-            process.threads.imports -= 1
-            adapt_trio()
-    if dead or name.partition(".")[0] in sys.stdlib_module_names:
-        CURRENT.process = None
-    process.quiet = True
-    try:
-        return real(name, *args, **kwargs)
-    finally:
-        process.quiet, CURRENT.process = quiet, process
-        guard_loaded_libraries()
-        adapt_trio()
-
-
 def patches() -> Iterator[Patch]:
     """Yield the patches for what the audit hook does not see, or sees too late."""
     yield substitute(BaseProcess, "start", partial(_refuse, f"{_PROCESS} (multiprocessing)", BaseProcess.start))
     yield from map(_socket_method, _SOCKET_METHODS.split())
     yield substitute(ssl.SSLContext, "wrap_socket", partial(_refuse, _TLS, ssl.SSLContext.wrap_socket))
-    for name in ("alarm", "setitimer", "raise_signal"):
+    for name in ("setitimer", "raise_signal"):
         yield substitute(signal, name, partial(_refuse, _SIGNAL, getattr(signal, name)))
     yield substitute(logging.Logger, "addHandler", partial(_add_handler, logging.Logger.addHandler))
     yield substitute(os, "_exit", _exit)
@@ -180,5 +156,3 @@ def patches() -> Iterator[Patch]:
     if hasattr(time, "pthread_getcpuclockid"):  # it would read memory at the made-up identity of a thread
         yield substitute(time, "pthread_getcpuclockid", partial(_refuse, _CPU_CLOCK, time.pthread_getcpuclockid))
     yield substitute(atexit, "register", _register_for_exit)
-    importing: Any = importlib._bootstrap
-    yield substitute(importing, "_find_and_load", partial(_import, importing._find_and_load))

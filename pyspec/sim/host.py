@@ -11,11 +11,13 @@ from functools import partial
 from types import ModuleType
 from typing import Any, NoReturn
 
+from pyspec.sim.fork_hooks import OwnGlobals
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network, Packet
 from pyspec.sim.packages import PrivatePackages
 from pyspec.sim.process import Machine, Process
 from pyspec.sim.records import Kind, SimulationError
+from pyspec.sim.threads import start_as_main
 
 
 class Node(Process):
@@ -26,7 +28,8 @@ class Node(Process):
     def __init__(self, machine: Machine, seed: str, network: Network, machines: Mapping[str, Machine]) -> None:
         super().__init__(machine, seed)
         self.network, self.machines = network, machines
-        self.packages = PrivatePackages(self.private_packages)
+        self.packages = PrivatePackages(self.private_packages, machine.version)
+        self.own_globals = OwnGlobals(machine.version)
         self.host = Host(self)
         self.links_up: set[str] = set()
         self.on_direct_message: Callable[[str, Any], object] | None = None
@@ -169,8 +172,12 @@ class Host:
         self._node.loop.repeat_directly(seconds, on_tick)
 
     def load(self, package: str) -> ModuleType:
-        """Import a copy of a package that only this incarnation sees, also in later `import` statements."""
+        """Import a copy of a package for this incarnation alone. What the node imports later is its own too, if new."""
         return self._node.packages.load(package)
+
+    def run_as_main(self, function: Callable[[], object]) -> None:
+        """Start a thread that counts as the main one, for a worker that installs signal handlers or sets alarms."""
+        start_as_main(function)
 
     def abort(self, message: str) -> NoReturn:
         """Stop the simulation with a SimulationError. The message continues the words "node NAME"."""

@@ -19,6 +19,7 @@ from typing import Any
 from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
 from pyspec.sim.fibers import Stalls, Threads
 from pyspec.sim.files import close_all
+from pyspec.sim.fork_hooks import RENEWALS
 from pyspec.sim.host import Host, Node, Unopened
 from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.loop import Loop
@@ -41,6 +42,7 @@ class Run:
         self.steps = 0
         self.errors: list[ProgramError] = []
         self.losses: dict[int, list[str]] = {}
+        self.copied: set[str] = set()
         self.stalls = Stalls()
         self.unpreempted: Collection[CodeType] = ()
 
@@ -79,6 +81,7 @@ class Incarnation(Node):
             program = function(self.host)
             self.threads.main.is_plain = False
             if inspect.isawaitable(program):
+                self.threads.has_async_start = True
                 program = await program
         except Exception as problem:  # noqa: BLE001 - reported in `errors`
             self.record_error(problem, in_start=True)
@@ -193,6 +196,8 @@ class Incarnation(Node):
         _set_running_loop(self.loop)
         if self.private_packages:
             self.packages.enter()
+        if RENEWALS.known:
+            self.own_globals.enter()
         if self.cwd is not None:
             self.outer_cwd = posix.getcwd()
             with suppress(OSError):  # the program has removed it
@@ -202,6 +207,8 @@ class Incarnation(Node):
     def _leave(self, outer: tuple[Any, ...]) -> None:
         if self.private_packages:
             self.packages.leave()
+        if RENEWALS.known:
+            self.own_globals.leave()
         if self.cwd is not None:
             posix.chdir(self.outer_cwd)
         self.exception_hook = threading.excepthook
@@ -322,6 +329,7 @@ class Incarnation(Node):
     def release(self) -> None:
         """Close the files, sockets and real resources of the dead process."""
         self.machine.process = None
+        self._run.copied |= self.private_packages
         close_all(self)
         for loop in (self.loop, *self.loop.others):
             loop.disconnect()
@@ -347,3 +355,4 @@ class Incarnation(Node):
         self.program = self.host.on_message = self.host.on_link = self.on_direct_message = None
         self.loop.forget()
         self.packages.forget()
+        self.own_globals.forget()

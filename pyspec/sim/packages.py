@@ -1,31 +1,129 @@
-"""Private copies of packages, for programs that keep their state in modules or classes."""
+"""Gives a node its own modules, as a process has.
+
+`load` copies the package that it names. From then on, each package that the node is the first to import is its own too,
+since there is no telling which keep state. What stays shared is what a copy would break:
+
+- What was imported before, as at the top of a test file. Its classes are in use outside the node.
+- Python's library, and packages with compiled code, which cannot be loaded twice.
+- Libraries that a shared one imports. It would keep using the copy after that node's end.
+"""
 
 from __future__ import annotations
 
 import importlib
+import importlib.util
+import os
 import sys
-from types import ModuleType
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from importlib.machinery import EXTENSION_SUFFIXES
+from types import FrameType, ModuleType
+
+from pyspec.base.code_owners import find_owner
+from pyspec.sim.process import outside, stack
+
+
+class _CopiedFiles:
+    """The packages that any node has copied. A later `import` in `check` must not make them shared."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, str | None] = {}
+        self.libraries: set[str] = set()
+
+
+_COPIED = _CopiedFiles()
+
+
+def forget_copied_packages() -> None:
+    """Begin with another program, which may mean to share what the last one copied."""
+    _COPIED.by_name.clear()
+    _COPIED.libraries.clear()
 
 
 class PrivatePackages:
     """The modules of one process, which take the place of the shared ones in `sys.modules` while it runs."""
 
-    def __init__(self, names: set[str]) -> None:
+    def __init__(self, names: set[str], version: int) -> None:
         self._names = names
+        self._follows_imports = version >= 5
+        self.libraries: set[str] = set()  #: the installed packages among the names that `load` was not given
+        self.is_aside = False  #: a shared module is being imported
         self._own: dict[str, ModuleType] = {}
         self._shared: dict[str, ModuleType] = {}
         self._size_inside = self._size_outside = -1
 
     def load(self, name: str) -> ModuleType:
         """Import a module from a private copy of its top-level package. Call it between `enter` and `leave`."""
-        top = name.partition(".")[0]
-        if top not in self._names:
-            self._names.add(top)
-            self._shared |= {key: sys.modules.pop(key) for key in list(sys.modules) if key.partition(".")[0] == top}
+        self._hide_shared(name.partition(".")[0])
+        if self._follows_imports:
+            for top, file in _COPIED.by_name.items():
+                if top not in self._names and getattr(sys.modules.get(top), "__file__", "") == file:
+                    self.libraries |= _COPIED.libraries & {top}
+                    self._hide_shared(top)
         try:
             return importlib.import_module(name)
         finally:
             self._size_inside = -1
+
+    def _hide_shared(self, top: str) -> None:
+        if top not in self._names:
+            self._names.add(top)
+            self._shared |= {key: sys.modules.pop(key) for key in list(sys.modules) if key.partition(".")[0] == top}
+
+    def claim(self, top: str, caller: FrameType) -> bool:
+        """Return whether a top-level package that is being imported is the node's own, from now on or already."""
+        if self.is_aside and top in _COPIED.libraries:  # a shared package needs it, so one copy must serve both
+            _COPIED.by_name.pop(top, None)
+        if self.is_aside or not self._names:
+            return False
+        if top in self._names:
+            return True
+        if not self._follows_imports or top in sys.modules or top in sys.stdlib_module_names:
+            return False
+        with outside():
+            spec = importlib.util.find_spec(top)
+            if spec is None:
+                return False
+            places = list(spec.submodule_search_locations or [spec.origin or "<unknown>"])
+            owner = find_owner(spec.origin or places[0]).kind
+            if owner in ("python", "pyspec") or any(map(_has_compiled_code, places)):
+                return False
+            if owner == "library" and self._is_shared_library(caller):
+                _COPIED.by_name.pop(top, None)
+                return False
+        if owner == "library":
+            self.libraries.add(top)
+            _COPIED.libraries.add(top)
+        _COPIED.by_name[top] = spec.origin
+        self._names.add(top)
+        return True
+
+    def owns(self, frame: FrameType) -> bool:
+        """Return whether a running frame is of one of the node's own modules."""
+        return not self.is_aside and str(frame.f_globals.get("__name__")).partition(".")[0] in self._names
+
+    def _is_shared_library(self, caller: FrameType) -> bool:
+        for frame in stack(caller):
+            owner = find_owner(frame.f_code.co_filename).kind
+            if owner in ("user", "library"):
+                return owner == "library" and not self.owns(frame)
+        return True
+
+    @contextmanager
+    def set_aside(self) -> Iterator[None]:
+        """Hide the private modules from a shared one while that is executed."""
+        if self.is_aside or not (self._names and self._follows_imports):
+            yield
+            return
+        self._size_inside = self._size_outside = -1
+        self.leave()
+        self.is_aside = True
+        try:
+            yield
+        finally:
+            self.is_aside = False
+            self.enter()
 
     def enter(self) -> None:
         """Put the private modules in place."""
@@ -46,8 +144,17 @@ class PrivatePackages:
         self._size_outside = len(sys.modules)
 
     def forget(self) -> None:
-        """Drop the private modules."""
+        """Drop the private modules. Call it between `enter` and `leave`."""
+        if self._names:
+            for name in self._present():
+                del sys.modules[name]
         self._own = {}
 
     def _present(self) -> dict[str, ModuleType]:
         return {name: module for name, module in list(sys.modules.items()) if name.partition(".")[0] in self._names}
+
+
+@cache
+def _has_compiled_code(place: str) -> bool:
+    names = [place, *(name for _, _, files in os.walk(place) for name in files)]
+    return any(name.endswith(tuple(EXTENSION_SUFFIXES)) for name in names)

@@ -102,6 +102,18 @@ class Patcher:
         while self._undo and not self._users:
             self._undo.pop()()
 
+    def undo_after_import(self) -> bool:
+        """Like `undo`, but keep what the imported code has itself replaced or deleted; return whether it has."""
+        changes = [
+            Patch(owner, name, vars(owner).get(name, _MISSING))
+            for (owner, name), value in {patch[:2]: patch.value for patch in self._patches}.items()
+            if vars(owner).get(name, _MISSING) is not value
+        ]
+        self.undo()
+        for change in changes:
+            _assign(*change)
+        return bool(changes)
+
     def _search_new_modules(self) -> None:
         modules = sys.modules.copy()
         if len(modules) == len(self._modules) and all(map(is_, modules.values(), self._modules)):
@@ -259,7 +271,8 @@ def _assign(owner: Any, name: str, value: object) -> None:
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
 
 
-def _read_words(kind: type) -> ctypes.Array[ctypes.c_ulong]:
+def read_words(kind: type) -> ctypes.Array[ctypes.c_ulong]:
+    """Return the start of a class's structure in C, which can be written to."""
     return (ctypes.c_ulong * _WORDS_OF_CLASS).from_address(id(kind))
 
 
@@ -267,13 +280,13 @@ def _read_words(kind: type) -> ctypes.Array[ctypes.c_ulong]:
 def find_flags() -> int:
     """Return the word that holds a class's flags. In one class another word, such as a count, could equal them."""
     kinds = (int, dict, tuple, type)
-    (position,) = (at for at in range(_WORDS_OF_CLASS) if all(_read_words(one)[at] == one.__flags__ for one in kinds))
+    (position,) = (at for at in range(_WORDS_OF_CLASS) if all(read_words(one)[at] == one.__flags__ for one in kinds))
     return position
 
 
 def _assign_slot(owner: type, name: str, value: object) -> None:
     """Assign a special method of a class that is written in C. Only `setattr` updates its table of functions."""
-    words = _read_words(owner)
+    words = read_words(owner)
     position = find_flags()
     words[position] &= ~_IMMUTABLE
     try:

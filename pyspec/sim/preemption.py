@@ -108,6 +108,8 @@ class Preemptor:
         module_file = frame.f_globals.get("__file__")
         if type(module_file) is str and not is_program_file(module_file):
             return outer
+        if self._threads.process.quiet:
+            return outer
         lines = self._lines_of(frame.f_code)
         return self._tracer(lines, outer) if lines or _spins(frame) else outer
 

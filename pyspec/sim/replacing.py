@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from random import Random
 
@@ -11,8 +11,10 @@ from pyspec.sim import (
     clocks,
     descriptors,
     files,
+    fork_hooks,
     generator_hooks,
     guards,
+    imports,
     kernel_waits,
     locks,
     polling,
@@ -30,6 +32,7 @@ from pyspec.sim.caches import prepare_reset
 from pyspec.sim.internals import relying_on, require_known_python
 from pyspec.sim.native import guard_loaded_libraries
 from pyspec.sim.patching import Patcher
+from pyspec.sim.records import SimulationError
 from pyspec.sim.trio_support import adapt_trio
 
 _OF_SYSTEM = (clocks, randomness, files, timestamps, kernel_waits, socket_module, polling, signals)
@@ -41,8 +44,34 @@ def _make_patcher() -> Patcher:
     require_known_python()
     guards.install_audit_hook()
     with relying_on("the functions to replace"):
-        patches = [patch for module in (*_OF_SYSTEM, *_OF_THREADS, guards) for patch in module.patches()]
+        patches = [
+            patch for module in (*_OF_SYSTEM, *_OF_THREADS, guards, imports, fork_hooks) for patch in module.patches()
+        ]
         return Patcher([*patches, *descriptors.patches(patches)])
+
+
+def _end_import() -> None:
+    """If the program has altered Python, the first simulation must examine it again."""
+    try:
+        if _make_patcher().undo_after_import():
+            _make_patcher.cache_clear()
+        require_known_python()
+    except SimulationError:
+        _make_patcher.cache_clear()
+
+
+@contextmanager
+def binding_simulated_functions(version: int) -> Iterator[None]:
+    """Apply the patches for a block that imports a program. Outside a node they call the real functions.
+
+    A module may put a function where no search finds it later, as pydantic does with `default_factory=datetime.now`.
+    """
+    with ExitStack() as undo:
+        if version >= 5:
+            with suppress(SimulationError):  # the first simulation reports that it cannot run on this Python
+                _make_patcher().apply(None, version)
+                undo.callback(_end_import)
+        yield
 
 
 @contextmanager

@@ -1,12 +1,14 @@
-"""Signal handlers. A node is only ever killed, so they never run, and they must not reach the real process."""
+"""Signal handlers, which must not reach the real process. A node is only ever killed, so only an alarm runs one."""
 
 from __future__ import annotations
 
 import errno
 import inspect
+import math
 import os
 import signal
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from operator import index
 
 from pyspec.sim.fibers import running_threads
@@ -63,8 +65,22 @@ def _wait_for_signal(process: Process, signals: object = (), seconds: float | No
     threads.wait(seconds)
 
 
+def _set_alarm(real: Callable[[int], int], process: Process, seconds: int, /) -> int:
+    if process.quiet:
+        return real(seconds)
+    threads = running_threads()
+    if threads is None or not threads.me.is_worker:
+        process.refuse("sends a signal, which cannot be simulated; only a thread of me.run_as_main can set an alarm")
+    threads.deliver_alarm()  # it fell due in a wait that it does not interrupt
+    machine = process.machine
+    left = (threads.me.alarm - machine.time) * machine.rate
+    threads.me.alarm = machine.time + seconds / machine.rate if index(seconds) > 0 else math.inf
+    return 0 if left == math.inf else max(1, round(left))
+
+
 def patches() -> Iterator[Patch]:
     """Yield the patches for signals."""
+    yield substitute(signal, "alarm", partial(_set_alarm, signal.alarm))
     yield substitute(signal, "signal", _set_handler)
     yield substitute(signal, "getsignal", _get_handler)
     yield substitute(signal, "set_wakeup_fd", _set_wakeup_descriptor)

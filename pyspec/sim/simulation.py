@@ -196,6 +196,11 @@ class Simulation:
         return {path for path, use in elsewhere.uses.items() if use.is_shared and elsewhere.has_record_locks}
 
     @property
+    def copied_packages(self) -> set[str]:
+        """The packages of which a node had its own copy. Complete after the `with` block."""
+        return self._run.copied
+
+    @property
     def has_real_sqlite(self) -> bool:
         """Whether a node has used SQLite with the real disk and clock, because this Python hides its C functions."""
         return any(machine.disk.has_real_sqlite for machine in self._machines.values())

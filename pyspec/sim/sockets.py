@@ -307,9 +307,11 @@ class Socket(socket.socket):
         while not self.ready() & event:
             self.waiters.append(fiber)
             process.interests[fiber] = {self.number: make_mask(event)}
-            in_time = threads.wait(None if end is None else max(end - machine.time, 0) * machine.rate)
+            in_time = threads.wait_until(end)
             self.waiters.remove(fiber)
             del process.interests[fiber]
+            if threads.deliver_alarm():
+                continue
             if not in_time and not self.ready() & event:
                 raise TimeoutError("timed out") if self._timeout else make_error(errno.EAGAIN)
 

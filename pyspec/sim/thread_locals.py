@@ -10,6 +10,7 @@ from typing import Any
 from pyspec.sim.fibers import Threads, running_threads
 from pyspec.sim.patching import Patch
 from pyspec.sim.process import CURRENT
+from pyspec.sim.threads import real_main_thread
 
 _real_get = threading.local.__getattribute__
 _MISSING = object()
@@ -26,12 +27,23 @@ def _simulated_attributes(local: Any) -> dict[str, Any] | None:
         inherited = {}
         if is_strict and threads.me.acts_as_main:
             inherited = threads.locals_of_start.get(id(local), _real_get(local, "__dict__"))
+            if threads.process.machine.version >= 5 and any(map(_is_bound_to_main, inherited.values())):
+                inherited = {}
         known[id(local)] = local, dict(inherited)
         if not inherited and type(local).__init__ is not object.__init__:
             if is_strict:
                 threads.locals_of_others[id(local)] = local
             _initialize(local)
     return known[id(local)][1]
+
+
+def _is_bound_to_main(value: object) -> bool:
+    """Return whether an object has noted the main thread's identity. Django's connections then refuse any other."""
+    try:
+        attributes = object.__getattribute__(value, "__dict__")
+    except AttributeError:
+        return False
+    return any(type(item) is int and item == real_main_thread().ident for item in attributes.values())
 
 
 def _initialize(local: Any) -> None:

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import dis
 import selectors
+import sys
 from collections.abc import Iterator
+from functools import cache
+from types import CodeType
 from typing import Any
 
-from pyspec.sim.fibers import Fiber, Threads
+from pyspec.base.code_owners import find_owner
+from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.locks import in_threads
 from pyspec.sim.loop import BaseLoop
 from pyspec.sim.patching import Patch
@@ -17,6 +22,7 @@ from pyspec.sim.threads import function_in_threads
 
 _real_init = asyncio.SelectorEventLoop.__init__
 _real_run = asyncio.BaseEventLoop.run_forever
+_real_get_running_loop = asyncio.get_running_loop
 
 
 class _Selector(selectors.SelectSelector):
@@ -130,8 +136,32 @@ def _run_other_loop(threads: Threads, loop: Any) -> None:
     _real_run(loop)
 
 
+def _get_running_loop() -> asyncio.AbstractEventLoop:
+    """A plain `start` or `client` has the node's loop, so that it can make tasks, although a blocking program has none.
+
+    So a library that only asks, and is ready for the error, is told that there is none: Django would refuse to block.
+    """
+    loop = _real_get_running_loop()
+    threads = running_threads()
+    if threads is None or not threads.me.is_plain or threads.has_async_start or isinstance(loop, ThreadLoop):
+        return loop
+    caller = sys._getframe(1)
+    is_library = threads.process.machine.version >= 5 and find_owner(caller.f_code.co_filename).kind == "library"
+    if is_library and _only_asks(caller.f_code, caller.f_lasti):
+        raise RuntimeError("no running event loop")
+    return loop
+
+
+@cache
+def _only_asks(code: CodeType, call: int) -> bool:
+    """Return whether a function discards the result of the call at an offset, and names the error."""
+    following = next(step for step in dis.get_instructions(code) if step.offset > call and step.opname != "CALL")
+    return following.opname == "POP_TOP" and "RuntimeError" in code.co_names
+
+
 def patches() -> Iterator[Patch]:
     """Yield the patches for new event loops."""
     yield function_in_threads(asyncio.events, "new_event_loop", ThreadLoop)
     yield in_threads(asyncio.SelectorEventLoop, "__init__", _initialize)
     yield in_threads(asyncio.BaseEventLoop, "run_forever", _run_other_loop)
+    yield Patch(asyncio, "get_running_loop", _get_running_loop)

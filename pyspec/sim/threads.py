@@ -319,6 +319,22 @@ def call_in_own_thread(function: Callable[[], object]) -> None:
     threads.call_as_guest(function, thread)
 
 
+def start_as_main(function: Callable[[], object]) -> None:
+    """Start a thread that may do what only the main one may."""
+
+    def run() -> None:
+        threads = running_threads()
+        assert threads is not None
+        threads.me.acts_as_main = threads.me.is_worker = True
+        function()
+
+    if not callable(function):
+        raise TypeError(f"run_as_main takes a function, not {function!r}")
+    if running_threads() is None:
+        raise RuntimeError("run_as_main works only in `start`, `client` and what they start")
+    threading.Thread(target=run, name="MainThread").start()
+
+
 def patches() -> Iterator[Patch]:
     """Yield the patches for threads and pools."""
     yield in_threads(threading.Thread, "start", _start)

@@ -23,8 +23,11 @@ from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign
 from pyspec.codecheck.adapter import is_adapter
 from pyspec.codecheck.findings import Findings
-from pyspec.codecheck.schedule import read_schedule
+from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
+from pyspec.sim.imports import has_copied_libraries
+from pyspec.sim.packages import forget_copied_packages
+from pyspec.sim.replacing import binding_simulated_functions
 
 GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
 
@@ -43,7 +46,8 @@ class Job:
     replay: str | None
 
     def __call__(self, progress: Progress) -> dict[str, Findings]:
-        classes = self._classes()
+        with binding_simulated_functions(FORM if self.replay is None else read_form(self.replay)):
+            classes = self._classes()
         if self.replay is not None and len(classes) > 1:
             hint = f"write {self.file}::{next(iter(classes))}"
             raise error("E0870", "a schedule is for one class, and the file has several", Span(self.file), hint)
@@ -73,10 +77,12 @@ class Job:
         raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(self.file), hint)
 
     def _check(self, cls: type, seconds: float | None, progress: Progress) -> Findings:
+        forget_copied_packages()
         adapter, began = prepared(cls), time.monotonic()
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
         with _silenced():
-            timescales, failed_probe = campaign.probe(adapter)
+            # Up to version 4, the probe that warmed the modules up for a replay was always of that version.
+            timescales, failed_probe = campaign.probe(adapter, FORM if schedule is None else max(schedule.form, 4))
         if schedule is not None:
             return campaign.replay(adapter, schedule)
         most_runs = self.runs or (sys.maxsize if seconds else adapter.runs)
@@ -98,6 +104,14 @@ class Job:
         )
 
 
+def _attempt_apart(cls: type, plan: Plan) -> Trial:
+    """Forks for a run that copies libraries. Python's registries keep megabytes of each copy alive."""
+    if not has_copied_libraries():
+        return attempt(cls, plan)
+    with worker_pool(1) as pool:
+        return pool.submit(attempt, cls, plan).result()
+
+
 class _Done(Exception):
     """Leaves a pool without waiting for the runs that are no longer needed."""
 
@@ -105,12 +119,12 @@ class _Done(Exception):
 @contextmanager
 def _workers(cls: type, jobs: int) -> Iterator[Callable[[Plan], Callable[[], Trial]]]:
     """Gives a function that begins a run, and returns a function that waits for it."""
-    if jobs == 1:
-        yield lambda plan: partial(attempt, cls, plan)
-        return
     try:
+        if jobs == 1:
+            yield lambda plan: partial(_attempt_apart, cls, plan)
+            return
         with worker_pool(jobs) as pool:
-            yield lambda plan: pool.submit(attempt, cls, plan).result
+            yield lambda plan: pool.submit(_attempt_apart, cls, plan).result
             raise _Done
     except _Done:
         pass
