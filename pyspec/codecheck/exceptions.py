@@ -35,8 +35,8 @@ SERVICE_ERRORS = frozenset(
 ERROR_REPLIES = frozenset(
     {"redis.ResponseError", "valkey.ResponseError", "pymongo.OperationFailure", "kazoo.ZookeeperError"}
 )
-#: Redis's answers after a demotion. Its clients have no class for the second, nor for either in a transaction.
-DEMOTED = re.compile(r"write against a read only replica|\bUNBLOCKED force unblock")
+#: Redis's answers after a demotion. Its clients have a class only for the first, and not if it ends a transaction.
+DEMOTED = re.compile(r"write against a read only replica|\bUNBLOCKED force unblock|WAIT cannot be used with replica")
 #: No program refuses a client's request with one of these.
 BUGS = (AssertionError, AttributeError, NameError, TypeError, IndexError, ArithmeticError, RecursionError)
 #: Nor with a `RuntimeError` in which Python reports a race, or the misuse of a lock.

@@ -110,6 +110,8 @@ _ROWS = (
     _of_service("lost_reply", _NO_WRITE),
     _of_service("outage", _NEVER),
     _of_service("failover", _NO_WRITE, forgets_writes=True),
+    _of_service("silent_master", "no connection met it", case_of="failover"),
+    _of_service("demotion", "no write or blocked command met it", case_of="failover"),
     _of_service("unsynced_restart", _NO_WRITE, forgets_writes=True),
     _of_service("expiry_in_pause", "no key expired while its writer was paused", case_of="pause", ends_lease=True),
     _of_service("connection_loss", _NEVER),

@@ -33,6 +33,10 @@ SERVICE_ACTIONS = MappingProxyType(
         ),
         "shut_down": ServiceAction("outage", _TIMED, "{0} is down for {1:.3g} s"),
         "fail_over": ServiceAction("failover", _LOSSY, "{0} fails over in {2:.3g} s, without up to {1} of its writes"),
+        "fall_silent": ServiceAction(
+            "silent_master", _TIMED, "the master of {0} falls silent, and is replaced in {1:.3g} s"
+        ),
+        "demote": ServiceAction("demotion", ("service",), "the master of {0} becomes a replica"),
         "restart_unsynced": ServiceAction(
             "unsynced_restart", _LOSSY, "{0} restarts in {2:.3g} s, without up to {1} of its writes"
         ),

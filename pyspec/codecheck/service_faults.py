@@ -61,7 +61,7 @@ class ServiceNemesis(Nemesis):
     def _disturb(self, service: str, action: str, node: str, receivers: Sequence[str]) -> None:
         # After a short interruption the clients are still in the middle of their work; a long one ends their retries.
         seconds = self._duration() * (1 if action == "lag" else self.random.choice((0.02, 0.2, 1)))
-        counts = (0, 0, 1, 2) if action == "lose_reply" else (1, 1, 2, 3, 8)
+        counts = (0, 0, 1, 2) if action == "lose_reply" else self.run.adapter.services[service].lost_writes
         values = {"service": service, "node": node, "count": self.random.choice(counts), "positive": seconds}
         self._add(0, action, *(values[kind] for kind in SERVICE_ACTIONS[action].arguments))
         self.reserved = self.run.sim.now + seconds

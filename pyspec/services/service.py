@@ -71,7 +71,7 @@ class SimulatedService(ABC):
 
     def shut_down(self, seconds: float) -> None:
         """Stops serving for a time, and keeps all data."""
-        if self.links:
+        if self.list_data_links():
             self.note_fault("outage", "all connections were closed")
         self._suspend(seconds)
 
@@ -100,6 +100,10 @@ class SimulatedService(ABC):
 
     # Connections
 
+    def list_data_links(self) -> list[ClientLink]:
+        """Returns the connections that a fault of the servers meets. Those to a Sentinel outlast it."""
+        return [link for link in self.links if link.port in self.ports]
+
     def _suspend(self, seconds: float) -> None:
         if self.is_down:
             return
@@ -107,7 +111,7 @@ class SimulatedService(ABC):
         for listener in self._listeners:
             self.loop.remove_reader(listener)
             listener.close()
-        for link in list(self.links):
+        for link in self.list_data_links():
             link.close()
         self.loop.call_later(seconds, self._resume)
 
@@ -116,10 +120,13 @@ class SimulatedService(ABC):
         self._listen()
 
     def _listen(self) -> None:
-        self._listeners = [socket.create_server((self._bound_host, port)) for port in self.ports]
-        for listener in self._listeners:
-            listener.setblocking(False)
-            self.loop.add_reader(listener, partial(self._accept, listener))
+        self._listeners = [self._open_port(port) for port in self.ports]
+
+    def _open_port(self, port: int) -> socket.socket:
+        listener = socket.create_server((self._bound_host, port))
+        listener.setblocking(False)
+        self.loop.add_reader(listener, partial(self._accept, listener))
+        return listener
 
     def _accept(self, listener: socket.socket) -> None:
         connection, _ = listener.accept()
@@ -163,13 +170,18 @@ class ClientLink(asyncio.Transport):
         except OSError:
             self.close()
 
-    def close(self) -> None:
+    def close(self, *, is_silent: bool = False) -> None:
         if not self._is_closed:
             self._is_closed = True
             self._service.links.remove(self)
             self._service.loop.remove_reader(self._socket.fileno())
+            if is_silent:
+                self._service.sim.silence_connection(self._service.host, self._socket.fileno())
             self._socket.close()
             self._service.loop.call_soon(self._handler.connection_lost, None)
+
+    def get_protocol(self) -> asyncio.Protocol:
+        return self._handler
 
     def is_closing(self) -> bool:
         return self._is_closed

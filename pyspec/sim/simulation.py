@@ -284,6 +284,12 @@ class Simulation:
         assert process is not None
         return str(process.sockets[descriptor].peer_node)
 
+    def silence_connection(self, node: str, descriptor: int) -> None:
+        """Close an open connection of a node, without ever telling the other end."""
+        process = self._machine(node).process
+        assert process is not None
+        process.sockets[descriptor].fall_silent()
+
     def record_sending_lines(self) -> None:
         """Let `find_sending_line` know of all that is sent from now on."""
         self._network.notes_lines = True

@@ -39,6 +39,7 @@ class StreamSocket(Socket):
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
         self._has_vanished = False  #: its machine lost power, and the peer was not told
+        self._is_silent = False  #: it has vanished for good, so no reset ever tells the peer
         self.line_of_peer: tuple[str, int] | None = None
 
     def setsockopt(self, level: int, option: int, value: Any, length: int | None = None, /) -> None:
@@ -229,6 +230,14 @@ class StreamSocket(Socket):
         if not self.process.machine.is_off:
             self._close(abort=bool(self.inbox) or self.process.power_loss)
             return
+        self._vanish()
+
+    def fall_silent(self) -> None:
+        """Close as if the machine were gone for good. Only the peer's own timeouts end the connection."""
+        self._is_silent = True
+        self._vanish()
+
+    def _vanish(self) -> None:
         Socket._close_now(self)
         self._has_vanished = True
         if self._peer is not None:
@@ -247,7 +256,9 @@ class StreamSocket(Socket):
         scheduler, starts = self.network.scheduler, link.target.starts
 
         def give_up(_: None) -> None:
-            if link.target.is_off and link.target.starts == starts and not self._closed and not self._is_reset:
+            is_still_off = link.target.is_off and link.target.starts == starts
+            is_silent = self._peer is not None and self._peer._is_silent
+            if (is_still_off or is_silent) and not self._closed and not self._is_reset:
                 self._connecting = False
                 self._is_reset = True
                 self.error = errno.ETIMEDOUT
@@ -358,6 +369,8 @@ class StreamSocket(Socket):
 
     def _receive(self, packet: Packet) -> None:
         assert self._peer is not None
+        if self._is_silent:
+            return
         if self._closed:
             self._send_control(self._peer._receive_reset)
         elif not self._is_reset:

@@ -99,6 +99,17 @@ def redis(folder: Path) -> Iterator[str]:
         yield address
 
 
+@contextlib.contextmanager
+def sentinel(folder: Path, name: str, master: str) -> Iterator[str]:
+    """Run a Sentinel for a master that `redis` has started, and yield its address."""
+    found = installations("redis-server")
+    (port,) = free_ports(1)
+    settings = folder / "sentinel.conf"
+    settings.write_text(f"bind 127.0.0.1\nport {port}\nsentinel monitor {name} {master.replace(':', ' ')} 1\n")
+    with _serving([str(found[max(found, key=_numbers)]), str(settings), "--sentinel"], port, folder) as address:
+        yield address
+
+
 def recorded(path: Path) -> Any:
     """Read recorded replies."""
     return json.loads(lzma.decompress(path.read_bytes()))

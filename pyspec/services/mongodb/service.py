@@ -14,6 +14,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
+from urllib.parse import quote_plus
 
 import bson
 
@@ -46,8 +47,8 @@ PRIMARY, SECONDARY = "0", "1"
 NOT_PRIMARY = Failure("READONLY not primary")
 INTERRUPTED = Failure("UNKNOWN the primary stepped down while waiting for replication")
 NO_SUCH_COMMAND, NOT_SUPPORTED = 59, 115
-#: The front end has these, but they need a password or real members.
-LACKING = ("saslStart", "replSetStepDown", "replSetStepUp")
+#: The front end has these, but they need real members.
+LACKING = ("replSetStepDown", "replSetStepUp")
 ON_DATA = frozenset({"find", "aggregate", "distinct", "count", "insert", "update", "delete", "findAndModify"})
 
 
@@ -69,6 +70,9 @@ class MongoService(SimulatedService):
 
     def __init__(self, name: str, deployment: MongoDB, sim: Simulation) -> None:
         super().__init__(name, deployment, sim)
+        self.password = deployment.password
+        if self.password:
+            self.url = f"{deployment.scheme}app:{quote_plus(self.password)}@{name}:{self.port}"
         self.ports = [self.port, self.port + 1][: deployment.members]
         # A client monitors each address with threads, so all secondaries share one.
         self.addresses = {str(number): f"{name}:{self.ports[number > 0]}" for number in range(deployment.members)}
@@ -249,7 +253,7 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
     """The front end of one member, which reports what passes through it."""
 
     def __init__(self, service: MongoService, member: str) -> None:
-        front = Front(PROTOCOL, "", self._submit, lambda: service.read_status(member), lambda _: None)
+        front = Front(PROTOCOL, service.password, self._submit, lambda: service.read_status(member), lambda _: None)
         front.addresses = service.addresses
         super().__init__(front)
         self._service = service
@@ -296,6 +300,8 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
             self._service.change(self._member, concern, command, done)
 
     def _note_lacks(self, name: str, reply: Document) -> None:
+        if name == "saslStart" and not self._service.password:
+            self._service.note_lack("a password (give it with MongoDB(password=...))")
         if name in LACKING or reply.get("code") == NO_SUCH_COMMAND:
             self._service.note_lack(f"the command {name}")
         for error in list_errors(reply):

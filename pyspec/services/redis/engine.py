@@ -21,6 +21,7 @@ from fakeredis._helpers import OK, NoResponse, SimpleError, SimpleString
 from fakeredis._socket._fakesocket import FakeSocket
 from fakeredis._socket._resp import convert_to_resp2
 from fakeredis.model import ExpiringMembersSet, Hash, XStream, ZSet
+from fakeredis.model._command_info import is_write_command
 
 from pyspec.runtime.core.effects import Failure, Status
 from pyspec.services.contents import DataKey
@@ -31,6 +32,7 @@ if fakeredis.__version__ != PINNED:
     raise ImportError(f"fakeredis {fakeredis.__version__} is installed, and {PINNED} is needed")
 
 VERSION = (8, 8, 0)
+READONLY = "READONLY You can't write against a read only replica."
 Key = tuple[int, bytes]  #: a database and a name
 #: fakeredis accepts these, but they would have no effect.
 _INERT = ("client pause", "client unblock", "client kill", "client reply", "config set", "acl setuser")
@@ -112,6 +114,7 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
         super().__init__(data.server, 0, client_class=object, client_info={"addr": address, "laddr": "", "name": ""})
         self._note_lack = data.note_lack
         self._push = push
+        self.is_at_replica = False  #: its server was demoted. It still reads the latest data.
         self._outcomes: list[Any] = []
         self._writes: list[str] = []
 
@@ -156,7 +159,17 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
     def _name_to_func(self, name: str) -> Any:
         if name in _INERT or name not in SUPPORTED_COMMANDS or "redis" not in SUPPORTED_COMMANDS[name].server_types:
             self._note_lack(f"the command {name.upper()}")
+        if self.is_at_replica and is_write_command(name.encode()):
+            raise SimpleError(READONLY)
         return (self.blmove, _BLMOVE) if name == "blmove" else super()._name_to_func(name)
+
+    def exec_(self, *conditions: bytes) -> Any:
+        """A transaction may have queued its writes before a demotion."""
+        queued = (signature.name.encode() for _, signature, _ in self._transaction or ())
+        if self.is_at_replica and any(map(is_write_command, queued)):
+            self.discard()
+            raise SimpleError(f"EXECABORT Transaction discarded because of: {READONLY}")
+        return super().exec_(*conditions)
 
     def blmove(self, source: bytes, target: bytes, source_end: bytes, target_end: bytes, seconds: float) -> Any:
         """That of fakeredis does not wait for an empty list."""

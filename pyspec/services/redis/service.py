@@ -10,20 +10,24 @@ from typing import Any, NamedTuple
 from pyspec.runtime.core.effects import OK, Command, Failure
 from pyspec.runtime.fronts.resp import Limits, Parser, ProtocolError
 from pyspec.services.contents import DataKey, ServiceContents
-from pyspec.services.deployments import Redis
+from pyspec.services.deployments import SNAPSHOT_SECONDS, Redis
 from pyspec.services.history import LONGEST_LAG, WriteHistory
 from pyspec.services.records import Remark, describe_loss, format_bytes
-from pyspec.services.redis.engine import Blocked, CommandRunner, Key, RedisData
+from pyspec.services.redis.engine import READONLY, Blocked, CommandRunner, Key, RedisData
 from pyspec.services.redis.replies import encode_push, encode_reply, format_command, format_reply
+from pyspec.services.redis.sentinel import GREETINGS, SENTINEL_PORT, answer_as_sentinel
 from pyspec.services.service import ClientLink, SimulatedService
 from pyspec.sim import Simulation
 from pyspec.sim.process import EPOCH
 
 #: They touch no data, so they are neither shown nor counted as work.
-ROUTINE = frozenset({b"HELLO", b"AUTH", b"CLIENT", b"SELECT", b"PING", b"INFO", b"SCRIPT", b"UNWATCH", b"QUIT"})
+ROUTINE = frozenset(
+    {b"HELLO", b"AUTH", b"CLIENT", b"SELECT", b"PING", b"INFO", b"SCRIPT", b"UNWATCH", b"QUIT", b"SENTINEL"}
+)
 SYNC_SECONDS = 1.0  #: of `appendfsync everysec`
 #: A key expires so much early, far below Redis's resolution, so that the engine never finds it overdue first.
 EARLY = 1e-4
+UNBLOCKED = Failure("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
 
 
 class KeyLease(NamedTuple):
@@ -39,6 +43,8 @@ class RedisService(SimulatedService):
     def __init__(self, name: str, deployment: Redis, sim: Simulation) -> None:
         super().__init__(name, deployment, sim)
         self.replicas = deployment.replicas
+        self.master_name = (deployment.sentinel or "").encode()
+        self._unsynced_seconds = SYNC_SECONDS if deployment.appendonly else SNAPSHOT_SECONDS
         self.waiting: list[RedisHandler] = []  #: in a blocking command, the longest first
         self._leases: dict[Key, KeyLease] = {}
         self._expiry: asyncio.TimerHandle | None = None
@@ -46,7 +52,9 @@ class RedisService(SimulatedService):
     def start(self, host: str) -> None:
         super().start(host)
         self.databases = RedisData(self.note_lack)
-        self.history = WriteHistory(self.databases.save(), LONGEST_LAG if self.replicas else SYNC_SECONDS)
+        self.history = WriteHistory(self.databases.save(), LONGEST_LAG if self.replicas else self._unsynced_seconds)
+        if self.master_name:
+            self._open_port(SENTINEL_PORT)
 
     def read(self, db: int = 0) -> dict[str, Any]:
         """Returns the keys of a database with their values, as a client with `decode_responses=True` gets them."""
@@ -64,6 +72,23 @@ class RedisService(SimulatedService):
     def fail_over(self, writes: int, seconds: float) -> None:
         """Promotes a replica that lacks up to so many writes."""
         self._forget("failover", writes, seconds)
+
+    def fall_silent(self, seconds: float) -> None:
+        """Loses the master's machine, which closes no connection. Its successor has all writes."""
+        links = self.list_data_links()
+        if links:
+            clients = ", ".join(sorted({link.client for link in links}))
+            self.note_fault("silent_master", f"the connections of {clients} stay open, and get no more replies")
+        for link in links:
+            link.close(is_silent=True)
+        self._suspend(seconds)
+
+    def demote(self) -> None:
+        """Swaps the master and a replica, as FAILOVER does. Open connections stay with the old master."""
+        for link in self.list_data_links():
+            handler = link.get_protocol()
+            assert isinstance(handler, RedisHandler)
+            handler.demote()
 
     def restart_unsynced(self, writes: int, seconds: float) -> None:
         """Restarts from a file that lacks up to so many writes."""
@@ -158,6 +183,16 @@ class RedisHandler(asyncio.Protocol):
         self._answer(reply, [format_command(command[:2], ())] if is_write else [])
         return True
 
+    def demote(self) -> None:
+        """Makes this a connection to a replica. If it is blocked, it gets an error and is closed."""
+        self._runner.is_at_replica = True
+        if self._blocked is not None:
+            self._service.note_fault("demotion", f"the old master ended a blocked command of {self._link.client}")
+            self._unblock()
+            self._answer(UNBLOCKED, [])
+            self._queue.clear()
+            self._service.loop.call_soon(self._link.close)  # after the reply has left
+
     def _run_queue(self) -> None:
         while self._queue and self._blocked is None and not self._link.is_closing():
             self._service.expire_keys()
@@ -171,6 +206,8 @@ class RedisHandler(asyncio.Protocol):
             self._service.serve_waiting()
 
     def _run(self, command: Command) -> list[Any]:
+        if self._link.port == SENTINEL_PORT and command[0] not in GREETINGS:
+            return [answer_as_sentinel(self._service, self._service.master_name, command)]
         if command[0] == b"QUIT":
             return [OK]
         if command[0] == b"WAIT" and not self._runner.is_queueing:
@@ -178,6 +215,8 @@ class RedisHandler(asyncio.Protocol):
         return self._runner.run(command)
 
     def _wait_for_replicas(self, arguments: Command) -> Any:
+        if self._runner.is_at_replica:
+            return Failure("ERR WAIT cannot be used with replica instances.")
         if len(arguments) != 2 or not all(argument.isdigit() for argument in arguments):
             return Failure("ERR value is not an integer or out of range")
         wanted, milliseconds = map(int, arguments)
@@ -209,6 +248,8 @@ class RedisHandler(asyncio.Protocol):
 
     def _answer(self, reply: Any, writes: list[str]) -> None:
         self._record(self._queue.popleft(), reply, writes)
+        if isinstance(reply, Failure) and READONLY in reply.text:
+            self._service.note_fault("demotion", f"{self._link.client} is still connected to the old master")
         self._send(encode_reply(reply, self._runner.resp_version))
 
     def _record(self, command: Command, reply: Any, writes: list[str]) -> None:

@@ -179,7 +179,9 @@ def test_a_redis_client_of_a_module_has_connections_for_each_node(module, pool):
     async def call_async(self, me, random):
         compare(self, me, (await shared.pipeline().incr("n").client_id().execute())[1])
 
-    result = checked(plain({"client": call if module is redis else call_async}, nodes=2, services=CACHE, faults=None))
+    result = checked(
+        plain({"client": call if module is redis else call_async}, nodes=2, services=CACHE, faults={"demotion": False})
+    )
     assert (result.verdict, result.warnings) == ("passed", ())
 
 
