@@ -6,6 +6,7 @@ import _thread
 import atexit
 import logging
 import os
+import platform
 import signal
 import socket
 import ssl
@@ -21,7 +22,7 @@ from pyspec.sim import sqlite
 from pyspec.sim.descriptors import find_simulated, refuse_call
 from pyspec.sim.files import note_database, note_memory_map
 from pyspec.sim.patching import Patch, substitute
-from pyspec.sim.process import CURRENT, Halt, Process
+from pyspec.sim.process import CURRENT, Halt, Process, outside
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket
 from pyspec.sim.sqlite_threads import note_connection
@@ -143,6 +144,11 @@ def _register_for_exit(process: Process, function: object, /, *args: object, **k
     return function
 
 
+def _call_outside(real: Callable[..., object], process: Process, /, *args: object, **kwargs: object) -> object:
+    with outside():
+        return real(*args, **kwargs)
+
+
 def patches() -> Iterator[Patch]:
     """Yield the patches for what the audit hook does not see, or sees too late."""
     yield substitute(BaseProcess, "start", partial(_refuse, f"{_PROCESS} (multiprocessing)", BaseProcess.start))
@@ -156,3 +162,5 @@ def patches() -> Iterator[Patch]:
     if hasattr(time, "pthread_getcpuclockid"):  # it would read memory at the made-up identity of a thread
         yield substitute(time, "pthread_getcpuclockid", partial(_refuse, _CPU_CLOCK, time.pthread_getcpuclockid))
     yield substitute(atexit, "register", _register_for_exit)
+    for name in ("platform", "processor", "architecture"):  # these run `uname` or `file`, and always answer the same
+        yield substitute(platform, name, partial(_call_outside, getattr(platform, name)))

@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import platform
 import signal
 import socket
 import sys
@@ -219,6 +220,11 @@ def test_runs_that_copy_a_library_have_a_process_each(write, tmp_path):
     result = pyspec.run.refine(tmp_path / "adapter.py", runs=6, jobs=2)
     assert "copies of lib_broker, shop;" in result.checks[0].assumed[0]
     assert len(os.listdir(tmp_path / "processes")) > 6
+
+
+def test_a_node_may_describe_its_platform(monkeypatch):
+    monkeypatch.setattr(platform, "_uname_cache", None)
+    assert list_programs(lambda me: [platform.processor()]) == [[platform.processor()]] * 3
 
 
 def read_for(seconds):
