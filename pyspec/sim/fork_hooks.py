@@ -23,7 +23,7 @@ _real_register = os.register_at_fork
 class _Renewal(NamedTuple):
     """A function for the child of a fork, and the variables of its module that it assigns."""
 
-    hook: FunctionType
+    hook: Callable[[], object]
     names: frozenset[str]
 
     def exchange(self, values: dict[str, Any]) -> dict[str, Any]:
