@@ -86,7 +86,7 @@ class _Shrinker:
 
     def _try_races(self) -> None:
         """A fault often only widens a race. Removing it does not show that, since the calls are then too far apart."""
-        if self.adapter.services and any(event.action != "client" for event in self.best.events):
+        if self.adapter.services and len(self.best.events) > 2:
             any(map(self._try, _races(self.best, self.adapter.nodes)))
 
     def _remove(self, grouped: Callable[[Sequence[Event]], list[list[Event]]]) -> None:
