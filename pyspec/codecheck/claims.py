@@ -4,35 +4,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from types import MappingProxyType
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import Totals
 from pyspec.inference import Checker
 from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
-DISK_FAULTS = ("crash_in_write", "power_loss", "sqlite_rollback")
 MOST_FILES = 3
-#: Why a fault may have had no effect.
-NO_EFFECT = MappingProxyType(
-    {
-        "crash_in_write": "no crash fell on a file operation",
-        "power_loss": "no node with files or connections lost power",
-        "sqlite_rollback": "no node with an SQLite database lost power",
-        **dict.fromkeys(("loss", "duplication", "reordering"), "no datagram met it"),
-        **dict.fromkeys(("delay", "partition", "reset"), "no message or connection met it"),
-        "preemption": "no thread was switched between two lines",
-        "unreliable_send": "no message of `me.send` was lost, duplicated or reordered",
-        **dict.fromkeys(("lost_reply", "failover", "unsynced_restart"), "no write met it"),
-        "expiry_in_pause": "no key expired while its writer was paused",
-        "rollback": "it met no write that lacked a majority",
-        "retried_write": "no driver repeated a write that had taken effect",
-        "stale_read": "no read missed a write",
-    }
-)
 
 
 def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictScope:
@@ -52,7 +34,12 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
     )
     scope = VerdictScope(
         (*(claim for claim in claims if isinstance(claim, CheckedClaim)), *adapter.assumptions.checked),
-        (*(f"the flaw {flaw} is tolerated" for flaw in flaws), *deployments, *totals.reach.leniencies.describe()),
+        (
+            *(f"the flaw {flaw} is tolerated" for flaw in flaws),
+            *deployments,
+            *_describe_sharing(totals),
+            *totals.reach.leniencies.describe(),
+        ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
     return totals.reach.guesses.amend(scope, "`implements`")
@@ -83,6 +70,14 @@ def name_files(files: list[str]) -> str:
     """Returns the first few of some files."""
     more = len(files) - MOST_FILES
     return ", ".join(files[:MOST_FILES]) + (f" and {more:,} more" if more > 0 else "")
+
+
+def _describe_sharing(totals: Totals) -> Iterator[str]:
+    if copied := ", ".join(sorted(totals.reach.copied_packages)):
+        yield (
+            f"a node keeps state only in its own copies of {copied}; "
+            "nodes share Python's library, packages with compiled code, and what was imported before me.load"
+        )
 
 
 def _describe_runs(totals: Totals) -> str:
@@ -151,6 +146,10 @@ def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterat
                 # Excused, since a node may rightly take a lease or a range of numbers only when it starts.
                 reason = "only `start` sent commands; is an `await` or `execute()` missing?"
                 yield SkippedClaim(f"the use of {name} by `client`", reason, excused=True)
+            asked = sorted(key for service, key in totals.reach.asked_keys if service == name)
+            if asked and name not in totals.reach.with_asked_key:
+                reason = f"they read only what never existed: {name_files(asked)}; is the name or the database wrong?"
+                yield SkippedClaim(f"assertions on the data of {name}", reason, is_replay)
         else:
             yield SkippedClaim(f"the use of {name}", f"nothing was ever written to it, in {commands}", is_replay)
 
@@ -198,7 +197,7 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
         elif reach.effects[fault]:
             yield CheckedClaim(fault, "sampled", f"took effect {plural(reach.effects[fault], 'time')}")
         else:
-            reason = "not in this schedule" if is_replay else NO_EFFECT.get(fault, "it never took effect")
+            reason = "not in this schedule" if is_replay else FAULT_ROWS[fault].no_effect
             yield SkippedClaim(fault, reason, excused)
     if reach.uninterleaved:
         claim = f"races between nodes on {name_files(sorted(reach.uninterleaved))}"

@@ -12,9 +12,10 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import message_chart
-from pyspec.codecheck.claims import DISK_FAULTS, find_scope, list_unchecked_properties, name_files
+from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
 from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
+from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.strength import list_flaws
@@ -89,6 +90,7 @@ class Findings:
     compares_messages: bool = False
     # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
     possibly_exposed_flaws: tuple[str, ...] = ()
+    warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
 
 
 def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
@@ -144,6 +146,7 @@ def findings(
 ) -> Findings:
     """Sums up a search."""
     checker = adapter.checker
+    tolerated = totals.tolerated.most_common(5)
     warnings = [
         Diagnostic(
             "W0877" if what.endswith(LOGGED) else "W0878" if what.startswith(STUCK) else "W0872",
@@ -151,11 +154,15 @@ def findings(
             place,
             severity="warning",
         )
-        for (what, place), times in totals.tolerated.most_common(5)
+        for (what, place), times in tolerated
     ]
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    if found is None and totals.reach.contested:
+        message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
+        hint = "import the program only in `start`, with me.load"
+        warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
     if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
         hint = "write `restart action` for one that stands for a crash"
         warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))
@@ -179,6 +186,7 @@ def findings(
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
+        warning_schedules=tuple(totals.tolerated_in[warning] for warning, _ in tolerated),
         counterexample=found,
         scope=scope,
         fault_counts=counts,

@@ -33,6 +33,10 @@ SERVICE_ACTIONS = MappingProxyType(
         ),
         "shut_down": ServiceAction("outage", _TIMED, "{0} is down for {1:.3g} s"),
         "fail_over": ServiceAction("failover", _LOSSY, "{0} fails over in {2:.3g} s, without up to {1} of its writes"),
+        "fall_silent": ServiceAction(
+            "silent_master", _TIMED, "the master of {0} falls silent, and is replaced in {1:.3g} s"
+        ),
+        "demote": ServiceAction("demotion", ("service",), "the master of {0} becomes a replica"),
         "restart_unsynced": ServiceAction(
             "unsynced_restart", _LOSSY, "{0} restarts in {2:.3g} s, without up to {1} of its writes"
         ),
@@ -161,6 +165,14 @@ def read_schedule(path: str, nodes: Collection[str], services: Collection[str] =
         raise error("E0877", f"cannot read the schedule: {wrong.strerror}", Span(path)) from None
     except (ValueError, Undecodable, RecursionError, OverflowError) as wrong:
         raise error("E0877", f"not a valid schedule: {wrong}", Span(path)) from None
+
+
+def read_form(path: str) -> int:
+    """Returns the version of a saved schedule; the present one for an invalid file, which `read_schedule` reports."""
+    try:
+        return int(json.loads(read_text(path))["form"])
+    except (OSError, ValueError, Undecodable, RecursionError, OverflowError, KeyError, TypeError):
+        return FORM
 
 
 def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:

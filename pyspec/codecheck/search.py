@@ -16,13 +16,14 @@ from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.durability import Suspicions, aim_crashes
 from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.faults import LEASE_FAULTS
 from pyspec.codecheck.handovers import LENGTH, Handovers
 from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.service_faults import LEASE_FAULTS, LeaseExpiry, ServiceNemesis
+from pyspec.codecheck.service_faults import LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.strength import Sightings, Sought, find_sightings
@@ -102,6 +103,7 @@ class Totals:
     actions: set[str] = field(default_factory=set)
     goals: set[str] = field(default_factory=set)
     tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
+    tolerated_in: dict[tuple[str, Span], Schedule] = field(default_factory=dict)  # the shortest for each
     reach: Reach = field(default_factory=Reach)
     sightings: Sightings = field(default_factory=Sightings)
     failed: Trial | None = None
@@ -121,6 +123,10 @@ class Totals:
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
+        for warning in trial.tolerated:
+            known = self.tolerated_in.get(warning)
+            if known is None or len(trial.schedule.events) < len(known.events):
+                self.tolerated_in[warning] = trial.schedule
         self.reach.add(trial.reach)
         if trial.failure is None:
             if self.liveliest is None or trial.changes > self.liveliest.changes:

@@ -9,28 +9,37 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import cycle, islice
+from random import Random
 
 from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.faults import FAULT_ROWS, LEASE_FAULTS
 from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
 from pyspec.codecheck.schedule import SERVICE_ACTIONS
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault
 from pyspec.sim import Step
 
-LEASE_FAULTS = ("expiry_in_pause", "session_expiry")
-FORGETFUL_FAULTS = ("failover", "unsynced_restart", "rollback")
 LONGEST_LEASE = 3600.0  # in seconds
 #: In time scales. All nodes sleep through most of a longer lease, since polling for it would use up the run's steps.
 LONGEST_POLLED = 12
 MOST_REQUESTS = 30  # one can take dozens of commands, and few bugs need many
 TOGETHER = 0.4  # of the client calls come with one at another node
+CROWDED, CROWD = 0.3, 6  # so many of the runs open with so many calls at once
 
 
 class ServiceNemesis(Nemesis):
     """Adds the faults of services to the mix, and makes client calls that race."""
 
+    opens_with_crowd = False
+
     def attach(self) -> None:
         self.requests_left = min(self.requests_left, MOST_REQUESTS)
         super().attach()
+
+    def _draw_conditions(self) -> None:
+        super()._draw_conditions()
+        # The race to create something happens once in a run, so calls at random times seldom meet in it.
+        self.opens_with_crowd = Random(f"{self.run.schedule.seed} crowd").random() < CROWDED
 
     def _draw_mix(self) -> list[Injector]:
         own = self._list_service_faults()
@@ -52,11 +61,11 @@ class ServiceNemesis(Nemesis):
     def _disturb(self, service: str, action: str, node: str, receivers: Sequence[str]) -> None:
         # After a short interruption the clients are still in the middle of their work; a long one ends their retries.
         seconds = self._duration() * (1 if action == "lag" else self.random.choice((0.02, 0.2, 1)))
-        counts = (0, 0, 1, 2) if action == "lose_reply" else (1, 1, 2, 3, 8)
+        counts = (0, 0, 1, 2) if action == "lose_reply" else self.run.adapter.services[service].lost_writes
         values = {"service": service, "node": node, "count": self.random.choice(counts), "positive": seconds}
         self._add(0, action, *(values[kind] for kind in SERVICE_ACTIONS[action].arguments))
         self.reserved = self.run.sim.now + seconds
-        if SERVICE_ACTIONS[action].fault in FORGETFUL_FAULTS:
+        if FAULT_ROWS[SERVICE_ACTIONS[action].fault].forgets_writes:
             self._exploit_loss(node, seconds)
 
     def _exploit_loss(self, node: str, seconds: float) -> None:
@@ -73,7 +82,12 @@ class ServiceNemesis(Nemesis):
         self._call_rival(node)
 
     def _random_call(self) -> None:
-        if self.requests_left > 0:
+        if self.opens_with_crowd:
+            if all(self.run.sim.program(node) is not None or not self.run.sim.is_up(node) for node in self.nodes):
+                self.opens_with_crowd = False
+                for node in islice(cycle(self.nodes), CROWD):
+                    self._call(0, node)
+        elif self.requests_left > 0:
             node = self.random.choice(self.nodes)
             self._call(0, node)
             if self.random.random() < TOGETHER:

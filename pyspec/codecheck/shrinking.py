@@ -11,11 +11,13 @@ from itertools import takewhile
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Failure, Run
 from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.sim.imports import has_copied_libraries
 
 MOST_RUNS = 600
 LONG_WAIT = 5  # in time scales
 TRIES = 500  # of the checker's fast search, for each step of a candidate
 MOST_SECONDS = 6.0  # of CPU time
+SECONDS_WITH_IMPORTS = 20.0  # if each node imports its libraries, a run takes about one
 
 
 def shrink(
@@ -23,9 +25,11 @@ def shrink(
     failure: Failure,
     on_run: Callable[[int], object] | None = None,
     most_runs: int = MOST_RUNS,
-    seconds: float = MOST_SECONDS,
+    seconds: float | None = None,
 ) -> list[Schedule]:
     """Returns ever smaller schedules that seem to fail like a run: they got only the checker's fast search."""
+    if seconds is None:
+        seconds = SECONDS_WITH_IMPORTS if has_copied_libraries() else MOST_SECONDS
     return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, seconds, on_run).shrink()
 
 
@@ -60,6 +64,7 @@ class _Shrinker:
 
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
+        self._try_races()
         # These seldom succeed, so they must leave time for the rest.
         halfway = (time.process_time() + self._deadline) / 2
         any(map(self._try, takewhile(lambda _: time.process_time() < halfway, _endings(self.best))))
@@ -75,8 +80,14 @@ class _Shrinker:
             for variants in (_milder, _earlier):
                 while any(map(self._try, variants(self.best))):
                     pass
+            self._try_races()
             if self.best == before:
                 return self._found
+
+    def _try_races(self) -> None:
+        """A fault often only widens a race. Removing it does not show that, since the calls are then too far apart."""
+        if self.adapter.services and len(self.best.events) > 2:
+            any(map(self._try, _races(self.best, self.adapter.nodes)))
 
     def _remove(self, grouped: Callable[[Sequence[Event]], list[list[Event]]]) -> None:
         """Removes blocks of groups of events, of half the size each time.
@@ -166,6 +177,26 @@ def _endings(schedule: Schedule) -> Iterator[Schedule]:
         events = sorted(event._replace(time=event.time - cut) for event in kept if event.time > cut)
         for seed in range(8 if cut > 0 else 0):
             yield Schedule(seed, scale, schedule.until - cut, tuple(events))
+
+
+def _races(schedule: Schedule, nodes: Sequence[str]) -> Iterator[Schedule]:
+    """Variants without faults, in which the last call comes together with one of those before it.
+
+    Never with a copy of itself: a client may draw what it takes for a unique identifier.
+    """
+    calls = [event.arguments for event in schedule.events if event.action == "client"]
+    if not calls:
+        return
+    node, _ = calls[-1]
+    rival = next((other for other in nodes if other != node), node)
+    scale = schedule.timescale
+    for _, seed in calls[-3:-1]:
+        for latencies in (0.01, 0.5, 1, 2):
+            events = (
+                Event(scale, "client", (rival, seed)),
+                Event(scale + latencies * schedule.latency, "client", calls[-1]),
+            )
+            yield replace(schedule, until=2 * scale, events=events)
 
 
 def _milder(schedule: Schedule) -> Iterator[Schedule]:

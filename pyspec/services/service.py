@@ -6,9 +6,11 @@ import asyncio
 import socket
 from abc import ABC, abstractmethod
 from collections import Counter
+from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
+from pyspec.services.contents import DataKey, KeyRecord
 from pyspec.services.deployments import Deployment
 from pyspec.services.records import Remark, shorten
 from pyspec.sim import Simulation
@@ -30,6 +32,7 @@ class SimulatedService(ABC):
         self.remarks: list[Remark] = []
         self.effects: Counter[str] = Counter()  #: how often each fault took effect
         self.lacking: str | None = None  #: the first thing that a client asked for, and that is not simulated
+        self.keys = KeyRecord()
         self.is_down = False
         self._listeners: list[socket.socket] = []
         self._replies_before_loss: dict[str, int] = {}  # by client
@@ -37,6 +40,10 @@ class SimulatedService(ABC):
     @abstractmethod
     def read(self) -> dict[str, Any]:
         """Returns a copy of the present data."""
+
+    @abstractmethod
+    def list_keys(self) -> Iterable[DataKey]:
+        """Returns the keys that `read` would have now, of all databases."""
 
     @abstractmethod
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
@@ -64,7 +71,7 @@ class SimulatedService(ABC):
 
     def shut_down(self, seconds: float) -> None:
         """Stops serving for a time, and keeps all data."""
-        if self.links:
+        if self.list_data_links():
             self.note_fault("outage", "all connections were closed")
         self._suspend(seconds)
 
@@ -72,7 +79,9 @@ class SimulatedService(ABC):
 
     def note_command(self, link: ClientLink, name: str, text: str, reply: str, *, is_write: bool) -> None:
         """Records a command on the data. Call it before the reply is written, which may then be lost."""
-        self.remarks.append(Remark(f"{shorten(text)} -> {shorten(reply)}", link.client, name, is_write))
+        self.remarks.append(Remark(f"{shorten(text)} -> {shorten(reply)}", link.client, name, is_write, line=link.line))
+        if is_write:
+            self.keys.note_stored(self.list_keys())
         if is_write and link.client in self._replies_before_loss and not link.is_closing():
             self._replies_before_loss[link.client] -= 1
             if self._replies_before_loss[link.client] < 0:
@@ -91,6 +100,10 @@ class SimulatedService(ABC):
 
     # Connections
 
+    def list_data_links(self) -> list[ClientLink]:
+        """Returns the connections that a fault of the servers meets. Those to a Sentinel outlast it."""
+        return [link for link in self.links if link.port in self.ports]
+
     def _suspend(self, seconds: float) -> None:
         if self.is_down:
             return
@@ -98,7 +111,7 @@ class SimulatedService(ABC):
         for listener in self._listeners:
             self.loop.remove_reader(listener)
             listener.close()
-        for link in list(self.links):
+        for link in self.list_data_links():
             link.close()
         self.loop.call_later(seconds, self._resume)
 
@@ -107,10 +120,13 @@ class SimulatedService(ABC):
         self._listen()
 
     def _listen(self) -> None:
-        self._listeners = [socket.create_server((self._bound_host, port)) for port in self.ports]
-        for listener in self._listeners:
-            listener.setblocking(False)
-            self.loop.add_reader(listener, partial(self._accept, listener))
+        self._listeners = [self._open_port(port) for port in self.ports]
+
+    def _open_port(self, port: int) -> socket.socket:
+        listener = socket.create_server((self._bound_host, port))
+        listener.setblocking(False)
+        self.loop.add_reader(listener, partial(self._accept, listener))
+        return listener
 
     def _accept(self, listener: socket.socket) -> None:
         connection, _ = listener.accept()
@@ -125,6 +141,7 @@ class ClientLink(asyncio.Transport):
         super().__init__({"peername": connection.getpeername()})
         self.client = service.sim.find_peer(service.host, connection.fileno())
         self.port: int = connection.getsockname()[1]
+        self.line: tuple[str, int] | None = None  #: of the program, which sent the latest request
         self._service = service
         self._socket = connection
         self._is_closed = False
@@ -142,6 +159,7 @@ class ClientLink(asyncio.Transport):
         except OSError:
             data = b""
         if data:
+            self.line = self._service.sim.find_sending_line(self._service.host, self._socket.fileno())
             self._handler.data_received(data)
         else:
             self.close()
@@ -152,13 +170,18 @@ class ClientLink(asyncio.Transport):
         except OSError:
             self.close()
 
-    def close(self) -> None:
+    def close(self, *, is_silent: bool = False) -> None:
         if not self._is_closed:
             self._is_closed = True
             self._service.links.remove(self)
             self._service.loop.remove_reader(self._socket.fileno())
+            if is_silent:
+                self._service.sim.silence_connection(self._service.host, self._socket.fileno())
             self._socket.close()
             self._service.loop.call_soon(self._handler.connection_lost, None)
+
+    def get_protocol(self) -> asyncio.Protocol:
+        return self._handler
 
     def is_closing(self) -> bool:
         return self._is_closed

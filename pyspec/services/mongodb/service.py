@@ -14,6 +14,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
+from urllib.parse import quote_plus
 
 import bson
 
@@ -21,10 +22,17 @@ from pyspec.base import implementations
 from pyspec.runtime.core.effects import Command, Failure
 from pyspec.runtime.core.protocol import find
 from pyspec.runtime.fronts.front import Done, Front
-from pyspec.services.contents import MongoContents
+from pyspec.services.contents import DataKey, MongoContents
 from pyspec.services.deployments import MongoDB
 from pyspec.services.history import LONGEST_LAG, Revision, WriteHistory
-from pyspec.services.mongodb.rewriting import TTL_PERIOD, TtlIndex, fill_in_dates, force_insertion, take_ttl_indexes
+from pyspec.services.mongodb.rewriting import (
+    TTL_PERIOD,
+    TtlIndex,
+    fails_at_collision,
+    fill_in_dates,
+    force_insertion,
+    take_ttl_indexes,
+)
 from pyspec.services.mongodb.texts import Document, format_command, format_reply, list_errors
 from pyspec.services.records import Remark, describe_loss, shorten
 from pyspec.services.service import ClientLink, SimulatedService
@@ -39,8 +47,8 @@ PRIMARY, SECONDARY = "0", "1"
 NOT_PRIMARY = Failure("READONLY not primary")
 INTERRUPTED = Failure("UNKNOWN the primary stepped down while waiting for replication")
 NO_SUCH_COMMAND, NOT_SUPPORTED = 59, 115
-#: The front end has these, but they need a password or real members.
-LACKING = ("saslStart", "replSetStepDown", "replSetStepUp")
+#: The front end has these, but they need real members.
+LACKING = ("replSetStepDown", "replSetStepUp")
 ON_DATA = frozenset({"find", "aggregate", "distinct", "count", "insert", "update", "delete", "findAndModify"})
 
 
@@ -62,6 +70,9 @@ class MongoService(SimulatedService):
 
     def __init__(self, name: str, deployment: MongoDB, sim: Simulation) -> None:
         super().__init__(name, deployment, sim)
+        self.password = deployment.password
+        if self.password:
+            self.url = f"{deployment.scheme}app:{quote_plus(self.password)}@{name}:{self.port}"
         self.ports = [self.port, self.port + 1][: deployment.members]
         # A client monitors each address with threads, so all secondaries share one.
         self.addresses = {str(number): f"{name}:{self.ports[number > 0]}" for number in range(deployment.members)}
@@ -81,8 +92,12 @@ class MongoService(SimulatedService):
         """Returns the primary's documents by "database.collection", in the order of their insertion."""
         collections = self._history.latest.state.collections
         return MongoContents(
-            {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()}
+            {name: [store.decode(row) for _, row in sorted(rows.values())] for name, rows in collections.items()},
+            self.keys,
         )
+
+    def list_keys(self) -> list[DataKey]:
+        return [(0, name) for name in self._history.latest.state.collections]
 
     def make_handler(self, link: ClientLink) -> asyncio.Protocol:
         handler: asyncio.Protocol = self._members[link.port].connect()
@@ -172,11 +187,12 @@ class MongoService(SimulatedService):
         outcome = self._execute(latest, command)
         if outcome[0].inserted == latest.state.inserted:
             raced = self._execute(latest, (command[0], bson.encode(insertion)))
-            # After a duplicate key, MongoDB tries the upsert again.
             if raced[0].inserted > latest.state.inserted:
                 outcome = raced
                 text = "its upsert found no match before the last write, and no unique index stops a second document"
                 self.remarks.append(Remark(text, REQUEST.get().link.client))
+            elif self.sim.version >= 5 and fails_at_collision(REQUEST.get().command, store.decode(raced[1])):
+                outcome = raced
         self._commit(concern, outcome, done)
 
     def _commit(self, concern: bytes, outcome: tuple[Any, Any], done: Done) -> None:
@@ -237,7 +253,7 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
     """The front end of one member, which reports what passes through it."""
 
     def __init__(self, service: MongoService, member: str) -> None:
-        front = Front(PROTOCOL, "", self._submit, lambda: service.read_status(member), lambda _: None)
+        front = Front(PROTOCOL, service.password, self._submit, lambda: service.read_status(member), lambda _: None)
         front.addresses = service.addresses
         super().__init__(front)
         self._service = service
@@ -284,6 +300,8 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
             self._service.change(self._member, concern, command, done)
 
     def _note_lacks(self, name: str, reply: Document) -> None:
+        if name == "saslStart" and not self._service.password:
+            self._service.note_lack("a password (give it with MongoDB(password=...))")
         if name in LACKING or reply.get("code") == NO_SUCH_COMMAND:
             self._service.note_lack(f"the command {name}")
         for error in list_errors(reply):
