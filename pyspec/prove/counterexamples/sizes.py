@@ -92,10 +92,13 @@ def _instance(spec: core.Spec, overrides: dict[str, int], flaws: tuple[str, ...]
     model = _model(spec, flaws)
     wide = {f"capacity {s.name}": WIDE for s in model.settings if s.kind == "capacity" and s.name not in NARROW}
     model, unnamed = _resized(model, overrides)
-    try:
-        return _instantiate_covered(spec, _with_few_integers(spec, model), {**wide, **unnamed}, flaws)
-    except SpecError:
-        return None
+    for block in (_with_few_integers(spec, model), model):
+        try:
+            return _instantiate_covered(spec, block, {**wide, **unnamed}, flaws)
+        except SpecError as problem:
+            if problem.diagnostics[0].code != "E0703":  # otherwise a constant may be beyond the few integers
+                break
+    return None
 
 
 def _instantiate_covered(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Container
 from dataclasses import replace
 from typing import Any
@@ -93,8 +94,13 @@ def list_growing_sizes(spec: core.Spec) -> list[Sizes]:
 
 
 def list_lopsided_sizes(spec: core.Spec, sizes: Sizes) -> list[Sizes]:
-    """These sizes with one bound raised alone, such as the end of time against the length of a lease."""
-    return [sizes.but(name, value + 2) for name, value in _list_bounds(spec, sizes)]
+    """These sizes with one bound raised alone, such as the end of time against the length of a lease; and with one
+    threshold traded for another, such as a read quorum for a write quorum."""
+    values = dict(_list_bounds(spec, sizes))
+    thresholds = sorted(_list_thresholds(spec) & values.keys())
+    raised = [sizes.but(name, value + 2) for name, value in values.items() if name not in thresholds]
+    pairs = itertools.permutations(thresholds, 2)
+    return raised + [sizes.but(more, values[more] + 1).but(less, values[less] - 1) for more, less in pairs]
 
 
 def _list_voters(spec: core.Spec) -> set[str]:

@@ -21,7 +21,7 @@ from pyspec.prove.lemmas.subjects.templates import SubjectClause, SubjectVocabul
 from pyspec.prove.lemmas.suggestions import Printable
 
 #: The extra cost of a conjecture about other things than the counterexample needs.
-UNRELATED = 12
+UNRELATED = 8
 #: By how much a conjecture is put off if it excludes no variant of the counterexample.
 ACCIDENTAL = 8
 #: How much more than the first conjecture the further ones may cost.
