@@ -105,7 +105,9 @@ class AtomLister:
         for args in self._choose(choices):
             call = core.Call(BOOL, condition.name, tuple(arg.expr for arg in args))
             priced = _price(call, condition.cost, *args)
-            yield PricedAtom(priced.expr, priced.cost, condition.side, condition.is_of_quorum)
+            # "Once a quorum has ..." restates a guard, and is hard to prove. The reason lies with its members.
+            discount = -9 if condition.is_of_quorum and condition.side == "any" else 0
+            yield PricedAtom(priced.expr, priced.cost, condition.side, condition.is_of_quorum, discount)
 
     def _list_agreements(self, first: SubjectTerm, second: SubjectTerm) -> Iterator[PricedAtom]:
         """That two logs agree up to an index, or that the entries in a message are those of a log from an index."""
