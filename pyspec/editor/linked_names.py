@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Span
@@ -46,6 +47,14 @@ def list_refined_names(d: s.RefinesDecl, typed: Typed, words: Callable[[str], Wo
         home = homes.get(f"{short(d.other)}.{pair.name}") or homes.get(pair.name)
         found = home[0] if home else other.first(name, Span(other.file, 1, 1, 10**9, 1))
         yield own.first(name, pair.span), name, home[1] if home else "variable", found
+
+
+def find_cited_title(d: s.Citation, typed: Typed, words: Callable[[str], Words]) -> Span | None:
+    """Where the protocol of `refines OTHER as in PROTOCOL` has its name; None if it is not found."""
+    for abstract in typed.linked.abstracts:
+        if abstract.decl.other == d.claim:
+            return find_title(words(str(find_protocol(abstract.decl, Path(abstract.decl.span.file)))))
+    return None
 
 
 def read_refined(d: s.RefinesDecl, typed: Typed, words: Callable[[str], Words]) -> Words | None:

@@ -67,6 +67,8 @@ def _name_of(d: s.Node) -> tuple[str, str]:
         return "free", "deadlock free"
     if isinstance(d, s.RefinesDecl):
         return d.other.rpartition(".")[2], f"refines {d.other}"
+    if isinstance(d, s.Citation):
+        return d.claim.rpartition(".")[2], f"refines {d.claim}" if d.kind == "refines" else d.claim
     name = str(getattr(d, "name", ""))
     return name, name
 

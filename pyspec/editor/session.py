@@ -144,10 +144,10 @@ class Session(Texts):
                     decls = plain
                     continue
                 spans = [one.span for one in wrong.diagnostics]
-                linking = s.Import | s.RefinesDecl | s.NetworkDecl
+                linking = s.Import | s.RefinesDecl | s.NetworkDecl | s.Citation
                 rest = tuple(d for d in decls if not (isinstance(d, linking) and d.span in spans))
                 if len(rest) == len(decls):  # the error is not at one import: drop them all
-                    rest = tuple(d for d in decls if not isinstance(d, s.Import | s.RefinesDecl))
+                    rest = tuple(d for d in decls if not isinstance(d, s.Import | s.RefinesDecl | s.Citation))
                 if len(rest) == len(decls):
                     raise
                 decls = rest

@@ -11,7 +11,7 @@ from typing import Any, Final
 from pyspec.base.source import NOWHERE, Span
 from pyspec.editor.declarations import KINDS, TypeParts, declared, find_title, strip_option
 from pyspec.editor.edit_uses import copy_types, index_edits, place_declarations
-from pyspec.editor.linked_names import list_imported_names, list_refined_names, read_refined
+from pyspec.editor.linked_names import find_cited_title, list_imported_names, list_refined_names, read_refined
 from pyspec.editor.typed import Typed
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
@@ -510,6 +510,20 @@ class Walk:
         for name in list_imported_names(d, self.typed, self.words):
             self._note(*name)
 
+    def _citation(self, d: s.Citation, here: Scope) -> None:
+        line = next((x for x in self.decls if isinstance(x, s.Import) and x.path[-1] == d.protocol), None)
+        if line is None:
+            return
+        for _, name, kind, home in list_imported_names(line, self.typed, self.words):
+            self._note(self.word(name, d.span), name, kind, home)
+        if d.kind == "refines":
+            self._note(
+                self.word(short(d.claim), d.span), d.claim, "module", find_cited_title(d, self.typed, self.words)
+            )
+        elif span := self.word(d.claim, d.span, after="."):
+            self._others((s.Name(d.claim, span=span),), here, d)
+        self._others(d.premises, here, d)
+
     def _refines(self, d: s.RefinesDecl, here: Scope) -> None:
         for pair in d.mapping:
             self._visit(pair.value, here)
@@ -553,5 +567,6 @@ _SPECIAL: Final[Mapping[type, Callable[[Walk, Any, Scope], None]]] = {
     s.FieldDecl: Walk._field,
     s.Header: Walk._header,
     s.Import: Walk._import,
+    s.Citation: Walk._citation,
     s.RefinesDecl: Walk._refines,
 }

@@ -151,6 +151,7 @@ CHANGES = (
     _rewrite(rewrites.swap_bounds),
     _rewrite(rewrites.add_field),
     _rewrite(rewrites.move_to_import),
+    _rewrite(rewrites.cite_imported_claims),
     _rewrite(rewrites.move_to_module),
     _rewrite(rewrites.import_namesakes),
     _rewrite(rewrites.shadow_imported_names),

@@ -89,6 +89,11 @@ def move_to_import(subject: Subject, random: Random) -> Subject:
     return replace(subject, layout="import")
 
 
+def cite_imported_claims(subject: Subject, random: Random) -> Subject:
+    """Moves the protocol and its properties to a file whose importer only names them."""
+    return replace(subject, layout="import", cites=True)
+
+
 def move_to_module(subject: Subject, random: Random) -> Subject:
     """Moves the declarations to a module."""
     if subject.flaws:

@@ -41,6 +41,7 @@ class Subject:
     extra_field: bool = False  # each record and message has a further field, with one value
     actions: tuple[str, ...] = ()  # names for `taken` and `enabled`
     shadows: bool = False  # the importer declares the imported names that it does not use
+    cites: bool = False  # the importer names the imported properties instead of repeating them
 
     @property
     def flaws(self) -> list[str]:
@@ -88,8 +89,9 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
         # A proof file need not repeat the fault budgets: the imported protocol has them.
         own_settings = tuple(line for line in subject.settings if not (for_proof and _BUDGET.match(line)))
         own_model = _render_model(own_settings, subject.inherits)
+        own_claims = [_cite(claim, f"{name}_core") for claim in claims] if subject.cites else claims
         files = {
-            name: [f"protocol {name}", f"import {name}_core", *flaws, *claims, *own_model],
+            name: [f"protocol {name}", f"import {name}_core", *flaws, *own_claims, *own_model],
             f"{name}_core": [f"protocol {name}_core", *declarations, *claims, *model],
         }
     elif subject.layout == "module":
@@ -100,10 +102,16 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
     else:
         files = {name: [f"protocol {name}", *declarations, *claims, *model]}
     if subject.shadows:
-        used = re.sub(rf"{name}_core\.\w+", "", "\n".join([*files[name], *dict(subject.scales)]))
+        used = re.sub(rf"{name}_core\.\w+", "", "\n".join([*files[name], *claims, *dict(subject.scales)]))
         files[name] += declare_namesakes(subject.declarations, used)
     texts = {f"{stem}.pspec": _fill_marks("\n".join(lines) + "\n", subject) for stem, lines in files.items()}
     return texts | subject.modules
+
+
+def _cite(claim: str, protocol: str) -> str:
+    """Replaces each declaration that can be cited with its citation."""
+    claim = re.sub(r"(?m)^refines (\w+).*(\n .*)*", rf"refines \1 as in {protocol}", claim)
+    return re.sub(r"(?m)^(invariant|lemma|step|reachable|initially) ([^:]*):.*(\n .*)*", rf"\1 {protocol}.\2", claim)
 
 
 def declare_namesakes(declarations: tuple[str, ...], spared: str) -> list[str]:

@@ -371,7 +371,7 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     for d in linked.decls:
         if isinstance(d, s.ModelDecl):
             out.attempt(partial(_add_model, d, out, known, models))
-        elif isinstance(d, s.PropertyDecl) and d.premises:
+        elif isinstance(d, s.PropertyDecl | s.RefinesDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
     for name, model in models.items():
         if linked.origin is None and model.span.file != linked.header.span.file:

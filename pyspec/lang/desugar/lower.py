@@ -339,11 +339,14 @@ def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
     out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))
 
 
-def check_premises(d: s.PropertyDecl, decls: tuple[s.Decl, ...]) -> None:
+def check_premises(d: s.PropertyDecl | s.RefinesDecl, decls: tuple[s.Decl, ...]) -> None:
     """Check that every name in `lemma NAME from A, B` is an invariant, lemma or step property."""
     proved = ("invariant", "lemma", "step")
     known = [decl.name for decl in decls if isinstance(decl, s.PropertyDecl) and decl.kind in proved]
-    for name, span in ((d.name, d.span), *((premise.name, premise.span) for premise in d.premises)):
+    named = [(premise.name, premise.span) for premise in d.premises]
+    if isinstance(d, s.PropertyDecl):
+        named.insert(0, (d.name, d.span))
+    for name, span in named:
         if name not in known:
             raise error("E0509", f"`{name}` is not an invariant, lemma or step property", span, closest(name, known))
 

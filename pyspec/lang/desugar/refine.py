@@ -232,7 +232,10 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     obligations, private = _set_apart([(text, mapped(e)) for text, e in required], a, below)
     obligations += [(f"{a.own_name(n)} is a value of its type", e) for n, e in ranges.tests(mapping).items()]
     start = conj((*(e for _, e in obligations), _initial(below, mapped, mapping, span)), span)
-    prop = c.Property("refines", f"refines_{a.alias}", body, start, span=span, counted_as_sent=relied_on)
+    premises = tuple(premise.name for premise in a.decl.premises)
+    prop = c.Property(
+        "refines", f"refines_{a.alias}", body, start, span=span, premises=premises, counted_as_sent=relied_on
+    )
     temporal = claim_assumptions(a, below, out, mapping, mapped)
     asserts = any(isinstance(node, c.Assert) for node in descendants(tuple(below.actions)))
     ends = tuple(zip(before.values(), after.values(), strict=True))

@@ -8,6 +8,7 @@ arguments.
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Collection
 from itertools import chain
 from pathlib import Path
 
@@ -18,7 +19,7 @@ from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
 from pyspec.lang.core.flaw_edits import AppliedEdit, explain_stale
-from pyspec.lang.modules import terminals
+from pyspec.lang.modules import citations, terminals
 from pyspec.lang.modules.bundled import find_unused
 from pyspec.lang.modules.edits import EditSelection, apply_edits, refuse_hiding
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
@@ -93,6 +94,8 @@ class Files:
     edits: dict[Span, AppliedEdit] = dataclasses.field(default_factory=dict)
     mapped_edits: set[Span] = dataclasses.field(default_factory=set)
     parsed: dict[Path, s.File] = dataclasses.field(default_factory=dict)
+    #: For each cited declaration, the places of all that its protocol declares or imports.
+    cited_scopes: dict[Span, set[Span]] = dataclasses.field(default_factory=dict)
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -109,6 +112,7 @@ class _Imported:
     header: s.Header
     decls: tuple[s.Decl, ...]
     flaws: tuple[s.FlawDecl, ...] = ()  # those of a protocol, which are not among `decls`
+    cited: dict[Span, Span] = dataclasses.field(default_factory=dict)  # see `find_cited`
 
     @property
     def is_of_library(self) -> bool:
@@ -263,6 +267,8 @@ def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.De
     other = _expand(files.open(refined_path, d.span), refined_path, apart, ())
     files.generic_patterns.update({span: set() for span in _list_binding_patterns(other)})  # a sort may become an enum
     other = follow_shadowing(other, files.shadowed, {entry.name for entry in d.mapping})
+    if scope := files.cited_scopes.get(d.span):
+        citations.refuse_new_matches(d, other, tuple(decl for decl in decls if decl.span not in scope))
     _note_mapped_flaws(d, other, files)
     return abstract(d, refined_path, other, decls)
 
@@ -293,10 +299,13 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     refuse_hiding(unedited, (*unedited, *_parameters_of(file)), files.selection)
     imports = [d for d in file.decls if isinstance(d, s.Import)]
     if not imports:
+        citations.refuse_unknown_protocols(own, ())
         return own
     files.prefixes.update(d.alias for d in imports if d.alias)
     files.prefixes.update(short(d.other) for d in own if isinstance(d, s.RefinesDecl))
     opened = [_import(d, path, files, (*above, path.resolve()), own) for d in imports]
+    protocols = [imported.line.path[-1] for imported in opened if imported.header.kind != "module"]
+    citations.refuse_unknown_protocols(own, protocols)
     visible = tuple(d for imported in opened if not imported.line.alias for d in imported.decls)
     refuse_hiding(unedited, visible, files.selection)
     own = tuple(_inherit_edits(d, opened) if isinstance(d, s.FlawDecl) else d for d in own)
@@ -325,6 +334,8 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     parts = [plain.pop(0) if not d.alias else part for d, part in zip(imports, parts, strict=True)]
     refuse_foreign_clocks(own, parts, is_protocol)
     own, parts = settle_networks(own, parts, is_protocol)
+    for at, imported in enumerate(opened):
+        own, parts[at] = citations.move_cited(own, parts[at], imported.cited)
     rest = iter(own)
     modules = iter(parts)
     in_order = (
@@ -407,15 +418,18 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
     if header is None or (header.kind != "module" and (d.alias or d.args)):
         raise error("E0115", f"{module_path.name} is not a module: a module begins with `module NAME`", d.span)
     decls = tuple(decl for decl in _expand(file, module_path, files, above) if not isinstance(decl, s.MachineDecl))
-    if header.kind != "module" and (claims := name_claims(decls)):
-        files.unimported[header.name] = claims
     if header.kind != "module":
+        cited = citations.find_cited(own, d.path[-1], decls)
+        for place in cited.values():
+            files.cited_scopes.setdefault(place, {decl.span for decl in decls})
+        if claims := name_claims(tuple(decl for decl in decls if decl.span not in cited.values())):
+            files.unimported[header.name] = claims
         flaws = {decl.name for decl in own if isinstance(decl, s.FlawDecl)}
         off = (decl.name for decl in decls if isinstance(decl, s.FlawDecl) and decl.name not in flaws)
         files.unimported_flaws.extend(f"{name} of {header.name}" for name in off)
-        behaviour = with_default_stated(_keep_behaviour(decls, flaws), header.span)
+        behaviour = with_default_stated(_keep_behaviour(decls, flaws, cited.values()), header.span)
         declared = tuple(decl for decl in decls if isinstance(decl, s.FlawDecl))
-        return _Imported(d, header, (*behaviour, *_imported_models(decls, header.name)), declared)
+        return _Imported(d, header, (*behaviour, *_imported_models(decls, header.name)), declared, cited)
     for scenario in (decl for decl in decls if isinstance(decl, s.ScenarioDecl)):
         raise error("E0560", "a module cannot have a scenario", scenario.span, "move it to the protocol")
     # Left in, the module's `terminal` would excuse deadlocks of the importer.
@@ -460,11 +474,12 @@ def name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str]) -> tuple[s.Decl, ...]:
-    """Drop an imported protocol's properties (except assumptions) and models, and disable flaws not in `flaws`."""
+def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str], cited: Collection[Span]) -> tuple[s.Decl, ...]:
+    """Drop a protocol's models and properties, except assumptions and those `cited`. Disable flaws not in `flaws`."""
     claims = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl, s.ScenarioDecl)
     off = Renaming(given={d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl) and d.name not in flaws})
-    return tuple(off.apply(d) for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume")
+    kept = (d for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume" or d.span in cited)
+    return tuple(map(off.apply, kept))
 
 
 def _imported_models(decls: tuple[s.Decl, ...], protocol: str) -> tuple[s.ModelDecl, ...]:

@@ -351,6 +351,16 @@ class PropertyDecl(Decl):
 
 
 @tree_node
+class Citation(Decl):
+    """`invariant PROTOCOL.CLAIM` or `refines CLAIM as in PROTOCOL`. The linker replaces it with what it names."""
+
+    kind: str
+    protocol: str
+    claim: str
+    premises: tuple[Name, ...]
+
+
+@tree_node
 class LivenessDecl(Decl):
     """`assuming` names the temporal assumptions that it uses; None stands for all of them."""
 
@@ -415,6 +425,7 @@ class ScenarioDecl(Decl):
 class RefinesDecl(Decl):
     other: str
     mapping: tuple[NamedArg, ...]
+    premises: tuple[Name, ...] = ()  # only a citation has any
 
 
 @tree_node
@@ -459,5 +470,5 @@ __all__ = [
     "BodyEdit", "DeclareEdit", "FlawEdit", "VolatileEdit",
     "ArrowCause", "ArrowLine", "MachineDecl", "StateLine",
     "AtExpr", "AtomicStmt", "AwaitStmt", "JumpStmt", "LabelStmt", "ReceiveStmt", "SelectStmt", "VarStmt", "WhileStmt",
-    "ProcessDecl",
+    "ProcessDecl", "Citation",
 ]  # fmt: skip

@@ -444,6 +444,8 @@ DECLARATIONS: dict[str, Rule] = {
     "claim": lambda sp, c: tuple(c),
     **list_scenario_rules(unquote),
     "refines": lambda sp, c: s.RefinesDecl(c[0], c[1] or (), span=sp),
+    "citation": lambda sp, c: s.Citation(c[0], c[1].name, c[2].name, tuple(c[3:]), span=sp),
+    "cited_refinement": lambda sp, c: s.Citation("refines", c[1].name, c[0], tuple(c[2:]), span=sp),
     "mapping": lambda sp, c: tuple(c),
     "map_item": lambda sp, c: s.NamedArg(c[0], c[1], span=sp),
 }

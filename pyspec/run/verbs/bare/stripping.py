@@ -41,8 +41,9 @@ def make_bare(texts: Mapping[str, str], original: str) -> tuple[dict[str, str], 
     files = [ParsedText(path, text + "\n") for path, text in texts.items()]
     given = {setting.name.rpartition(".")[2] for setting in list_default_settings(files[0])}
     switches = {name: value for file in files for name, value in _list_switches(file, given)}
+    citable = {name for file in files for name in _name_guarantees(file)}
     try:
-        copies = prune([_strip(file, switches, given) for file in files], files)
+        copies = prune([_strip(file, switches, given, citable) for file in files], files)
         bare = {file.path: _tidy(file) for file in copies}
         with TemporaryDirectory() as folder:
             write_all((Path(folder, path), text) for path, text in bare.items())
@@ -64,6 +65,16 @@ def _locate_guarantees(file: ParsedText) -> list[range]:
     return sections or [range(len(file.text))]
 
 
+def _name_guarantees(file: ParsedText) -> Iterator[str]:
+    """Yield the properties that the copy of a file keeps, so that its importer can still name them."""
+    guarantees = _locate_guarantees(file)
+    for decl in file.decls:
+        if isinstance(decl, s.PropertyDecl) and decl.kind in _GUARANTEES:
+            start, _ = file.locate(decl)
+            if any(start in section for section in guarantees):
+                yield decl.name
+
+
 def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[str, bool]]:
     """Yield each flaw and constant that the copy does not declare, with its value. The `given` constants stay."""
     guarantees = _locate_guarantees(file)
@@ -77,7 +88,9 @@ def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[s
                 yield decl.name, default
 
 
-def _strip(file: ParsedText, switches: Mapping[str, bool], given: Collection[str]) -> ParsedText:
+def _strip(
+    file: ParsedText, switches: Mapping[str, bool], given: Collection[str], citable: Collection[str]
+) -> ParsedText:
     guarantees = _locate_guarantees(file)
     own_switches = dict(_list_switches(file, given))
 
@@ -92,6 +105,8 @@ def _strip(file: ParsedText, switches: Mapping[str, bool], given: Collection[str
                 return decl.kind == "assume"
             case s.PropertyDecl() | s.LivenessDecl() | s.DeadlockDecl():
                 return is_guarantee(decl)
+            case s.Citation():
+                return decl.kind != "refines" and decl.claim in citable and is_guarantee(decl)
             case s.ConstDeclaration():
                 return decl.name not in own_switches
         return isinstance(decl, _PROTOCOL)
@@ -103,7 +118,10 @@ def _strip(file: ParsedText, switches: Mapping[str, bool], given: Collection[str
     values = {name: value for name, value in switches.items() if name not in hiding} | own_switches
     splices = [file.remove_lines(decl) for decl in dropped]
     for decl in kept:
-        if isinstance(decl, s.PropertyDecl) and decl.premises:
+        if isinstance(decl, s.Citation) and decl.kind == "lemma":
+            start, _ = file.locate(decl)
+            splices.append(TextSplice(start, start + len(decl.kind), "invariant"))
+        if isinstance(decl, s.PropertyDecl | s.Citation) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
     splices += [
         TextSplice(*comment.span()) for comment in re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
