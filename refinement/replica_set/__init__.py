@@ -30,8 +30,15 @@ class ReplicaSetMapping(TentativeMapping):
     crash = "crash"
     length = "LENGTH"
     whole_runs = (ReplicaSet, RaftMongo)
-    sizes = {"Node": 3, "TERMS": 60, "LENGTH": 400, "crashes": 1 << 20, "capacity set": 1 << 16}
-    small_sizes = {"Node": 2, "TERMS": 2, "LENGTH": 1}
+    sizes = {
+        "Node": 3,
+        "TERMS": 60,
+        "LENGTH": 400,
+        "crashes": 1 << 20,
+        "capacity set": 1 << 16,
+        "LEARNS_WITH_TERM": True,
+    }
+    small_sizes = {"Node": 2, "TERMS": 2, "LENGTH": 1, "LEARNS_WITH_TERM": True}
     unbatched = code.PROTOCOL.alone
 
     def keys(self, value: Any) -> Any:
