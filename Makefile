@@ -19,6 +19,8 @@ SHARDED    := $(if $(SHARD),--shard $(SHARD))
 NIGHT      := $(shell date -u +%F)
 SCALE      := 1
 SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
+# The files in the rows of the table of proofs that meet a condition of awk.
+proofs      = $(shell awk '/^[a-z]/ && $(1) {print "specs/" $$1 ".pspec"}' specs/proofs/chain.txt)
 
 .PHONY: help setup setup-commands verify check test costly test-long test-installed test-emulated prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-newest nightly-tests nightly-mutants lint fmt clean
 .DEFAULT_GOAL := help
@@ -81,7 +83,7 @@ nightly-proofs: setup
 	@$(PYTHON_BIN) -c 'import cvc5' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock cvc5
 	@$(MAKE) --no-print-directory prove PROVE_FLAGS=--recheck
 ifeq ($(filter-out 1/%,$(SHARD)),)
-	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 specs/proofs
+	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 $(call proofs,$$2 == "nightly")
 endif
 
 nightly-installed: setup
@@ -100,13 +102,9 @@ nightly-tests: setup
 nightly-mutants: setup
 	@$(PYTHON_BIN) -m tests.trusted --seed '$(NIGHT)$(SHARD)' --count $(if $(SHARD),100,300) --least 70
 
-PROVED := fenced_lock lease redlock_timers pbft_certificates two_phase_commit voting paxos raft_core
-# These are proved without refinement: they refine nothing, or `make check` checks it on their models.
-LOGS   := raft_membership_core multi_voting replica_set zab_core redis_lock redlock galera crdt_counter crdt_set crdt_map crdt_register causal_crdt_core multi_value_register pbft_core proofs/binlog_durability proofs/pbft_agreement proofs/crdt_op_convergence proofs/vector_clock_causality proofs/xdcr_convergence
-
 prove: setup-commands ## prove what is claimed for any number of nodes (docs/decisions/proofs.md)
-	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(PROVED:%=specs/%.pspec)
-	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --no-refinement $(SHARDED) $(LOGS:%=specs/%.pspec)
+	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(call proofs,$$2 == "prove" && $$3 != "searched")
+	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --no-refinement $(SHARDED) $(call proofs,$$2 == "prove" && $$3 == "searched")
 # Few specifications state laws, and a shard without one would be an error, so the first shard proves them all.
 ifeq ($(filter-out 1/%,$(SHARD)),)
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --laws $(SPECS)

@@ -1,7 +1,8 @@
 """Writes the generated parts of the documentation (`make docs`); test_generated.py compares them with the files.
 
 These are docs/cli.md (from the commands' help), docs/library.md and the diagrams of docs/diagrams.md and
-docs/exploring.md (from the specifications), and the editors' grammar (from the language's keywords).
+docs/exploring.md (from the specifications), the tables of proofs (also from the harnesses), and the editors' grammar
+(from the language's keywords).
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from typing import Any
 import click
 
 from pyspec.base.library import manual_folder
-from tests.docs import library
+from tests.docs import library, proof_chain
 from tests.docs.steps import Edit, commands
 from tests.layers import LAYERS
 
@@ -169,6 +170,8 @@ PICTURES: dict[str, Callable[[], str]] = {
 PAGES: dict[str, Callable[[], str]] = {
     "docs/cli.md": cli_page,
     "docs/library.md": library.page,
+    "specs/proofs/chain.txt": proof_chain.write_table,
+    **{f"docs/systems/{page}.md": partial(proof_chain.write_system_page, page) for page in proof_chain.SYSTEM_PAGES},
     "docs/site/api.md": write_api_page,
     "docs/architecture.md": write_architecture_page,
     "docs/editors/vscode/syntaxes/pspec.tmLanguage.json": grammar,

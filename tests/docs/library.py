@@ -7,6 +7,7 @@ from pathlib import Path
 
 from pyspec.lang import core
 from pyspec.refine.loading import protocols
+from tests.docs import proof_chain
 from tests.library import library_spec
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -48,6 +49,11 @@ A source in a flaw's description either states the rule that the flaw breaks, or
   model; empty if it has not been tried. A property that is not inductive is not a bug: the search found no violation,
   but some unreachable state satisfies all the properties and has a step that violates this one. The protocol's page in
   the site (`make docs`) shows that step, and says which lemma is missing."""
+CHAIN = """## From the code to a proof
+
+[Refinement testing](refinement.md) compares the steps of each implementation with a specification, whose guarantees are
+proved for any number of nodes. So the first link is a test, and only the second is a proof. The guarantees are the
+invariants and step properties under that heading in the specification; liveness is only model checked."""
 SUMMARY = ("system", "searched", "live", "proved", "implemented")
 COLUMNS = ("specification", "what it is", "properties", "flaws", "models", "inductive")
 
@@ -58,6 +64,7 @@ Specs = dict[str, core.Spec]
 def page() -> str:
     systems, marks = by_system(), inductive()
     parts = [HEAD, _table(SUMMARY, [_summary(system, specs) for system, specs in systems.items()])]
+    parts += [CHAIN, proof_chain.write_markdown(tuple(protocols())).rstrip()]
     for system, specs in systems.items():
         rows = [[*_cells(name, spec), marks.get(name, "")] for name, spec in specs.items()]
         parts += [f"## {system}", _table(COLUMNS, rows)]
@@ -82,7 +89,7 @@ def _summary(system: str, specs: Specs) -> list[str]:
         system,
         f"{models} model{'' if models == 1 else 's'}, {flaws} flaws",
         "; ".join(f"`{name}`: {', '.join(properties)}" for name, properties in live.items() if properties),
-        ", ".join(f"`{name}`" for name in specs if name in proved() or name.startswith("proofs/")),
+        ", ".join(f"`{name}`" for name in specs if name in proof_chain.list_proofs()),
         ", ".join(f"`{name}`" for name in specs if name in protocols()),
     ]
 
@@ -97,13 +104,6 @@ def inductive() -> dict[str, str]:
         notes = [f"{label}: `{names.replace(', ', '`, `')}`" for label, names in groups if names]
         cells[name] = "; ".join([count, *notes])
     return cells
-
-
-def proved() -> list[str]:
-    """The specifications whose properties `make prove` proves."""
-    lists = re.findall(r"^(?:PROVED|LOGS) *:= (.*)", (ROOT / "Makefile").read_text(encoding="utf-8"), re.MULTILINE)
-    assert len(lists) == 2, "the Makefile no longer has the lists PROVED and LOGS"
-    return " ".join(lists).split()
 
 
 def _cells(name: str, spec: core.Spec) -> list[str]:

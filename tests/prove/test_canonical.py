@@ -13,12 +13,12 @@ from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.hypotheses import Hypotheses
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, SELECTIVE
+from tests.docs.proof_chain import read_proofs
 
 pytestmark = [pytest.mark.library, pytest.mark.solver]
 
 ROOT = Path(__file__).parents[2]
-LISTED = " ".join(re.findall(r"^(?:PROVED|LOGS) *:= (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)).split()
-PROVED = sorted({*(ROOT / f"specs/{name}.pspec" for name in LISTED), *ROOT.glob("specs/proofs/*.pspec")})
+PROVED = sorted(ROOT / f"specs/{name}.pspec" for name in read_proofs())
 OTHERS = sorted(ROOT.glob("tests/prove/protocols/*.pspec"))
 QUICK_ONES = ("two_phase_commit", "voting", "fenced_lock", "ticket_lock", "toy_consensus", "locks_by_role")
 SELECTIONS = list(dict.fromkeys(attempt.uses for attempt in (*GUIDED, *QUICK, *LIKELY, *SELECTIVE)))

@@ -7,13 +7,20 @@ from contextlib import suppress
 from pathlib import Path
 
 
-def point_to_proofs(path: str) -> list[str]:
-    """A hint for each such file. No verdict depends on it, so the files are not parsed."""
-    protocol = Path(path)
+def find_proofs(protocol: Path) -> list[Path]:
+    """These files. No verdict depends on them, so they are not parsed."""
     imports_it = re.compile(rf"^import {re.escape(protocol.stem)}(?![\w.])", re.MULTILINE)
-    hints = []
+    proofs = []
     for file in sorted(protocol.parent.glob("proofs/*.pspec")):
         with suppress(OSError, UnicodeError):
             if imports_it.search(file.read_text(encoding="utf-8")):
-                hints.append(f"a proof about {protocol.stem} is in a file of its own: pyspec prove {file}")
-    return hints
+                proofs.append(file)
+    return proofs
+
+
+def point_to_proofs(path: str) -> list[str]:
+    """A hint for each such file."""
+    protocol = Path(path)
+    return [
+        f"a proof about {protocol.stem} is in a file of its own: pyspec prove {file}" for file in find_proofs(protocol)
+    ]

@@ -1,0 +1,156 @@
+"""Derives which proof covers each implementation, for specs/proofs/chain.txt and the pages that show it.
+
+A harness names the specification that the steps of its code are tested against. The proof of that specification is the
+file in specs/proofs that imports it, or else the specification itself, if it has lemmas. The chain is closed if that
+file claims every invariant and step property under the specification's heading "guarantees".
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from pyspec.lang import core
+from pyspec.refine.loading import find, protocols
+from pyspec.run.verbs.prove.proof_files import find_proofs
+from tests.library import library_spec
+from tests.repository import ROOT
+
+SPECS = ROOT / "specs"
+
+#: These are proved too, although no code is tested against them step by step.
+_UNIMPLEMENTED = (
+    "fenced_lock", "lease", "redlock_timers", "pbft_certificates", "two_phase_commit", "voting", "paxos",
+    "raft_membership_core", "causal_crdt_core", "multi_value_register",
+)  # fmt: skip
+#: For a system whose proof is too long for `make verify`, a more abstract specification that it proves instead.
+_ABSTRACTIONS = {"raft": "raft_core", "multi_paxos": "multi_voting", "pbft": "pbft_core", "replica_set": "replica_set"}
+#: These are too long for `make prove`.
+_NIGHTLY = ("proofs/raft_safety", "proofs/zab_agreement", "proofs/multi_paxos_safety", "proofs/replica_set_safety")
+#: Their own refinements are only model checked. No guarantee depends on those.
+_SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock", "galera", "crdt_register")
+#: The implementations on each page of docs/systems.
+SYSTEM_PAGES = {
+    "crdts": ("causal_crdt", "crdt_counter", "crdt_map", "crdt_op", "crdt_register", "crdt_set"),
+    "galera": ("galera",),
+    "mongodb": ("replica_set",),
+    "mysql": ("binlog",),
+    "paxos": ("multi_paxos",),
+    "pbft": ("pbft",),
+    "raft": ("raft",),
+    "redis-locks": ("redis_lock", "redlock"),
+    "vector-clocks": ("vector_clock",),
+    "xdcr": ("xdcr",),
+    "zookeeper": ("zab",),
+}
+_TABLE_HEAD = """\
+# Every proof for any size, and the implementation that it covers. `make docs` writes this file with
+# tests/docs/proof_chain.py; the Makefile and .ci/verify read it.
+#
+# make: the target that runs the proof. refinement: whether those that the file claims are proved or only searched.
+# tested: what the steps of the system's code are tested against. quick: what `make verify` proves.
+# open: the guarantees of `tested` that the proof leaves out.
+#
+"""
+_MARKDOWN_HEAD = "| implementation | its steps are tested against | proof for any size | guarantees proved |\n"
+
+
+@dataclass(frozen=True)
+class ProofChain:
+    """From an implementation to its proof. Files are named by their path below specs/, without the suffix."""
+
+    system: str
+    tested: str
+    proof: str
+    proved: tuple[str, ...]
+    unproved: tuple[str, ...]
+
+
+def load_named(name: str) -> core.Spec:
+    return library_spec(SPECS / f"{name}.pspec")
+
+
+def _name_file(path: Path) -> str:
+    return path.relative_to(SPECS).with_suffix("").as_posix()
+
+
+def list_guarantees(path: Path) -> list[core.Property]:
+    """The invariants and step properties from a file's heading "guarantees" to its next heading."""
+    lines = path.read_text(encoding="utf-8").splitlines()
+    headings = [number for number, line in enumerate(lines, 1) if line.startswith("# ---")]
+    (start,) = [number for number in headings if "- guarantees" in lines[number - 1]]
+    stop = min(number for number in headings if number > start)
+    own = (prop for prop in library_spec(path).properties if Path(prop.span.file) == path)
+    return [prop for prop in own if prop.kind in ("invariant", "step") and start < prop.span.line < stop]
+
+
+def list_unclaimed(guarantees: list[core.Property], proof: core.Spec) -> tuple[str, ...]:
+    """The guarantees that a proof leaves out. A property of the same name does not count: it may say less."""
+    has_lemmas = any(prop.kind == "lemma" and prop.span.file == proof.files[0] for prop in proof.properties)
+    if not has_lemmas:
+        return tuple(prop.name for prop in guarantees)
+    claimed = {(Path(prop.span.file).resolve(), prop.span.line) for prop in proof.properties}
+    return tuple(prop.name for prop in guarantees if (Path(prop.span.file), prop.span.line) not in claimed)
+
+
+@cache
+def derive_chain(system: str) -> ProofChain:
+    tested = SPECS / find(system).spec
+    (proof,) = find_proofs(tested) or [tested]
+    guarantees = list_guarantees(tested)
+    unproved = list_unclaimed(guarantees, library_spec(proof))
+    proved = tuple(prop.name for prop in guarantees if prop.name not in unproved)
+    return ProofChain(system, _name_file(tested), _name_file(proof), proved, unproved)
+
+
+def read_proofs() -> list[str]:
+    """The files that the written table lists. Unlike `list_proofs`, this loads no specification."""
+    return re.findall(r"(?m)^[\w/]+", (SPECS / "proofs" / "chain.txt").read_text(encoding="utf-8"))
+
+
+def list_proofs() -> list[str]:
+    """Every file that is proved for any size, those of the implementations first."""
+    names = [derive_chain(system).proof for system in protocols()]
+    names += map(_name_file, sorted(SPECS.glob("proofs/*.pspec")))
+    return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED]))
+
+
+def write_table() -> str:
+    """specs/proofs/chain.txt."""
+    chains = {chain.proof: chain for chain in map(derive_chain, protocols())}
+    rows = [["# proof", "make", "refinement", "system", "tested", "quick", "open"]]
+    for proof in list_proofs():
+        refinement = "-"
+        if load_named(proof).refines:
+            refinement = "searched" if proof in _SEARCHED_REFINEMENTS else "proved"
+        covered = ["-"] * 4
+        if chain := chains.get(proof):
+            quick = _ABSTRACTIONS.get(chain.system, proof)
+            covered = [chain.system, chain.tested, quick, ",".join(chain.unproved) or "-"]
+        rows.append([proof, "nightly" if proof in _NIGHTLY else "prove", refinement, *covered])
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return _TABLE_HEAD + "".join("  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows)
+
+
+def write_markdown(systems: tuple[str, ...]) -> str:
+    """The chains of these systems as a table of the manual."""
+    table = _MARKDOWN_HEAD + "|---|---|---|---|\n"
+    for chain in map(derive_chain, systems):
+        command = f"pyspec prove {chain.proof}"
+        if chain.proof in _SEARCHED_REFINEMENTS:
+            command += " --no-refinement"
+        guarantees = ", ".join(chain.proved) or "none"
+        if chain.unproved:
+            guarantees += f"; **only model checked:** {', '.join(chain.unproved)}"
+        table += f"| `{chain.system}` | `{chain.tested}` | `{command}` | {guarantees} |\n"
+    return table
+
+
+def write_system_page(page: str) -> str:
+    """A page of docs/systems, with its table brought up to date."""
+    text = (ROOT / "docs" / "systems" / f"{page}.md").read_text(encoding="utf-8")
+    text, count = re.subn(rf"{re.escape(_MARKDOWN_HEAD)}(\|.*\n)*", write_markdown(SYSTEM_PAGES[page]), text)
+    assert count == 1, f"{page}.md needs the head of the table: {_MARKDOWN_HEAD}"
+    return text
