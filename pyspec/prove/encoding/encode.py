@@ -19,6 +19,7 @@ from pyspec.prove.encoding.counting import encode_sum, find_measured, list_fixed
 from pyspec.prove.encoding.greatest import has_infinite_sets, last_exists, tested_both_ways
 from pyspec.prove.encoding.kinds import kind_name
 from pyspec.prove.encoding.logic import Term, Truth, add, conj, disj, ite, same
+from pyspec.prove.encoding.loop_choices import LoopChoices
 from pyspec.prove.encoding.opaque import Opaque
 from pyspec.prove.encoding.operators import LAZY, SIZES, STRICT, choose, has_capped_set, sized, within_capacity
 from pyspec.prove.encoding.repeated import ConditionCache
@@ -84,6 +85,7 @@ class Encoder:
         self.checks_capacities = False  # whether a store beyond a capacity is an error; otherwise it is no step
         self.measured = set() if finite else find_measured(spec)
         self.adder = Adder(self.u, partial(list_fixed_sets, self))
+        self.choices = LoopChoices(self.u)
         self.opaque = Opaque(self)
         self.repeated = ConditionCache(self)
 

@@ -70,6 +70,7 @@ def _run_at_once(e: Encoder, s: core.For, run: Run, domain: SetVal, writes: Writ
     # set.
     blank = {name: _emptied(e, run.state[name]) for name, write in writes.items() if write.how == "added"}
 
+    @e.choices.in_loop()
     def iteration(x: Val) -> Run:
         runs = block(
             e,

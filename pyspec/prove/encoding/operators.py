@@ -199,7 +199,7 @@ def choose(
     # An instance must agree with the interpreter, which takes the first in the order of values.
     if e.finite and not ordered:
         return _first(e, collection, env, domain, test)
-    x = e.u.element(item, "chosen")
+    x = e.choices.name(item, lambda y: conj((domain.contains(y), test(y))), greatest)
     has_candidate = domain.each("exists", test)
 
     def before(y: Val) -> Truth:

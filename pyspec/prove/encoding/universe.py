@@ -461,6 +461,11 @@ class Universe:
         """A fresh value of a type, which may depend on the currently bound variables."""
         return self._element(of, self.new(hint))
 
+    def element_at(self, of: ty.Type, name: str, arguments: Sequence[Term]) -> Val:
+        """The value of the function `name` for these arguments."""
+        with self.rebinding(arguments):
+            return self._element(of, name)
+
     def _element(self, of: ty.Type, name: str) -> Val:
         if isinstance(of, ty.Option):
             return Opt(self._skolem(ty.Bool(), f"{name}?"), self._element(of.item, f"{name}!"))
