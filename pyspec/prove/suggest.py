@@ -24,11 +24,12 @@ from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.brief import BriefProofs
 from pyspec.prove.lemmas.derived.rounds import derive
+from pyspec.prove.lemmas.flows import is_number
 from pyspec.prove.lemmas.naming import name_lemmas
 from pyspec.prove.lemmas.pool import LemmaPool
 from pyspec.prove.lemmas.race import race
 from pyspec.prove.lemmas.relational.circuit import GaveUp
-from pyspec.prove.lemmas.relational.predicates import applies, list_sequences
+from pyspec.prove.lemmas.relational.predicates import applies, list_sequences, stored_types
 from pyspec.prove.lemmas.relational.source import CircuitSource
 from pyspec.prove.lemmas.samples import has_many_starts
 from pyspec.prove.lemmas.strengthening import Strengthening
@@ -42,14 +43,17 @@ from pyspec.prove.lemmas.suggestions import (
     SuggestionStatus,
     add_counterexample,
 )
+from pyspec.prove.lemmas.vocabulary import has_hints
 from pyspec.prove.lemmas.worlds import list_growing_sizes
 from pyspec.prove.result import ProofResult
 
 #: Model checks an instance for at most the given number of seconds.
 Explore = Callable[[Instance, float], CheckResult]
 Told = Callable[[str], None]
-#: A source of lemmas, which works until a time, and its share of the time that is left when its turn comes.
-Turn = tuple[Callable[[float], None], float]
+#: Adds to the pool until a time.
+LemmaSource = Callable[[float], None]
+#: A source, and its share of the time that is left when its turn comes.
+Turn = tuple[LemmaSource, float]
 
 #: The fraction of the budget for deriving lemmas, and the most seconds unless there are processes.
 DERIVE_SHARE, DERIVE_SECONDS = 0.5, 8.0
@@ -120,34 +124,39 @@ class _LemmaSources:
         self._end = self._began + options.seconds
         self._until = self._end - min(LAST_SECONDS, LAST_SHARE * options.seconds)
         self._pool = LemmaPool(spec, self._prove, options.printable, report, options.on_inductive)
+        self._can_sample = not has_many_starts(spec)
+        self._has_subjects = self._can_sample and any((spec.roles, spec.processes, spec.messages, list_sequences(spec)))
         self._circuits: dict[int, CircuitSource] = {}
         self._reasons: list[str] = []
 
     def run(self) -> Suggestions:
         """The result of the first process that succeeds, or else the inductive lemmas of all."""
-        spec = self._spec
-        can_sample = not has_many_starts(spec)
-        has_subjects = can_sample and bool(spec.roles or spec.processes or spec.messages or list_sequences(spec))
         opening: list[Turn] = [(self._resume, 0.3)] if self._options.known else []
-        if has_subjects:  # on plain relations, further quantifiers would only slow the prover
+        if self._has_subjects:  # on plain relations, further quantifiers would only slow the prover
             opening.append((self._derive, DERIVE_SHARE))
-        strengthen = self._strengthen
-        first, second = (partial(self._use_circuits, seed) for seed in range(2))
-        turns: list[Turn] = [(strengthen, 0.2), (first, 0.2), (strengthen, 0.7), (first, 0.7), (strengthen, 1.0)]
-        if not (spec.roles or list_sequences(spec)):
-            turns = [(first, 0.2), (strengthen, 0.25), (first, 0.5), (strengthen, 0.4)]
-        turns += [(second, 1.0), (strengthen, 1.0), (first, 1.0)]
-        if not can_sample:
-            turns = [(first, 0.5), (second, 1.0), (first, 1.0)]
-        elif not applies(spec):
-            turns = [(strengthen, 0.2), (strengthen, 0.4), (strengthen, 1.0)]
         self._take_turns(opening)
-        if self._pool.solution is not None:
-            return self._conclude()
-        if applies(spec) and self._options.proof.processes > 1 and can_fork():  # the callbacks cannot be pickled
-            return self._race([(first, 1.0)], [turn for turn in turns if turn[0] is not first])
-        self._take_turns(turns)
+        if self._pool.solution is None:
+            first, second = (partial(self._use_circuits, seed) for seed in range(2))
+            turns = self._plan(first, second)
+            if applies(self._spec) and self._options.proof.processes > 1 and can_fork():  # callbacks cannot be pickled
+                return self._race([(first, 1.0)], [turn for turn in turns if turn[0] is not first])
+            self._take_turns(turns)
         return self._conclude()
+
+    def _plan(self, first: LemmaSource, second: LemmaSource) -> list[Turn]:
+        """The turns of the subjects, and of two searches with circuits that make different choices."""
+        spec = self._spec
+        subjects = self._strengthen
+        if not self._can_sample:
+            return [(first, 0.5), (second, 1.0), (first, 1.0)]
+        if not applies(spec):
+            return [(subjects, 0.2), (subjects, 0.4), (subjects, 1.0)]  # the pauses secure the lemmas so far
+        rest: list[Turn] = [(second, 1.0), (subjects, 1.0), (first, 1.0)]  # if one gives up, the next gets its time
+        if spec.roles or list_sequences(spec):
+            return [(subjects, 0.2), (first, 0.2), (subjects, 0.7), (first, 0.7), (subjects, 1.0), *rest]
+        if self._has_subjects or has_hints(spec) or any(map(is_number, stored_types(spec))):
+            return [(first, 0.2), (subjects, 0.25), (first, 0.5), (subjects, 0.4), *rest]
+        return [(first, 0.25), (second, 0.6), (first, 0.6), (subjects, 0.5), *rest]
 
     def _take_turns(self, turns: Sequence[Turn]) -> None:
         pool = self._pool
