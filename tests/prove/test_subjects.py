@@ -165,6 +165,14 @@ action renew:
 on Renewed(t): believed = t + TERM
 invariant covered: believed <= granted
 """
+SWITCHED = """protocol switched
+const EAGER: bool = false
+var paid, packed, shipped: bool = false
+action pay: paid = true
+action pack: packed = paid
+action ship: shipped = packed and (EAGER or paid)
+invariant no_gifts: shipped implies paid
+"""
 TALLY = """protocol tally
 const MAX: int = 3
 var sent, acked: 0..MAX = 0
@@ -229,7 +237,7 @@ def test_numbers_are_compared_only_if_one_flows_into_the_other(claim, is_coheren
 
 @pytest.mark.parametrize(
     "text",
-    [RECEIPTS, *(pytest.param(text, marks=pytest.mark.slow) for text in (TICKER, SEALS))],
+    [RECEIPTS, SWITCHED, *(pytest.param(text, marks=pytest.mark.slow) for text in (TICKER, SEALS))],
     ids=lambda text: text.split()[1],
 )
 def test_the_printed_lemmas_prove_it(text):

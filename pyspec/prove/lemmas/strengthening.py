@@ -8,7 +8,7 @@ With enough literals something excludes any state, so a useless lemma could be p
 therefore have a limit on their cost. A lemma whose counterexample nothing within the limit excludes is set aside, with
 all that the same step would break. Only when that happens to an invariant does the limit rise.
 
-When no counterexample is left, brief proofs for any size show which duties to check in larger instances.
+When no counterexample is left, brief proofs for any size show which duties to check in other instances.
 """
 
 from __future__ import annotations
@@ -80,7 +80,8 @@ class Strengthening:
         self._samples = SampledStates(spec, growing)
         self._samples.extend(SAMPLING[0])
         self._knowledge = SubjectKnowledge(spec, self._samples, pool.printable)
-        first, *self._larger = self._samples.instances[: len(growing)]
+        # The larger ones come first. A lemma may also be needed only with a single node, or with another constant.
+        first, *self._unchecked = self._samples.instances
         self._inductions = [Induction(first, is_main=True)]
         unsupported = Obligations(spec).leave_out_unsupported()
         claims = (prop for prop in spec.properties if prop.kind in ("invariant", "lemma", "step"))
@@ -313,11 +314,11 @@ class Strengthening:
             self._try_briefly(used)
             return
         # The prover is slow to fail, and a lemma is probably still missing until the sorts and bounds have grown.
-        if self._tried[frozenset(used)] is None and (len(self._inductions) > 2 or not self._larger):
+        if self._tried[frozenset(used)] is None and (len(self._inductions) > 2 or not self._unchecked):
             self._tried[frozenset(used)] = self._prove(used)
-        elif self._larger:
-            self._pool.report(f"looking for counterexamples at {self._larger[0].sizes.text()}")
-            self._inductions.append(Induction(self._larger.pop(0), is_main=False))
+        elif self._unchecked:
+            self._pool.report(f"looking for counterexamples at {self._unchecked[0].sizes.text()}")
+            self._inductions.append(Induction(self._unchecked.pop(0), is_main=False))
         else:
             self._blame(self._tried[frozenset(used)] or [], used)
 
