@@ -31,6 +31,12 @@ _ABSTRACTIONS = {"raft": "raft_core", "multi_paxos": "multi_voting", "pbft": "pb
 _NIGHTLY = ("proofs/raft_safety", "proofs/zab_agreement", "proofs/multi_paxos_safety", "proofs/replica_set_safety")
 #: Their own refinements are only model checked. No guarantee depends on those.
 _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock", "galera", "crdt_register")
+#: What a reader of the guarantees must also know.
+_CAVEATS = {
+    "replica_set": "The proof and the tests use the variant `LEARNS_WITH_TERM`; without it, five nodes violate "
+    "commit_points_are_real",
+    "redis_lock": "Of these, mutual_exclusion needs timely clients, which the tests of the code do not assume",
+}
 #: The implementations on each page of docs/systems.
 SYSTEM_PAGES = {
     "crdts": ("causal_crdt", "crdt_counter", "crdt_map", "crdt_op", "crdt_register", "crdt_set"),
@@ -144,6 +150,8 @@ def write_markdown(systems: tuple[str, ...]) -> str:
         guarantees = ", ".join(chain.proved) or "none"
         if chain.unproved:
             guarantees += f"; **only model checked:** {', '.join(chain.unproved)}"
+        if chain.system in _CAVEATS:
+            guarantees += f". {_CAVEATS[chain.system]}"
         table += f"| `{chain.system}` | `{chain.tested}` | `{command}` | {guarantees} |\n"
     return table
 

@@ -9,6 +9,7 @@ from pyspec.prove.engine import prove
 
 FILES = {
     "clock": "protocol clock\nvar x: 0..9 = 0\naction tick(to_time: 0..9):\n    when x < to_time\n    x = to_time\n",
+    "cell": "module cell(K: int)\nvar x: 0..3 = K\ninvariant small: x <= 1\n",
     "parts": "module parts\ninvariant trivial: true\n",
     "pair": """protocol pair
 var x, y: 0..9 = 0
@@ -54,6 +55,14 @@ def test_it_keeps_its_meaning_where_the_importer_shadows(load):
         "pair.small": "x <= pair.most()",
         "small": "true",
     }
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_another_instance_of_its_module_does_not_stand_in_for_it(load, order):
+    load(*["import cell(3)", "import cell(1) as spare"][::order], name="two")
+    spec = load("import two", "invariant two.small")
+    assert [(prop.name, expr_text(prop.body)) for prop in spec.properties] == [("small", "x <= 1")]
+    assert spec.unimported == (("two", ("spare.small",)),)
 
 
 def test_a_citation_can_be_cited_and_is_otherwise_left_out(load):

@@ -21,19 +21,19 @@ _INVARIANTS = {"invariant", "lemma"}
 _MATCHED = (s.SortDecl, s.RoleDecl, s.VarDecl, s.ConstDeclaration, s.QuorumDecl, s.MessageDecl)
 
 
-def find_cited(own: Decls, protocol: str, decls: Decls) -> dict[Span, Span]:
-    """For the place of each citation of this protocol in `own`, the place of its declaration in `decls`.
+def find_cited(own: Decls, protocol: str, decls: Decls) -> dict[Span, s.Decl]:
+    """For the place of each citation of this protocol in `own`, its declaration in `decls`.
 
     Raises SpecError if there is no such declaration, or if it is cited twice.
     """
-    places: dict[Span, Span] = {}
+    cited: dict[Span, s.Decl] = {}
     for citation in own:
         if isinstance(citation, s.Citation) and citation.protocol == protocol:
-            place = _find_claim(citation, decls).span
-            if place in places.values():
+            claim = _find_claim(citation, decls)
+            if any(claim.span == other.span for other in cited.values()):
                 raise error("E0201", f"`{citation.claim}` of {protocol} is named twice", citation.span)
-            places[citation.span] = place
-    return places
+            cited[citation.span] = claim
+    return cited
 
 
 def _find_claim(citation: s.Citation, decls: Decls) -> s.Decl:
@@ -62,8 +62,10 @@ def refuse_unknown_protocols(own: Decls, protocols: Collection[str]) -> None:
             raise error("E0203", f"this file imports no protocol `{d.protocol}`", d.span, hint)
 
 
-def move_cited(own: Decls, imported: Decls, places: Mapping[Span, Span]) -> tuple[Decls, Decls]:
+def move_cited(own: Decls, imported: Decls, cited: Mapping[Span, s.Decl]) -> tuple[Decls, Decls]:
     """Replace each citation that `find_cited` found with its declaration, and take that out of `imported`."""
+    # Renaming has copied them. The instances of a module share places, but only the cited one has kept its claim.
+    places = {citation: claim.span for citation, claim in cited.items()}
     claims = {d.span: d for d in imported if d.span in places.values()}
 
     def resolve(d: s.Decl) -> s.Decl:

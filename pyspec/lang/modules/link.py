@@ -112,7 +112,7 @@ class _Imported:
     header: s.Header
     decls: tuple[s.Decl, ...]
     flaws: tuple[s.FlawDecl, ...] = ()  # those of a protocol, which are not among `decls`
-    cited: dict[Span, Span] = dataclasses.field(default_factory=dict)  # see `find_cited`
+    cited: dict[Span, s.Decl] = dataclasses.field(default_factory=dict)  # see `find_cited`
 
     @property
     def is_of_library(self) -> bool:
@@ -420,9 +420,9 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
     decls = tuple(decl for decl in _expand(file, module_path, files, above) if not isinstance(decl, s.MachineDecl))
     if header.kind != "module":
         cited = citations.find_cited(own, d.path[-1], decls)
-        for place in cited.values():
-            files.cited_scopes.setdefault(place, {decl.span for decl in decls})
-        if claims := name_claims(tuple(decl for decl in decls if decl.span not in cited.values())):
+        for claim in cited.values():
+            files.cited_scopes.setdefault(claim.span, {decl.span for decl in decls})
+        if claims := name_claims(tuple(decl for decl in decls if decl not in cited.values())):
             files.unimported[header.name] = claims
         flaws = {decl.name for decl in own if isinstance(decl, s.FlawDecl)}
         off = (decl.name for decl in decls if isinstance(decl, s.FlawDecl) and decl.name not in flaws)
@@ -474,11 +474,11 @@ def name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str], cited: Collection[Span]) -> tuple[s.Decl, ...]:
+def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str], cited: Collection[s.Decl]) -> tuple[s.Decl, ...]:
     """Drop a protocol's models and properties, except assumptions and those `cited`. Disable flaws not in `flaws`."""
     claims = (s.ModelDecl, s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.DeadlockDecl, s.RefinesDecl, s.ScenarioDecl)
     off = Renaming(given={d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl) and d.name not in flaws})
-    kept = (d for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume" or d.span in cited)
+    kept = (d for d in decls if not isinstance(d, claims) or getattr(d, "kind", "") == "assume" or d in cited)
     return tuple(map(off.apply, kept))
 
 
