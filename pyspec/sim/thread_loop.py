@@ -139,7 +139,7 @@ def _run_other_loop(threads: Threads, loop: Any) -> None:
 def _get_running_loop() -> asyncio.AbstractEventLoop:
     """A plain `start` or `client` has the node's loop, so that it can make tasks, although a blocking program has none.
 
-    So a library that only asks, and is ready for the error, is told that there is none: Django would refuse to block.
+    So a library that only asks, and is ready for the error, finds none: Django would refuse to block.
     """
     loop = _real_get_running_loop()
     threads = running_threads()

@@ -1,6 +1,6 @@
 """Random sums in random small worlds: the encoding has the value that Python computes, and its facts are consistent.
 
-The solver is told the world and what a measure means there. `test_size_facts.py` tests the laws, which are left out.
+The solver gets the world and what a measure means there. `test_size_facts.py` tests the laws, which are left out.
 """
 
 from dataclasses import replace
