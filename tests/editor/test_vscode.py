@@ -1,4 +1,7 @@
-"""The packaged extension in a real VS Code: code-server, in Chromium. Nothing is downloaded; see docs/editors.md."""
+"""The packaged extension in a real VS Code: code-server, in Chromium. Nothing is downloaded.
+
+It needs `code-server` (with Node 22) and `chromium` on the path, and the package `playwright`.
+"""
 
 import json
 import os

@@ -3,6 +3,9 @@
     python -m pytest -p tests.impl.kazoo_suite --pyargs kazoo.tests.test_lock
 
 With ZOOKEEPER_CLASSPATH set they run against the real servers, for comparison.
+
+The tests that need client TLS fail. So does `test_create_large_value`, which expects a dropped connection where this
+server answers `BadArguments`. `test_cache` needs the package objgraph.
 """
 
 import atexit

@@ -20,7 +20,7 @@ _UNINTERPRETED = re.compile(r"\w+_OF_[A-Z_][A-Z0-9_]*")
 
 
 def itf(trace: TraceData) -> dict[str, object]:
-    """The trace as an ITF object. docs/python.md says how each type is written."""
+    """The trace as an ITF object. docs/generated-tests.md says how each type is written."""
     first = trace.states()
     types = {name: first[0].TYPES[name] for name in first[0].values()} if first else {}
     states = [

@@ -1,4 +1,4 @@
-"""The laws that the solver gets about the sizes and weights of all sets. docs/proving.md lists them.
+"""The laws that the solver gets about the sizes and weights of all sets.
 
 Most are cases of the pigeonhole principle: if some sets and complements together weigh more than k times the whole,
 an element lies in more than k of them. tests/prove/test_size_facts.py evaluates each formula on all small sets.
