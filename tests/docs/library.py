@@ -38,7 +38,8 @@ HEAD = """# The library
 
 Every command accepts these names in place of a file: `pyspec check raft`. Those in the folders `liveness` and `proofs`
 need the folder: `liveness/paxos_duel`.
-A source in a flaw's description either states the rule that the flaw breaks, or reports the bug.
+
+The tables use these terms:
 
 - **searched**: `make check` searches each model whose name begins with `ci`, and checks that every flaw is caught.
 - **live**: the liveness properties, which those searches decide. Each one's description states what it assumes.
@@ -52,7 +53,7 @@ A source in a flaw's description either states the rule that the flaw breaks, or
 CHAIN = """## From the code to a proof
 
 [Refinement testing](refinement.md) compares the steps of each implementation with a specification, whose guarantees are
-proved for any number of nodes. So the first link is a test, and only the second is a proof. The guarantees are the
+proved for any number of nodes. The code itself is therefore tested, not proved. The guarantees are the
 invariants and step properties under that heading in the specification; liveness is only model checked."""
 SUMMARY = ("system", "searched", "live", "proved", "implemented")
 COLUMNS = ("specification", "what it is", "properties", "flaws", "models", "inductive")
