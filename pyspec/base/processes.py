@@ -51,7 +51,7 @@ def call_in_child(work: Callable[[], T], *, reraise: Reraised = (), max_seconds:
 
 
 def call_with_progress(
-    work: Callable[[Callable[..., None]], T], on_progress: Callable[..., None] | None, *, reraise: Reraised = ()
+    work: Callable[[Callable[..., None]], T], on_progress: Callable[..., object] | None, *, reraise: Reraised = ()
 ) -> T:
     """Like `call_in_child`. `work` is given a function whose calls are passed on to `on_progress` in this process."""
     with _Child(work, reraise) as child:
@@ -96,7 +96,7 @@ class _Child(Generic[T]):
         self._kill()
         self.receiver.close()
 
-    def result(self, on_progress: Callable[..., None] | None = None) -> T:
+    def result(self, on_progress: Callable[..., object] | None = None) -> T:
         """Waits until the work returns or raises, and does the same."""
         while True:
             try:
@@ -106,7 +106,7 @@ class _Child(Generic[T]):
                 kind, value = self.receiver.recv()
             except (EOFError, OSError):  # OSError: it died in the middle of a message
                 self._kill()
-                raise ChildDied(_describe_exit(self._process.exitcode or 0)) from None
+                raise ChildDied(describe_exit(self._process.exitcode or 0)) from None
             if kind == "raised":
                 raise value
             if kind == "returned":
@@ -139,7 +139,8 @@ def _without_progress(work: Callable[[], T], _: Callable[..., None]) -> T:
     return work()
 
 
-def _describe_exit(code: int) -> str:
+def describe_exit(code: int) -> str:
+    """Returns the name of the signal that ended a child, or its exit code."""
     return signal.Signals(-code).name if -code in set(signal.Signals) else f"exit code {code}"
 
 
@@ -148,12 +149,13 @@ _PLAIN_CONTEXT: Any = multiprocessing.get_context(system.choose_start_method())
 
 class _WorkerProcess(_PLAIN_CONTEXT.Process):  # type: ignore[misc]  # the base depends on the system
     def start(self) -> None:
-        with _forking() if can_fork() else _spawning():
+        with forking() if can_fork() else _spawning():
             super().start()
 
 
 @contextmanager
-def _forking() -> Iterator[None]:
+def forking() -> Iterator[None]:
+    """Allows a fork in the block."""
     # Python warns of a fork beside another thread, and every worker has one: see `end_with_parent`. Where warnings
     # are errors, as in many test suites, Python 3.15 raises it after the child has started.
     with warnings.catch_warnings():

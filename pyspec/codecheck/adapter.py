@@ -19,7 +19,7 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.faults import FAULT_ROWS, NODE_FAULTS
-from pyspec.codecheck.leftovers import measure_variables
+from pyspec.codecheck.isolation import RunIsolation
 from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
 from pyspec.judge.record import LENIENCIES
@@ -90,7 +90,7 @@ class Adapter:
     timescale: float | None
     named_faults: frozenset[str] = frozenset()  # those that `faults=` asks for; the others are defaults
     assumptions: VerdictScope = field(default_factory=VerdictScope)  # the `assume` lines, for these nodes and constants
-    sizes_at_import: Mapping[str, int | None] = field(default_factory=measure_variables, repr=False, compare=False)
+    isolation: RunIsolation = field(default_factory=RunIsolation, repr=False, compare=False)
     timer_only: frozenset[str] = frozenset()  # actions of the specification
     services: Mapping[str, Deployment] = field(default_factory=dict)
 

@@ -4,16 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
 
+from pyspec.base.processes import ChildDied
 from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.findings import Counterexample, Findings, counterexample, findings
+from pyspec.codecheck.finished import execute_apart
+from pyspec.codecheck.isolation import call_in_fork
 from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.codecheck.search import Totals, Trial
 from pyspec.codecheck.shrinking import shrink
 from pyspec.codecheck.timescale import Probe
 from pyspec.codecheck.tracing import Tracer
+from pyspec.sim import Host, SimulationError
+from pyspec.sim.preloading import ImportLog, ImportWatch, preload, try_preloading
+
+READY_RESTARTS = 1  # of each node, for which libraries are imported ahead; few runs have more
 
 
 def timescales_of(adapter: Adapter) -> tuple[float, ...]:
@@ -25,18 +34,60 @@ def probe(adapter: Adapter, form: int = FORM) -> tuple[tuple[float, ...], Trial 
     """Returns the time scales, and the run that measured them if it failed before its first fault.
 
     That run lasts far longer than those of a search, so it may be the only one to meet a late failure. If the time
-    scale is given, a short one takes its place, so that the program's lazy imports come before the first run.
+    scale is given, a short one takes its place, which shows what the program imports.
     """
-    measuring = Probe(adapter, form)
-    timescales = (adapter.timescale,) if adapter.timescale else measuring.timescales()
-    if measuring.run.failure is None:
-        return timescales, None
-    schedule = measuring.run.failing_schedule(measuring.run.failure)
-    if any(event.action != "client" for event in schedule.events):
-        return timescales, None
-    run = Run(adapter, schedule)
+    probed = adapter.isolation.call(partial(_measure, adapter, form))
+    if probed.has_only_processes:  # they keep their state apart, and starting new ones for each run would be slow
+        adapter.isolation.forks = False
+    if adapter.isolation.forks:
+        _preload(adapter, probed.imports)
+        _warm_up(adapter)
+    if probed.failing is None or any(event.action != "client" for event in probed.failing.events):
+        return probed.timescales, None
+    run = Run(adapter, probed.failing)
     run.settles = False  # the probe's time scale is not the program's, so there is no telling when it has settled
-    return timescales, Trial.of(run) if run.execute().failure is not None else None
+    finished = execute_apart(run)
+    return probed.timescales, Trial.of(finished) if finished.failure is not None else None
+
+
+class _Probed(NamedTuple):
+    timescales: tuple[float, ...]
+    failing: Schedule | None
+    imports: ImportLog
+    has_only_processes: bool
+
+
+def _measure(adapter: Adapter, form: int) -> _Probed:
+    watch = ImportWatch()
+    measuring = Probe(adapter, form)
+    run = measuring.run
+    return _Probed(
+        timescales=(adapter.timescale,) if adapter.timescale else measuring.timescales(),
+        failing=None if run.failure is None else run.failing_schedule(run.failure),
+        imports=watch.make_log(run.sim),
+        has_only_processes=len(run.transcript.languages) == len(adapter.nodes),
+    )
+
+
+def _preload(adapter: Adapter, log: ImportLog) -> None:
+    """Imports here what each run would, as far as that succeeds without the program."""
+    try:
+        while log.has_libraries and (importable := call_in_fork(partial(try_preloading, log))) != log:
+            log = importable
+    except (SimulationError, ChildDied):  # a library needs a service for its import, say
+        return
+    restarts = READY_RESTARTS if "crash" in adapter.faults else 0
+    adapter.isolation.ready_copies = preload(log, 1 + restarts)
+
+
+class _IdleProgram:
+    def start(self, host: Host) -> Host:
+        return host
+
+
+def _warm_up(adapter: Adapter) -> None:
+    """Runs the simulator and the services without the program, so that forks find their tables built."""
+    Run(replace(adapter, cls=_IdleProgram), Schedule(0, 1.0, 1.0)).execute()
 
 
 def conclude(
@@ -51,7 +102,7 @@ def conclude(
 def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object] | None) -> Counterexample:
     failure = trial.failure
     assert failure is not None
-    run = Run(adapter, trial.schedule, Tracer()).execute()
+    run = execute_apart(Run(adapter, trial.schedule, Tracer()))
     determinism.require_repeatable(run)
     if failure.index >= len(run.steps):
         raise determinism.not_repeated(run)
@@ -60,7 +111,7 @@ def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object
         return counterexample(run.check(effort=0), failure, events)
     schedules = shrink(run, failure, on_shrink)
     while schedules:
-        smaller = Run(adapter, schedules[-1], Tracer()).execute().check()
+        smaller = execute_apart(Run(adapter, schedules[-1], Tracer())).check()
         if smaller.failure is not None and smaller.failure.kind != "unknown":
             return counterexample(smaller, smaller.failure, events)
         schedules = schedules[: len(schedules) // 2]
@@ -71,7 +122,7 @@ def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object
 
 def replay(adapter: Adapter, schedule: Schedule) -> Findings:
     """Runs one schedule, once. Raises SpecError."""
-    run, totals = Run(adapter, schedule, Tracer()).execute().check(), Totals()
+    run, totals = execute_apart(Run(adapter, schedule, Tracer())).check(), Totals()
     totals.add(Trial.of(run))
     found = counterexample(run, run.failure, len(schedule.events)) if run.failure else None
     return replace(findings(adapter, totals, (schedule.timescale,), found, is_replay=True), never_taken=())

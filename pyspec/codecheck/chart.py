@@ -7,14 +7,14 @@ from collections import defaultdict
 
 from pyspec.codecheck.coverage import actions_taken
 from pyspec.codecheck.excerpts import describe_change, excerpt_message
-from pyspec.codecheck.execution import Run
-from pyspec.codecheck.services import MOST_FAULTS
+from pyspec.codecheck.record import RunRecord
 from pyspec.sim import Step
 
 ROWS = 25
+MOST_FAULTS = 5  # of services, that a report names
 
 
-def message_chart(run: Run, last: int, *, is_blamed: bool = True) -> list[str]:
+def message_chart(run: RunRecord, last: int, *, is_blamed: bool = True) -> list[str]:
     """Returns a row for each event and each step that changed a view, up to the step `last`.
 
     If that step `is_blamed`, it has a row in any case, and so have those that sent to it.
@@ -35,7 +35,7 @@ def message_chart(run: Run, last: int, *, is_blamed: bool = True) -> list[str]:
             rows.append((step.index, step.time, step))
     rows += [(step.index, step.time, step) for step in _list_remarks(run, last)]
     # What a fault did to a service may show only much later.
-    faults = [index for index, remarks in run.services.remarks.items() if any(remark.fault for remark in remarks)]
+    faults = [index for index, remarks in run.remarks.items() if any(remark.fault for remark in remarks)]
     kept = (*causes, *faults[-MOST_FAULTS:])
     rows.sort(key=lambda row: row[0])
     lines = [f"{'time':>9}  {''.join(node.ljust(width) for node in nodes)}".rstrip()]
@@ -50,12 +50,18 @@ def message_chart(run: Run, last: int, *, is_blamed: bool = True) -> list[str]:
     return lines
 
 
-def _list_remarks(run: Run, last: int) -> list[Step]:
+def describe_service_faults(run: RunRecord, last: int) -> list[str]:
+    """Returns what the latest faults of services up to a step have done."""
+    remarks = (remark for index in run.remarks if index <= last for remark in run.remarks[index])
+    return list(dict.fromkeys(remark.text for remark in remarks if remark.fault))[-MOST_FAULTS:]
+
+
+def _list_remarks(run: RunRecord, last: int) -> list[Step]:
     """Returns a step for each remark of a service, with the text as its data. A read that is only repeated has none."""
     shown: list[Step] = []
     reads: dict[tuple[str, str | None, str], int] = {}  # since the data last changed, with their places in `shown`
     for step in run.steps[: last + 1]:
-        for remark in run.services.remarks.get(step.index, ()):
+        for remark in run.remarks.get(step.index, ()):
             if remark.is_write or remark.command is None:
                 reads.clear()
             text = remark.text
@@ -82,7 +88,7 @@ def _lanes(nodes: tuple[str, ...], width: int, step: Step | None) -> str:
     return "".join(cells)
 
 
-def _text(run: Run, step: Step, actions: list[str]) -> list[str]:
+def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
     if step.node in run.adapter.services:
         return [str(step.data)]
     earlier = [other for other in reversed(run.steps[: step.index]) if other.node == step.node]

@@ -25,7 +25,6 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_work(totals, is_replay),
         *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
-        *_judge_leftovers(totals),
         *_judge_python(totals),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
@@ -37,7 +36,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         (
             *(f"the flaw {flaw} is tolerated" for flaw in flaws),
             *deployments,
-            *_describe_sharing(totals),
+            *_describe_sharing(adapter, totals),
             *totals.reach.leniencies.describe(),
         ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
@@ -72,12 +71,14 @@ def name_files(files: list[str]) -> str:
     return ", ".join(files[:MOST_FILES]) + (f" and {more:,} more" if more > 0 else "")
 
 
-def _describe_sharing(totals: Totals) -> Iterator[str]:
+def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
     if copied := ", ".join(sorted(totals.reach.copied_packages)):
         yield (
             f"a node keeps state only in its own copies of {copied}; "
             "nodes share Python's library, packages with compiled code, and what was imported before me.load"
         )
+    if adapter.isolation.ready_copies.modules:
+        yield "libraries act the same if they are imported before the program, as they did in the runs compared"
 
 
 def _describe_runs(totals: Totals) -> str:
@@ -168,12 +169,6 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
             yield CheckedClaim(name, "sampled", _describe_runs(totals))
         else:
             yield SkippedClaim(name, "no run got so far")
-
-
-def _judge_leftovers(totals: Totals) -> Iterator[Claim]:
-    if totals.reach.has_threads and totals.reach.leftovers:
-        claim = f"races on the first use of {name_files(sorted(totals.reach.leftovers))}"
-        yield SkippedClaim(claim, "later runs meet what one run has set; import the module with me.load", excused=True)
 
 
 def _judge_python(totals: Totals) -> Iterator[Claim]:

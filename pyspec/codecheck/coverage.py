@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.record import RunRecord
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.strength import Sought
 from pyspec.codecheck.views import SEQUENCES, View, label
@@ -19,7 +19,7 @@ PICKS_OF_A_SIGHTING = 3
 Features = dict[int, float]  # the hash of each feature, with the time at which the run first had it
 
 
-def features(run: Run) -> Features:
+def features(run: RunRecord) -> Features:
     """Returns the coverage of the specification, of abstracted views and of message ages."""
     found: Features = {}
     for source in (_actions, _states, _ages, _commands):
@@ -28,7 +28,7 @@ def features(run: Run) -> Features:
     return found
 
 
-def covered_lines(run: Run) -> Features:
+def covered_lines(run: RunRecord) -> Features:
     """Returns the coverage of the code; nothing unless the run was traced."""
     found: Features = {}
     for step, lines in zip(run.steps, run.lines):
@@ -37,7 +37,7 @@ def covered_lines(run: Run) -> Features:
     return found
 
 
-def _actions(run: Run) -> Iterator[tuple[int, Any]]:
+def _actions(run: RunRecord) -> Iterator[tuple[int, Any]]:
     """Each pair of consecutive actions of a node that changed its view, and each goal."""
     if run.outcome is None:
         return
@@ -51,12 +51,12 @@ def _actions(run: Run) -> Iterator[tuple[int, Any]]:
         yield len(run.steps) - 1, ("goal", goal)
 
 
-def actions_taken(run: Run) -> list[tuple[int, str]]:
+def actions_taken(run: RunRecord) -> list[tuple[int, str]]:
     """Returns the index of a step with the name of each action of the specification that explains it."""
     return run.outcome.actions if run.outcome else []
 
 
-def _states(run: Run) -> Iterator[tuple[int, Any]]:
+def _states(run: RunRecord) -> Iterator[tuple[int, Any]]:
     """Each signature, together with how the node's view then compares with those of the others."""
     views: dict[str, View] = {node: {} for node in run.adapter.nodes}
     for index, change in enumerate(run.changes):
@@ -81,7 +81,7 @@ def _compared(own: Any, other: Any) -> Any:
     return label(other)
 
 
-def _ages(run: Run) -> Iterator[tuple[int, Any]]:
+def _ages(run: RunRecord) -> Iterator[tuple[int, Any]]:
     """Each kind of message, together with what had changed at its receiver while it was in flight."""
     history: dict[str, list[tuple[int, View]]] = {node: [] for node in run.adapter.nodes}
     modes: dict[str, dict[str, Any]] = {node: {} for node in run.adapter.nodes}
@@ -101,10 +101,10 @@ def _ages(run: Run) -> Iterator[tuple[int, Any]]:
             modes[step.node].update((name, label(value)) for name, value in change.items())
 
 
-def _commands(run: Run) -> Iterator[tuple[int, Any]]:
+def _commands(run: RunRecord) -> Iterator[tuple[int, Any]]:
     """Each pair of consecutive commands or faults at the services, and whether they concerned the same client."""
     last = Remark("")
-    for index, remarks in run.services.remarks.items():
+    for index, remarks in run.remarks.items():
         for remark in remarks:
             kinds = [(each.command or each.fault or "", each.is_write) for each in (last, remark)]
             yield index, (*kinds, last.client == remark.client)

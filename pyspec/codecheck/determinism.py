@@ -9,30 +9,28 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.divergence import find_divergence, name_causes, name_leftovers
 from pyspec.codecheck.execution import Run
-from pyspec.codecheck.leftovers import find_changed_variables
+from pyspec.codecheck.finished import execute_apart
+from pyspec.codecheck.record import RunRecord
 from pyspec.codecheck.tracing import SourceLine, Tracer
 
 TRIES = 4
 _MARGIN = 1e-3
-HINT = (
-    "look for state that outlives a run (in a module, a class or a file), or an order that depends on id(); "
-    "me.load gives each node its own copy of a package"
-)
+HINT = "look for a file that outlives a run, an order that depends on id(), or a clock or random numbers in C code"
 
 
-def require_repeatable(run: Run) -> None:
+def require_repeatable(run: RunRecord) -> None:
     """Runs the schedule again. Raises SpecError unless it takes the same steps."""
     require_same(run, _repeat_in_new_processes(run))
 
 
-def _repeat_in_new_processes(run: Run) -> Run:
+def _repeat_in_new_processes(run: RunRecord) -> RunRecord:
     """State that is left over in a reused process survives a crash, so it could hide a bug as well as fake one."""
     again = Run(run.adapter, run.schedule)
     again.transcript.may_reuse = False
-    return again.execute()
+    return execute_apart(again)
 
 
-def require_same(first: Run, second: Run) -> None:
+def require_same(first: RunRecord, second: RunRecord) -> None:
     """Raises SpecError unless two runs of one schedule took the same steps."""
     index = _first_difference(first, second)
     if index is None:
@@ -42,7 +40,7 @@ def require_same(first: Run, second: Run) -> None:
     raise _explain_outputs(first, second, message) or _located(first, message, step.time)
 
 
-def _explain_outputs(first: Run, new: Run, message: str) -> SpecError | None:
+def _explain_outputs(first: RunRecord, new: RunRecord, message: str) -> SpecError | None:
     """Returns the error for nodes that are processes. Those of the second run were new."""
     divergence = find_divergence(first.transcript, new.transcript)
     if divergence is None:
@@ -61,26 +59,24 @@ def _explain_outputs(first: Run, new: Run, message: str) -> SpecError | None:
     return error("E0875", message, new.adapter.place, name_causes(new.transcript.languages[divergence.first.node]))
 
 
-def _traced(run: Run, until: float | None) -> Run:
+def _traced(run: RunRecord, until: float | None) -> RunRecord:
     """Repeats a run with the values at each line. That is slow, so it can stop early."""
     again = Run(run.adapter, run.schedule, Tracer(with_values=True))
     if until is None:
-        return again.execute()
+        return execute_apart(again)
     again.settles = False
-    return again.execute(lambda: again.sim.at(until + _MARGIN, again.sim.stop))
+    return execute_apart(again, lambda: again.sim.at(until + _MARGIN, again.sim.stop))
 
 
-def _located(run: Run, message: str, time: float | None = None) -> SpecError:
+def _located(run: RunRecord, message: str, time: float | None = None) -> SpecError:
     for until in [time] * (TRIES - 1) + [None]:
         one, other = (_traced(run, until) for _ in range(2))
         if line := _parting_line(one, other):
             return error("E0875", f"{message}; this line acted differently", Span(line.file, line.line, 1), HINT)
-    if changed := find_changed_variables(run.adapter.sizes_at_import):
-        message += f"; runs have changed {', '.join(changed[:5])}"
     return error("E0875", message, run.adapter.place, HINT)
 
 
-def not_repeated(run: Run) -> SpecError:
+def not_repeated(run: RunRecord) -> SpecError:
     """Returns the error for a failure that did not occur again."""
     message = "the program is not deterministic: a run failed, and passed when it was repeated"
     if not run.transcript.languages:
@@ -93,17 +89,17 @@ def not_repeated(run: Run) -> SpecError:
     return error("E0875", message, run.adapter.place, hint)
 
 
-def _first_difference(first: Run, second: Run) -> int | None:
+def _first_difference(first: RunRecord, second: RunRecord) -> int | None:
     """The bytes of messages may differ: an identifier from a global counter does no harm."""
     pairs = zip_longest(_behaviour(first), _behaviour(second))
     return next((index for index, (one, other) in enumerate(pairs) if one != other), None)
 
 
-def _behaviour(run: Run) -> list[Any]:
+def _behaviour(run: RunRecord) -> list[Any]:
     return [(step.time, step.node, step.kind, step.sent_to, change) for step, change in zip(run.steps, run.changes)]
 
 
-def _parting_line(one: Run, other: Run) -> SourceLine | None:
+def _parting_line(one: RunRecord, other: RunRecord) -> SourceLine | None:
     """The last line that both runs reached with the same values."""
     last = None
     for ours, theirs in zip(one.lines, other.lines):

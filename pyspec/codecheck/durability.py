@@ -11,7 +11,8 @@ from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from pyspec.codecheck.execution import INSTANT, Run
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.record import INSTANT
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.sim import Step
 from pyspec.sim.records import Transmission

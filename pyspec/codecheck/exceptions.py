@@ -121,8 +121,8 @@ def uncover_assertion(problem: BaseException) -> BaseException:
     The assertion within `with lock:` fails just when the lock is lost, and then releasing it raises too.
     """
     cause: BaseException | None = problem
-    while cause is not None and (frames := traceback.extract_tb(cause.__traceback__)):
-        if is_user_code(frames[-1].filename):
+    while cause is not None and (frames := [frame for frame, _ in traceback.walk_tb(cause.__traceback__)]):
+        if is_user_code(frames[-1].f_code.co_filename):
             return cause if isinstance(cause, AssertionError) else problem
         cause = cause.__context__
     return problem

@@ -1,4 +1,4 @@
-"""Runs one schedule in the simulator, records each step, and checks the run."""
+"""Runs one schedule in the simulator, and records each step."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Any, NamedTuple
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
@@ -32,23 +32,21 @@ from pyspec.codecheck.exceptions import (
 )
 from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
+from pyspec.codecheck.record import INSTANT, Failure, RunRecord, Signature
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
 from pyspec.codecheck.shared_state import SharedVariables
 from pyspec.codecheck.timer_steps import TimerSteps
-from pyspec.codecheck.tracing import SourceLine, Tracer
-from pyspec.codecheck.transcript import Transcript
+from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
-from pyspec.inference import Observation, Outcome
+from pyspec.inference import Observation
 from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
 from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
 from pyspec.sim.process import CURRENT
-from pyspec.sim.records import DiskMark
 
-INSTANT = 1e-7  # of the time scale: far less than any latency
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
 STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
 SETTLING = 20  # the fault-free period before `finish`, in time scales
@@ -57,46 +55,15 @@ STUCK = "a thread waits without end for a lock whose holder"  # begins the text 
 LONG_WAIT = 5  # in time scales
 
 
-class Signature(NamedTuple):
-    """What a step did, without the values. Steps with the same signature usually ran the same code."""
-
-    role: str | None
-    kind: str
-    changes: tuple[tuple[str, Any], ...]  # each changed variable, and its direction
-
-
-@dataclass(frozen=True)
-class Failure:
-    """What went wrong in a run."""
-
-    kind: str  # "rejected", "violated", "assertion", "exception", "deadlock"; or "unknown" if the checker gave up
-    index: int  # of the step
-    reason: tuple[str, ...]
-    differing: tuple[str, ...] = ()  # the variables that the checker could not explain
-    in_finish: bool = False  # no step is to blame; `index` is the last one
-    is_late: bool = False  # it showed only later that the program would not handle the step's exception
-
-
-class Run:
-    """One run. The lists have an item for each step."""
+class Run(RunRecord):
+    """Runs a schedule in this process, and fills in its record."""
 
     def __init__(self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None) -> None:
-        self.adapter, self.schedule, self.tracer = adapter, schedule, tracer
-        self.steps: list[Step] = []
-        self.signatures: list[Signature | None] = []  # None if the step neither sent nor changed anything
-        self.changes: list[View | None] = []  # the changed variables with their new values
-        self.observations: list[Observation] = []
-        self.disk_marks: list[DiskMark] = []
-        self.lines: list[list[SourceLine]] = []  # with a tracer only
-        self.applied: list[tuple[int, Event]] = []  # each event, after the number of steps before it
-        self.tolerated: Counter[tuple[str, Span]] = Counter()  # exceptions that are no failure, and warnings
-        self.transcript = Transcript()
+        super().__init__(adapter, schedule, settles=adapter.has("finish"))
+        self.tracer = tracer
         self.work = WorkDone()
         self.fault_lengths: dict[str, float] = {}  # the longest of each action
-        self.failure: Failure | None = None
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
-        self.outcome: Outcome | None = None
-        self.settles = adapter.has("finish")  # whether a fault-free period and `finish` follow the schedule
         self.waits_for_tasks = True  # whether such a period follows if the program holds a task that failed
         self._unread_until = -1.0  # what failed up to this time has stayed unread throughout that period
         self.on_step: Callable[[Step, Signature | None], None] | None = None
@@ -116,6 +83,8 @@ class Run:
         if tracer is not None and adapter.services:
             self.sim.record_sending_lines()
         self.services = RunningServices(adapter, self.sim)
+        self.remarks = self.services.remarks
+        self.losses = self.sim.losses
         self.shared = None if tracer is None else SharedVariables(adapter.cls)  # too slow for every run
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
@@ -136,7 +105,6 @@ class Run:
         self._timers = TimerSteps(adapter.timer_only, self.sim)
         # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
         self._stalls_hide_views = adapter.checker is None
-        self._compared: int | None = None  # the number of steps that the checker gets, if not all
         if not self._stalls_hide_views:
             self.sim.stall_only_while(self._is_unchanged)
 
@@ -174,43 +142,9 @@ class Run:
                 self._call("close", self._instance.close)
         if self.messages is not None:
             self.messages.add_beginnings(self.observations)
+            self.completed_at = self.messages.completed_at
         self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
         return self
-
-    @property
-    def compared(self) -> list[Observation]:
-        """The observations that are compared with the specification."""
-        return self.observations[: self._compared]
-
-    def check(self, **limits: Any) -> Run:
-        """Checks the run against the specification. `limits` go to the checker. The earliest failure counts."""
-        if self.adapter.checker is not None:
-            self.outcome = outcome = self.adapter.checker.check(self.compared, **limits)
-            if outcome.verdict != "accepted":
-                index = len(self.steps) - 1 if outcome.index is None else outcome.index
-                if self.failure is None or (outcome.verdict != "unknown" and index < self.failure.index):
-                    self.failure = Failure(outcome.verdict, index, tuple(outcome.reason), outcome.differing)
-        return self
-
-    def failing_step(self, failure: Failure) -> Step:
-        """Returns the step that failed. If the checker blames one without a view, the next that has one."""
-        step = self.steps[failure.index]
-        later = self.steps[step.index :] if failure.kind in ("rejected", "violated", "unknown") else []
-        return next((one for one in later if one.node == step.node and self.observations[one.index].view), step)
-
-    def failing_schedule(self, failure: Failure) -> Schedule:
-        """Returns the schedule up to the failure."""
-        end = self.failing_step(failure).time
-        if failure.kind in ("rejected", "violated", "unknown"):
-            # What a node did just before its crash is judged by the view with which it comes back.
-            for last in {step.node: step for step in self.steps[: failure.index]}.values():
-                if last.kind == "crash" and last.sent_to:
-                    end = max(end, self.failing_step(replace(failure, index=last.index)).time)
-            if self.messages is not None:
-                end = max([end, *(time for at, time in self.messages.completed_at.items() if at <= failure.index)])
-        end += INSTANT * self.schedule.timescale / 2
-        in_finish = self.settles and failure.index == len(self.steps) - 1
-        return self.schedule if in_finish or failure.is_late or end > self.schedule.until else self.schedule.up_to(end)
 
     def add(self, delay: float, action: str, *arguments: Any) -> None:
         """Adds an event to the running schedule."""
@@ -266,7 +200,7 @@ class Run:
         """A view may now show half of an action, so only exceptions, deadlocks and assertions are judged."""
         if not self._stalls_hide_views:
             self._stalls_hide_views = True
-            self._compared = len(self.steps)
+            self.compared_steps = len(self.steps)
             self.sim.stall_only_while(None)
 
     def _finish(self) -> None:
@@ -331,6 +265,8 @@ class Run:
         self.services.introduce(host)
         host.role = self.adapter.roles[host.name]
         host.context = self.transcript
+        if self.transcript.may_reuse:
+            self.adapter.isolation.ready_copies.offer(host)
         return self._instance.start(host)
 
     def _client(self, seed: int, program: Any) -> None:
@@ -419,6 +355,8 @@ class Run:
             view, change, signature = self._read_view(step, program)
         if signature is None and (step.sent_to or step.kind in ("start", "crash")):
             signature = Signature(self.adapter.roles[node], step.kind, ())
+        if step.kind == "crash":
+            self.sent_before_crash[step.index] = len(self.sim.transmissions.get(step.index, ()))
         self.steps.append(step)
         self.changes.append(change)
         self.disk_marks.append(self.sim.mark_disk(node))

@@ -11,11 +11,13 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.chart import message_chart
+from pyspec.codecheck.chart import describe_service_faults, message_chart
 from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
-from pyspec.codecheck.execution import LOGGED, STUCK, Failure, Run
+from pyspec.codecheck.execution import LOGGED, STUCK, Run
 from pyspec.codecheck.faults import DISK_FAULTS
+from pyspec.codecheck.finished import execute_apart
+from pyspec.codecheck.record import Failure, RunRecord
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.strength import list_flaws
@@ -93,7 +95,7 @@ class Findings:
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
 
 
-def counterexample(run: Run, failure: Failure, original_events: int) -> Counterexample:
+def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:
     """Explains the failure of a run that was traced and checked."""
     step, checker = run.failing_step(failure), run.adapter.checker
     rejected = checker is not None and failure.kind == "rejected"
@@ -105,7 +107,7 @@ def counterexample(run: Run, failure: Failure, original_events: int) -> Countere
         reason=(
             *explain_with_early_send(run, failure),
             *lost_writes(run, step.index),
-            *run.services.describe_faults(step.index),
+            *describe_service_faults(run, step.index),
             *(torn_step(run, failure.index) if rejected else ()),
         ),
         schedule=run.failing_schedule(failure),
@@ -223,7 +225,7 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
         return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
     if adapter.checker is None or totals.liveliest is None or totals.runs == 1 or totals.reach.messages:
         return None
-    observations = Run(adapter, totals.liveliest.schedule).execute().compared
+    observations = execute_apart(Run(adapter, totals.liveliest.schedule)).compared
     for corrupted in _corrupted(observations):
         if adapter.checker.check(corrupted, effort=0, goals=False).verdict != "accepted":
             return None

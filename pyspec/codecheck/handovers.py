@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections import Counter
 
-from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.execution import Run
 from pyspec.codecheck.nemesis import Ending, Nemesis
+from pyspec.codecheck.record import Signature
 from pyspec.sim import Step
 
 LENGTH = 14  # of a run, in time scales

@@ -16,8 +16,9 @@ from random import Random
 from typing import Any
 
 from pyspec.codecheck.copies import Copier
-from pyspec.codecheck.execution import STALL, Run, Signature
+from pyspec.codecheck.execution import STALL, Run
 from pyspec.codecheck.faults import MIXED_FAULTS
+from pyspec.codecheck.record import Signature
 from pyspec.codecheck.schedule import ENDED_BY
 from pyspec.codecheck.views import label
 from pyspec.sim import Step

@@ -6,8 +6,9 @@ from collections import Counter
 from collections.abc import Hashable
 
 from pyspec.codecheck.copies import classify_message
-from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.execution import Run
 from pyspec.codecheck.nemesis import Nemesis
+from pyspec.codecheck.record import Signature
 from pyspec.sim import Step
 
 FIRST_STEP = 60  # before it, every kind is still rare

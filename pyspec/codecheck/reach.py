@@ -27,7 +27,6 @@ class Reach:
     has_threads: bool = False
     uncompared: int = 0  # steps that followed a late stall
     has_processes: bool = False  # whether any node is a process
-    leftovers: set[str] = field(default_factory=set)  # variables of modules and classes that runs have changed
     messages: Counter[str] = field(default_factory=Counter)  # how many of each type were compared
     partial_messages: set[str] = field(default_factory=set)  # the types of which a field was left out
     longest_pause: float = 0.0
@@ -74,8 +73,6 @@ class Reach:
             copied_packages=sim.copied_packages,
             contested=run.shared.contested if run.shared else set(),
             judged=run.judged,
-            leniencies=run.outcome.leniencies if run.outcome else LeniencyTally(),
-            guesses=run.outcome.guesses if run.outcome else GuessReport(),
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
@@ -100,7 +97,6 @@ class Reach:
         self.has_threads |= other.has_threads
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
-        self.leftovers |= other.leftovers
         self.messages += other.messages
         self.partial_messages |= other.partial_messages
         self.longest_pause = max(self.longest_pause, other.longest_pause)

@@ -14,14 +14,15 @@ from pyspec.base.source import Span
 from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
-from pyspec.codecheck.durability import Suspicions, aim_crashes
-from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.durability import Suspicions
+from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import LEASE_FAULTS
+from pyspec.codecheck.finished import FinishedRun, execute_apart
 from pyspec.codecheck.handovers import LENGTH, Handovers
-from pyspec.codecheck.leftovers import find_changed_variables
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
+from pyspec.codecheck.record import Failure
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.service_faults import LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
@@ -74,8 +75,11 @@ class Trial:
     sightings: dict[Sought, float] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, run: Run) -> Trial:
+    def of(cls, run: FinishedRun) -> Trial:
         """Summarizes a checked run."""
+        reach = run.reach
+        if run.outcome is not None:
+            reach = replace(reach, leniencies=run.outcome.leniencies, guesses=run.outcome.guesses)
         return cls(
             schedule=run.schedule,
             failure=run.failure,
@@ -86,8 +90,8 @@ class Trial:
             actions=frozenset(action for _, action in actions_taken(run)),
             goals=frozenset(run.outcome.goals if run.outcome else ()),
             tolerated=run.tolerated,
-            reach=Reach.of(run),
-            crashes=aim_crashes(run),
+            reach=reach,
+            crashes=run.crashes,
         )
 
 
@@ -149,21 +153,18 @@ def attempt(cls: type, plan: Plan) -> Trial:
     """Carries out a plan. Raises SpecError."""
     adapter = prepared(cls)
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
-    run = Run(adapter, plan.schedule, Tracer() if is_traced else None)
+    run = Run(adapter, plan.schedule, Tracer(for_coverage=True) if is_traced else None)
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
     else:
         kind, turn = plan.single
         nemesis = kind(run, plan.seed, turn)
-    run.execute(nemesis.attach)
-    is_repeated = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
-    if is_repeated:
-        determinism.require_repeatable(run)
-    trial = Trial.of(run.check(effort=EFFORT))
-    if is_repeated:
-        trial.reach.leftovers.update(find_changed_variables(adapter.sizes_at_import))
-    return replace(trial, sightings=find_sightings(run, plan.sought))
+    finished = execute_apart(run, nemesis.attach)
+    if (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed:
+        determinism.require_repeatable(finished)
+    trial = Trial.of(finished.check(effort=EFFORT))
+    return replace(trial, sightings=find_sightings(finished, plan.sought))
 
 
 def search(
@@ -197,7 +198,7 @@ def search(
         trial = result()
         # Deciding takes long where it fails, so it is tried less and less often.
         if trial.failure and trial.failure.kind == "unknown" and totals.undecided & (totals.undecided + 1) == 0:
-            trial = Trial.of(decided(Run(adapter, trial.schedule).execute(), trial.failure, deadline))
+            trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
         totals.add(trial)
         if trial.failure is None:
             corpus.add(trial.schedule, trial.features, plan.start)

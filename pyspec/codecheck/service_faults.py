@@ -12,9 +12,10 @@ from functools import partial
 from itertools import cycle, islice
 from random import Random
 
-from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import FAULT_ROWS, LEASE_FAULTS
 from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
+from pyspec.codecheck.record import Signature
 from pyspec.codecheck.schedule import SERVICE_ACTIONS
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault
 from pyspec.sim import Step

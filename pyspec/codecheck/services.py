@@ -14,7 +14,6 @@ from pyspec.services.records import Remark
 from pyspec.services.service import SimulatedService
 from pyspec.sim import Host, Simulation, Step
 
-MOST_FAULTS = 5  # at the head of a report
 LONGEST_AWAITED_LEASE = 120.0  # seconds; a key that lives longer is more likely a cached value than a lock
 
 
@@ -100,8 +99,3 @@ class RunningServices:
         causes = (origin for cause in observation.causes or () for origin in self._relayed.get(cause, (cause,)))
         receivers = () if self.by_name.keys() & observation.receivers else observation.receivers
         return observation._replace(causes=tuple(dict.fromkeys(causes)), receivers=receivers)
-
-    def describe_faults(self, last: int) -> list[str]:
-        """Returns what the latest faults up to a step have done."""
-        remarks = (remark for index in self.remarks if index <= last for remark in self.remarks[index])
-        return list(dict.fromkeys(remark.text for remark in remarks if remark.fault))[-MOST_FAULTS:]

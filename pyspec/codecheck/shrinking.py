@@ -9,19 +9,21 @@ from dataclasses import replace
 from itertools import takewhile
 
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.execution import Failure, Run
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.finished import FinishedRun, execute_apart
+from pyspec.codecheck.isolation import read_cpu_seconds
+from pyspec.codecheck.record import Failure, RunRecord
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.sim.imports import has_copied_libraries
 
 MOST_RUNS = 600
 LONG_WAIT = 5  # in time scales
 TRIES = 500  # of the checker's fast search, for each step of a candidate
 MOST_SECONDS = 6.0  # of CPU time
-SECONDS_WITH_IMPORTS = 20.0  # if each node imports its libraries, a run takes about one
+SECONDS_WITH_LIBRARIES = 20.0  # a run of a whole application can take one
 
 
 def shrink(
-    run: Run,
+    run: RunRecord,
     failure: Failure,
     on_run: Callable[[int], object] | None = None,
     most_runs: int = MOST_RUNS,
@@ -29,18 +31,18 @@ def shrink(
 ) -> list[Schedule]:
     """Returns ever smaller schedules that seem to fail like a run: they got only the checker's fast search."""
     if seconds is None:
-        seconds = SECONDS_WITH_IMPORTS if has_copied_libraries() else MOST_SECONDS
+        seconds = SECONDS_WITH_LIBRARIES if run.adapter.isolation.ready_copies.modules else MOST_SECONDS
     return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, seconds, on_run).shrink()
 
 
-def decided(run: Run, failure: Failure, deadline: float = math.inf) -> Run:
+def decided(run: FinishedRun, failure: Failure, deadline: float = math.inf) -> FinishedRun:
     """Gives an undecided run the checker's full effort: in a smaller form, or if that passes, as it is.
 
     It gives up when `time.monotonic()` passes the deadline.
     """
     seconds = min(MOST_SECONDS, (deadline - time.monotonic()) / 3)
     for schedule in shrink(run, failure, most_runs=MOST_RUNS // 3, seconds=seconds)[-1:]:
-        smaller = Run(run.adapter, schedule).execute().check(deadline=deadline)
+        smaller = execute_apart(Run(run.adapter, schedule)).check(deadline=deadline)
         if smaller.failure is not None:
             return smaller
     return run.check(deadline=deadline)
@@ -58,7 +60,7 @@ class _Shrinker:
     ) -> None:
         self.adapter, self.best, self.failure = adapter, best, failure
         self._runs_left, self._on_run = most_runs, on_run
-        self._deadline = time.process_time() + seconds
+        self._deadline = read_cpu_seconds() + seconds
         self._tried: set[Schedule] = {self.best}
         self._found: list[Schedule] = []
 
@@ -66,8 +68,8 @@ class _Shrinker:
         """Returns the ever smaller schedules that it finds within its budget."""
         self._try_races()
         # These seldom succeed, so they must leave time for the rest.
-        halfway = (time.process_time() + self._deadline) / 2
-        any(map(self._try, takewhile(lambda _: time.process_time() < halfway, _endings(self.best))))
+        halfway = (read_cpu_seconds() + self._deadline) / 2
+        any(map(self._try, takewhile(lambda _: read_cpu_seconds() < halfway, _endings(self.best))))
         self._try(replace(self.best, events=tuple(event for event in self.best.events if event.action != "repeat")))
         if self.adapter.services:
             # Their clients never rest. Once the pause of one is removed, each run through a long wait takes seconds.
@@ -104,12 +106,12 @@ class _Shrinker:
             size //= 2
 
     def _try(self, candidate: Schedule) -> bool:
-        if self._runs_left <= 0 or time.process_time() > self._deadline or candidate in self._tried:
+        if self._runs_left <= 0 or read_cpu_seconds() > self._deadline or candidate in self._tried:
             return False
         self._tried.add(candidate)
         # With other timing, the failure may come a little later.
         longer = replace(candidate, until=candidate.until + candidate.timescale * (not self.adapter.has("finish")))
-        run = Run(self.adapter, longer).execute().check(effort=0, tries=TRIES)
+        run = execute_apart(Run(self.adapter, longer)).check(effort=0, tries=TRIES)
         self._runs_left -= 1
         if self._on_run is not None:
             self._on_run(len(self.best.events))

@@ -10,9 +10,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from pyspec.codecheck.execution import IDLE_STEPS, Run, Signature
+from pyspec.codecheck.execution import IDLE_STEPS, Run
 from pyspec.codecheck.faults import LONG_FAULTS, SINGLE_FAULTS
 from pyspec.codecheck.nemesis import Ending, Injector, Nemesis
+from pyspec.codecheck.record import Signature
 from pyspec.sim import Step
 
 #: The lengths of long faults, in seconds: past the usual leases of half a minute, one minute and five.

@@ -15,6 +15,8 @@ from itertools import islice
 from pyspec.base.source import Span
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.finished import FinishedRun, execute_apart
+from pyspec.codecheck.record import RunRecord
 from pyspec.codecheck.schedule import Schedule
 from pyspec.inference.exposure import Exposure
 
@@ -35,23 +37,23 @@ def list_flaws(adapter: Adapter) -> list[str]:
     return [flaw.name for flaw in checker.spec.flaws if flaw.name not in checker.flaws and not flaw.is_stale]
 
 
-def _examine(run: Run, reaches_files: bool) -> Exposure | None:
+def _examine(run: RunRecord, reaches_files: bool) -> Exposure | None:
     checker = run.adapter.checker
     if checker is None or run.outcome is None or run.failure is not None:
         return None
     # A power loss tests a missing sync only if the simulated disk holds what the node has stored.
-    losses = [index for index in run.sim.losses if reaches_files and _has_written(run, index)]
+    losses = [index for index in run.losses if reaches_files and _has_written(run, index)]
     return checker.examine(run.compared, run.outcome, losses)
 
 
-def _has_written(run: Run, index: int) -> bool:
+def _has_written(run: RunRecord, index: int) -> bool:
     return index < len(run.disk_marks) and run.disk_marks[index].operations > 0
 
 
-def find_sightings(run: Run, sought: tuple[Sought, ...]) -> dict[Sought, float]:
+def find_sightings(run: FinishedRun, sought: tuple[Sought, ...]) -> dict[Sought, float]:
     """Returns when a checked run first seemed to expose each of some flaws, or made each of some guards false."""
     checker = run.adapter.checker
-    if checker is None or not sought or (exposure := _examine(run, not run.sim.out_of_reach)) is None:
+    if checker is None or not sought or (exposure := _examine(run, not run.reach.out_of_reach)) is None:
         return {}
     guards = exposure.find_false_guards({span: name for span, name in checker.guards.items() if span in sought})
     times: dict[Sought, float] = {span: run.steps[index].time for span, index in guards.items()}
@@ -95,7 +97,7 @@ class Sightings:
             unsure = [flaw for flaw in flaws if not exposed.get(flaw) and results[flaw] < MOST_DOUBTS]
             if left := [flaw for flaw in unsure if schedule in self.schedules[flaw]]:
                 confirmed = _confirm(
-                    Run(adapter, schedule).execute().check(effort=EFFORT, goals=False), left, reaches_files
+                    execute_apart(Run(adapter, schedule)).check(effort=EFFORT, goals=False), left, reaches_files
                 )
                 exposed |= confirmed
                 results.update(confirmed.keys())
@@ -107,7 +109,7 @@ def _quote(span: Span) -> str:
     return f"{os.path.basename(span.file)}:{span.line}: {text}"
 
 
-def _confirm(run: Run, flaws: list[str], reaches_files: bool) -> dict[str, bool]:
+def _confirm(run: RunRecord, flaws: list[str], reaches_files: bool) -> dict[str, bool]:
     checker = run.adapter.checker
     exposure = _examine(run, reaches_files)
     if checker is None or exposure is None:

@@ -11,7 +11,8 @@ from statistics import median_high
 
 from pyspec.base.diagnostics import error
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.execution import Run, Signature
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.record import Signature
 from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.sim import Step, outside
 

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from pyspec.base.code_owners import find_owner
 from pyspec.codecheck.views import ATOMS
 from pyspec.sim.cleanup import trace_nothing
+from pyspec.sim.host import Node
 from pyspec.sim.process import CURRENT
 from pyspec.sim.program_files import SERVICE_LIBRARIES
 
@@ -44,9 +45,13 @@ def _is_traced(file: str) -> bool:
 
 
 class Tracer:
-    """A context manager that collects lines until it is paused."""
+    """A context manager that collects lines until it is paused.
 
-    def __init__(self, with_values: bool = False) -> None:
+    `for_coverage` leaves out the libraries that a node has copied. A framework runs a thousand lines in a step.
+    """
+
+    def __init__(self, with_values: bool = False, for_coverage: bool = False) -> None:
+        self._for_coverage = for_coverage
         self._lines: list[SourceLine] = []
         self._with_values = with_values
         self._line_tracers: dict[tuple[str, str], Callable[..., Any] | None] = {}
@@ -76,7 +81,10 @@ class Tracer:
         module_file = frame.f_globals.get("__file__")
         if type(module_file) is str and not _is_traced(module_file):
             return None
-        if CURRENT.process is not None and CURRENT.process.quiet:  # the import of a library
+        process = CURRENT.process
+        if process is not None and process.quiet:  # the import of a library
+            return None
+        if self._for_coverage and isinstance(process, Node) and process.packages.is_in_library(frame):
             return None
         code = frame.f_code
         place = (code.co_filename, code.co_name)

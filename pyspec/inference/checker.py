@@ -9,6 +9,7 @@ import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.lazy import cached_property
@@ -221,6 +222,16 @@ class Checker:
     def snapshot(self, node: str, view: object) -> View | None:
         """Validate and copy what a node shows; None stays None. Raises SpecError if it does not fit the variables."""
         return None if view is None else self._views.snapshot(node, view)
+
+    @property
+    def view_notes(self) -> tuple[set[Any], ...]:
+        """What `snapshot` has noted about all views so far. Checks depend on it."""
+        return self._views.shown, self._views.partly_shown, self._views.gaps
+
+    def add_view_notes(self, notes: Sequence[set[Any]]) -> None:
+        """Take over the notes of a process whose snapshots are checked here."""
+        for own, other in zip(self.view_notes, notes, strict=True):
+            own.update(other)
 
     def read_message(self, sender: str, receiver: str, shown: object) -> WireMessage | None:
         """Validate and copy a message that a node sent; None if it cannot be compared. Raises SpecError."""

@@ -13,7 +13,7 @@ from typing import Any
 
 from pyspec.sim.host import Node
 from pyspec.sim.native import guard_loaded_libraries
-from pyspec.sim.object_hashes import hashing_by_age
+from pyspec.sim.object_hashes import hash_functions_by_age, hashing_by_age
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Process
 from pyspec.sim.trio_support import adapt_trio
@@ -69,6 +69,8 @@ def _import_quietly(process: Process, top: str, load: Callable[[], object]) -> o
 
 def _get_code(process: Process, loader: SourceFileLoader, fullname: str) -> CodeType | None:
     is_copy = isinstance(process, Node) and fullname.partition(".")[0] in process.packages.libraries
+    if is_copy and fullname in sys.modules:
+        hash_functions_by_age(sys.modules[fullname])
     if is_copy and type(loader) is SourceFileLoader:
         return _read_library_code(fullname, loader.path)
     return _real_get_code(loader, fullname)
@@ -78,11 +80,6 @@ def _get_code(process: Process, loader: SourceFileLoader, fullname: str) -> Code
 def _read_library_code(name: str, path: str) -> CodeType | None:
     """All copies share their code. Where Python may write no byte code, each would compile it again."""
     return _real_get_code(SourceFileLoader(name, path), name)
-
-
-def has_copied_libraries() -> bool:
-    """Return whether a node of any simulation in this interpreter has imported its own copy of a library."""
-    return _read_library_code.cache_info().currsize > 0
 
 
 def patches() -> Iterator[Patch]:

@@ -43,6 +43,7 @@ class Run:
         self.errors: list[ProgramError] = []
         self.losses: dict[int, list[str]] = {}
         self.copied: set[str] = set()
+        self.copied_modules: dict[str, list[str]] = {}
         self.stalls = Stalls()
         self.unpreempted: Collection[CodeType] = ()
 
@@ -330,6 +331,7 @@ class Incarnation(Node):
         """Close the files, sockets and real resources of the dead process."""
         self.machine.process = None
         self._run.copied |= self.private_packages
+        self._run.copied_modules.setdefault(self.name, self.packages.list_library_modules())
         close_all(self)
         for loop in (self.loop, *self.loop.others):
             loop.disconnect()

@@ -14,10 +14,12 @@ import importlib
 import importlib.util
 import os
 import sys
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES
+from itertools import repeat
 from types import FrameType, ModuleType
 
 from pyspec.base.code_owners import find_owner
@@ -35,10 +37,9 @@ class _CopiedFiles:
 _COPIED = _CopiedFiles()
 
 
-def forget_copied_packages() -> None:
-    """Begin with another program, which may mean to share what the last one copied."""
-    _COPIED.by_name.clear()
-    _COPIED.libraries.clear()
+def list_copied_packages() -> set[str]:
+    """Return the packages that nodes have copied, and that no shared one has needed since."""
+    return set(_COPIED.by_name)
 
 
 class PrivatePackages:
@@ -49,12 +50,16 @@ class PrivatePackages:
         self._follows_imports = version >= 5
         self.libraries: set[str] = set()  #: the installed packages among the names that `load` was not given
         self.is_aside = False  #: a shared module is being imported
+        self.ready: dict[str, ModuleType] = {}  #: libraries that were imported ahead, until `load` takes them
         self._own: dict[str, ModuleType] = {}
         self._shared: dict[str, ModuleType] = {}
         self._size_inside = self._size_outside = -1
 
     def load(self, name: str) -> ModuleType:
         """Import a module from a private copy of its top-level package. Call it between `enter` and `leave`."""
+        self.adopt_libraries({module.partition(".")[0] for module in self.ready})
+        sys.modules.update(self.ready)
+        self.ready = {}
         self._hide_shared(name.partition(".")[0])
         if self._follows_imports:
             for top, file in _COPIED.by_name.items():
@@ -65,6 +70,18 @@ class PrivatePackages:
             return importlib.import_module(name)
         finally:
             self._size_inside = -1
+
+    def adopt_libraries(self, tops: Iterable[str]) -> None:
+        """Make installed packages the node's own."""
+        for top in tops:
+            self.libraries.add(top)
+            if top in sys.modules:
+                self._hide_shared(top)
+            self._names.add(top)
+
+    def list_library_modules(self) -> list[str]:
+        """Return the modules of the node's own libraries, as of its last step."""
+        return [name for name in self._own if name.partition(".")[0] in self.libraries]
 
     def _hide_shared(self, top: str) -> None:
         if top not in self._names:
@@ -103,6 +120,10 @@ class PrivatePackages:
         """Return whether a running frame is of one of the node's own modules."""
         return not self.is_aside and str(frame.f_globals.get("__name__")).partition(".")[0] in self._names
 
+    def is_in_library(self, frame: FrameType) -> bool:
+        """Return whether a running frame is of one of the node's own libraries."""
+        return str(frame.f_globals.get("__name__")).partition(".")[0] in self.libraries
+
     def _is_shared_library(self, caller: FrameType) -> bool:
         for frame in stack(caller):
             owner = find_owner(frame.f_code.co_filename).kind
@@ -128,7 +149,7 @@ class PrivatePackages:
     def enter(self) -> None:
         """Put the private modules in place."""
         if len(sys.modules) != self._size_outside:
-            self._shared = self._present()
+            self._shared = self.list_present()
         for name in self._shared:
             sys.modules.pop(name, None)
         sys.modules.update(self._own)
@@ -137,20 +158,20 @@ class PrivatePackages:
     def leave(self) -> None:
         """Put the shared modules back."""
         if len(sys.modules) != self._size_inside:  # the step imported something
-            self._own = self._present()
-        for name in self._own:
-            sys.modules.pop(name, None)
+            self._own = self.list_present()
+        deque(map(sys.modules.pop, self._own, repeat(None)), 0)  # hundreds in each step, so not in a loop of Python's
         sys.modules.update(self._shared)
         self._size_outside = len(sys.modules)
 
     def forget(self) -> None:
         """Drop the private modules. Call it between `enter` and `leave`."""
         if self._names:
-            for name in self._present():
+            for name in self.list_present():
                 del sys.modules[name]
         self._own = {}
 
-    def _present(self) -> dict[str, ModuleType]:
+    def list_present(self) -> dict[str, ModuleType]:
+        """Return the modules of the private packages that are in place."""
         return {name: module for name, module in list(sys.modules.items()) if name.partition(".")[0] in self._names}
 
 

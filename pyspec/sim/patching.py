@@ -77,24 +77,36 @@ class Patcher:
         self._modules: list[object] = []
         self._found: list[tuple[list[_Site], list[Any]]] = []
         self._users = 0
+        self._applied = (0, 0)  #: the number of modules and the version, when references were last replaced
 
     def apply(self, start: object, version: int) -> list[Any]:
         """Apply the patches; return the random generators and cached functions that modules and `start` hold."""
-        self._search_new_modules()
+        # Even looking at each module would make a fork copy a thousand pages.
+        is_current = self._users and self._applied == (len(sys.modules), version)
+        if not is_current:
+            self._search_new_modules()
         # `__main__` is still running, so it may have defined more since the last simulation.
         main = self._search_module("__main__", sys.modules.get("__main__"))
         found = [*self._found, main, self._search(start, _DEPTH, None)]
+        unreplaced = found[len(self._found) :] if is_current else found
+        self._applied = (len(sys.modules), version)
         self._users += 1
         if self._users == 1:
             for owner, name, value in self._patches:
                 self._undo.append(partial(_assign, owner, name, vars(owner).get(name, _MISSING)))
                 _assign(owner, name, value)
-        for site in (site for sites, _ in found for site in sites if site.since <= version):
+        for site in (site for sites, _ in unreplaced for site in sites if site.since <= version):
             old = site.read()
             if (new := self._replaced(old)) is not old:
                 site.write(new)
                 self._undo.append(partial(site.write, old))
         return list({id(value): value for _, stateful in found for value in stateful}.values())
+
+    def catch_up(self) -> None:
+        """If the patches are applied, extend them to the modules that were imported since."""
+        if self._users and len(sys.modules) != self._applied[0]:
+            self.apply(None, self._applied[1])
+            self.undo()
 
     def undo(self) -> None:
         """Restore everything, unless another simulation is still open."""

@@ -50,6 +50,12 @@ def _make_patcher() -> Patcher:
         return Patcher([*patches, *descriptors.patches(patches)])
 
 
+def prepare_patches() -> None:
+    """Do once what the simulations of all later forks would repeat."""
+    with suppress(SimulationError):  # the first simulation reports it
+        _make_patcher().catch_up()
+
+
 def _end_import() -> None:
     """If the program has altered Python, the first simulation must examine it again."""
     try:
@@ -62,7 +68,7 @@ def _end_import() -> None:
 
 @contextmanager
 def binding_simulated_functions(version: int) -> Iterator[None]:
-    """Apply the patches for a block that imports a program. Outside a node they call the real functions.
+    """Apply the patches for a block that imports a program or forks its runs. Only nodes notice them.
 
     A module may put a function where no search finds it later, as pydantic does with `default_factory=datetime.now`.
     """

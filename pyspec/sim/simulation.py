@@ -201,6 +201,11 @@ class Simulation:
         return self._run.copied
 
     @property
+    def copied_modules(self) -> Mapping[str, Sequence[str]]:
+        """The modules of libraries that the first incarnation of each node had copied when it ended."""
+        return self._run.copied_modules
+
+    @property
     def has_real_sqlite(self) -> bool:
         """Whether a node has used SQLite with the real disk and clock, because this Python hides its C functions."""
         return any(machine.disk.has_real_sqlite for machine in self._machines.values())

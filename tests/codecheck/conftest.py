@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 from functools import partial
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 
@@ -12,15 +14,40 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.codecheck import campaign
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.sim import imports
+from pyspec.sim.fork_hooks import RENEWALS
 from tests.codecheck.planted import EXAMPLE
 
 SPEC = EXAMPLE / "primary_backup.pspec"
 LATCH = Path(__file__).parent / "programs" / "latch.pspec"
 
 
-def checked(cls: type, runs: int = 5, seed: int = 0) -> Findings:
-    """Searches and concludes without starting a process."""
+@pytest.fixture
+def write(tmp_path, monkeypatch):
+    """Writes modules. Those whose names begin with `lib_` count as installed."""
+    names = []
+
+    def write_modules(**sources):
+        names.extend(sources)
+        for name, source in sources.items():
+            (tmp_path / name).mkdir()
+            (tmp_path / name / "__init__.py").write_text(dedent(source))
+        (tmp_path / "lib-1.dist-info").mkdir()
+        record = "".join(f"{name}/__init__.py,,\n" for name in names if name.startswith("lib_"))
+        (tmp_path / "lib-1.dist-info/RECORD").write_text(record)
+        monkeypatch.syspath_prepend(tmp_path)
+
+    monkeypatch.setattr(RENEWALS, "known", RENEWALS.known)
+    yield write_modules
+    imports._read_library_code.cache_clear()
+    for name in names:
+        sys.modules.pop(name, None)
+
+
+def checked(cls: type, runs: int = 5, seed: int = 0, *, forks: bool = False) -> Findings:
+    """Searches and concludes. Without `forks` the runs share this process, so a test can watch them."""
     adapter = prepared(cls)
+    adapter.isolation.forks = forks
     timescales = campaign.timescales_of(adapter)
     totals = search(adapter, lambda plan: partial(attempt, cls, plan), seed, timescales, lambda t: t.runs < runs)
     return campaign.conclude(adapter, totals, timescales)

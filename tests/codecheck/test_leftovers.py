@@ -1,4 +1,4 @@
-"""What a program leaves in the interpreter does not reach other nodes or runs, or else it is named."""
+"""What a program leaves in the interpreter does not reach other nodes or runs."""
 
 import functools
 import os
@@ -12,11 +12,8 @@ from contextlib import closing
 import pytest
 
 from pyspec.sim import Simulation
-from tests.codecheck.conftest import checked, error_of, plain
+from tests.codecheck.conftest import checked, plain
 from tests.sim.helpers import simulated, together
-
-TABLE = {}
-LAZY = None
 
 
 def look_up(key):
@@ -37,11 +34,6 @@ class Settings:
     read = staticmethod(functools.cache(look_up))
 
 
-def by_hand(key):
-    if key not in TABLE:
-        TABLE[key] = look_up(key)
-
-
 def calling(function):
     return plain({"client": lambda self, node, random: together(lambda: function(random.random()))})
 
@@ -50,11 +42,6 @@ def calling(function):
 def test_each_run_meets_a_cache_as_the_import_left_it(function):
     assert checked(calling(function), 2).verdict == "passed"
     assert filled("at import") is SINGLETON
-
-
-def test_a_table_that_outlives_a_run_is_named():
-    found = error_of(calling(by_hand))
-    assert found.code == "E0875" and f"{__name__}.TABLE" in found.message
 
 
 def test_each_node_has_its_own_hook_and_the_exception_still_counts():
@@ -130,13 +117,3 @@ def test_client_calls_are_the_main_thread_and_those_that_overlap_stay_apart(has_
         sim.run(6)
         assert not sim.errors, sim.errors[0].traceback
     assert [caller == threading.get_ident() for caller in callers] == [True, False, True]
-
-
-@pytest.mark.parametrize(("unset", "value"), [(None, "set"), (False, True)])
-def test_a_pass_with_threads_names_a_global_that_only_the_first_run_sets(monkeypatch, unset, value):
-    monkeypatch.setitem(globals(), "LAZY", unset)
-    cls = calling(lambda key: globals().update(LAZY=value))
-    found = checked(cls, 2)
-    (skipped,) = found.scope.skipped
-    assert found.verdict == "passed" and f"{__name__}.LAZY" in skipped.claim and "me.load" in skipped.reason
-    assert not checked(calling(int), 2).scope.skipped

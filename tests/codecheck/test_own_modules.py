@@ -1,7 +1,6 @@
 """A node that uses `me.load` has its own modules, and a pass says what nodes still share."""
 
 import importlib
-import os
 import platform
 import signal
 import socket
@@ -15,31 +14,8 @@ import pytest
 import pyspec.run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.tracing import read_attributes
-from pyspec.sim import Simulation, imports
-from pyspec.sim.fork_hooks import RENEWALS
+from pyspec.sim import Simulation
 from tests.codecheck.conftest import checked, plain
-
-
-@pytest.fixture
-def write(tmp_path, monkeypatch):
-    """Writes modules. Those whose names begin with `lib_` count as installed."""
-    names = []
-
-    def write_modules(**sources):
-        names.extend(sources)
-        for name, source in sources.items():
-            (tmp_path / name).mkdir()
-            (tmp_path / name / "__init__.py").write_text(dedent(source))
-        (tmp_path / "lib-1.dist-info").mkdir()
-        record = "".join(f"{name}/__init__.py,,\n" for name in names if name.startswith("lib_"))
-        (tmp_path / "lib-1.dist-info/RECORD").write_text(record)
-        monkeypatch.syspath_prepend(tmp_path)
-
-    monkeypatch.setattr(RENEWALS, "known", RENEWALS.known)
-    yield write_modules
-    imports._read_library_code.cache_clear()
-    for name in names:
-        sys.modules.pop(name, None)
 
 
 def list_programs(start, **options):
@@ -85,7 +61,7 @@ def test_an_import_between_runs_does_not_make_a_module_shared(write, module):
         importlib.import_module(module)
 
 
-def test_a_set_of_a_librarys_objects_has_one_order(write):
+def test_a_set_of_a_librarys_objects_and_functions_has_one_order(write):
     library = """
         import dataclasses
         class Channel: pass
@@ -94,7 +70,7 @@ def test_a_set_of_a_librarys_objects_has_one_order(write):
         class Key(Channel):
             number: int
         def list_order():
-            channels = [Channel() for _ in range(50)]
+            channels = [Channel() for _ in range(50)] + [lambda: None for _ in range(50)]
             order = tuple(map(channels.index, set(channels)))
             assert Name("a") in {"a"} and Key(1) in {Key(1)} and not vars(channels[0])
             return order, channels
@@ -201,25 +177,6 @@ def test_a_clock_that_an_import_has_put_out_of_sight_is_simulated(tmp_path):
     (tmp_path / "old.json").write_text(Schedule(0, 1, 1, form=4).to_text())
     assert pyspec.run.refine(tmp_path / "clock.py", runs=1).exit_code == 0
     assert pyspec.run.refine(tmp_path / "clock.py", replay=tmp_path / "old.json").exit_code == 1
-
-
-@pytest.mark.processes
-def test_runs_that_copy_a_library_have_a_process_each(write, tmp_path):
-    source = """
-        import os, pathlib, pyspec
-        @pyspec.implements(nodes=1, timescale=1, faults=[])
-        class TestShop:
-            def start(self, me):
-                return me.load("shop")
-            def close(self):
-                (pathlib.Path(__file__).parent / "processes" / str(os.getpid())).touch()
-    """
-    write(shop="import lib_broker", lib_broker="")
-    (tmp_path / "processes").mkdir()
-    (tmp_path / "adapter.py").write_text(dedent(source))
-    result = pyspec.run.refine(tmp_path / "adapter.py", runs=6, jobs=2)
-    assert "copies of lib_broker, shop;" in result.checks[0].assumed[0]
-    assert len(os.listdir(tmp_path / "processes")) > 6
 
 
 def test_a_node_may_describe_its_platform(monkeypatch):

@@ -13,23 +13,24 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.fixed_hash import Progress
 from pyspec.base.library import manual_page
-from pyspec.base.processes import worker_pool
+from pyspec.base.processes import ChildDied, call_with_progress, worker_pool
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign
-from pyspec.codecheck.adapter import is_adapter
+from pyspec.codecheck.adapter import Adapter, is_adapter
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
-from pyspec.sim.imports import has_copied_libraries
-from pyspec.sim.packages import forget_copied_packages
 from pyspec.sim.replacing import binding_simulated_functions
 
 GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
+#: Libraries that were imported ahead can cause these errors: a method raises, or a run differs from its repetition,
+#: which imports them itself. The search then begins again without them.
+_OF_EARLY_IMPORTS = ("E0873", "E0875")
 
 
 @dataclass(frozen=True)
@@ -52,7 +53,18 @@ class Job:
             hint = f"write {self.file}::{next(iter(classes))}"
             raise error("E0870", "a schedule is for one class, and the file has several", Span(self.file), hint)
         seconds = self.seconds and self.seconds / len(classes)
-        return {name: self._check(cls, seconds, progress) for name, cls in classes.items()}
+        results = {}
+        for name, cls in classes.items():
+            check = partial(self._check, cls, seconds)
+            place = prepared(cls).place
+            try:
+                if len(classes) == 1:
+                    results[name] = check(progress)
+                else:  # what is imported ahead for one class must not count as shared for the next
+                    results[name] = call_with_progress(check, progress, reraise=(BaseException,))
+            except ChildDied as death:
+                raise error("E0876", f"the process that ran the program died ({death})", place) from None
+        return results
 
     def _classes(self) -> dict[str, type]:
         try:
@@ -77,39 +89,71 @@ class Job:
         raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(self.file), hint)
 
     def _check(self, cls: type, seconds: float | None, progress: Progress) -> Findings:
-        forget_copied_packages()
-        adapter, began = prepared(cls), time.monotonic()
+        adapter = prepared(cls)
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
-        with _silenced():
-            # Up to version 4, the probe that warmed the modules up for a replay was always of that version.
-            timescales, failed_probe = campaign.probe(adapter, FORM if schedule is None else max(schedule.form, 4))
-        if schedule is not None:
+        # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
+        form = FORM if schedule is None else max(schedule.form, 4)
+        adapter.isolation.forks = form >= 5 and adapter.has_lines
+        with binding_simulated_functions(form):  # once here, and not in each fork
+            if schedule is None:
+                return _AdapterSearch(self, adapter, seconds, progress).carry_out()
+            with _silenced():
+                campaign.probe(adapter, form)
+            adapter.isolation.ready_copies.modules.clear()
             return campaign.replay(adapter, schedule)
-        most_runs = self.runs or (sys.maxsize if seconds else adapter.runs)
 
-        def go_on(totals: Totals) -> bool:
-            spent = time.monotonic() - began
-            done = f"{plural(totals.runs, 'run')}, {plural(totals.steps, 'step')}"
-            progress(f"{cls.__name__}: {done}, {count(totals.features)} coverage features, {duration(spent)}")
-            if most_runs is None:
-                return not totals.is_enough
-            return totals.runs < most_runs and (not seconds or spent < seconds)
 
-        with _workers(cls, min(self.jobs, most_runs or LAG, LAG)) as start:
-            totals = search(adapter, start, self.seed, timescales, go_on, began + (seconds or math.inf) + GRACE)
+class _AdapterSearch:
+    """The search of one class, within the limits of a job."""
+
+    def __init__(self, job: Job, adapter: Adapter, seconds: float | None, progress: Progress) -> None:
+        self._job = job
+        self._adapter = adapter
+        self._seconds = seconds or math.inf
+        self._progress = progress
+        self._most_runs = job.runs or (sys.maxsize if seconds else adapter.runs)
+        self._least_runs = self._runs = 0
+        self._began = time.monotonic()
+
+    def carry_out(self) -> Findings:
+        """Probes, searches and concludes. Raises SpecError."""
+        with _silenced():
+            probed = campaign.probe(self._adapter)
+        ready_copies = self._adapter.isolation.ready_copies.modules
+        try:
+            return self._search(*probed)
+        except SpecError as problem:
+            if not ready_copies or problem.diagnostics[0].code not in _OF_EARLY_IMPORTS:
+                raise
+        ready_copies.clear()
+        self._least_runs = self._runs + 1  # the time limit must not hide what the first search has met
+        return self._search(*probed)
+
+    def _search(self, timescales: tuple[float, ...], failed_probe: Trial | None) -> Findings:
+        adapter = self._adapter
+        deadline = self._began + self._seconds + GRACE
+        with _workers(adapter.cls, min(self._job.jobs, self._most_runs or LAG, LAG)) as start:
+            totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline)
         if totals.failed is None and failed_probe is not None:
             totals.add(failed_probe)
-        return campaign.conclude(
-            adapter, totals, timescales, lambda left: progress(f"{cls.__name__}: shrinking, {plural(left, 'event')}")
-        )
+        return campaign.conclude(adapter, totals, timescales, self._show_shrinking)
 
+    def _goes_on(self, totals: Totals) -> bool:
+        self._runs = totals.runs
+        spent = time.monotonic() - self._began
+        done = f"{plural(totals.runs, 'run')}, {plural(totals.steps, 'step')}"
+        self._show(f"{done}, {count(totals.features)} coverage features, {duration(spent)}")
+        if totals.runs < self._least_runs:
+            return True
+        if self._most_runs is None:
+            return not totals.is_enough
+        return totals.runs < self._most_runs and spent < self._seconds
 
-def _attempt_apart(cls: type, plan: Plan) -> Trial:
-    """Forks for a run that copies libraries. Python's registries keep megabytes of each copy alive."""
-    if not has_copied_libraries():
-        return attempt(cls, plan)
-    with worker_pool(1) as pool:
-        return pool.submit(attempt, cls, plan).result()
+    def _show_shrinking(self, events: int) -> None:
+        self._show(f"shrinking, {plural(events, 'event')}")
+
+    def _show(self, text: str) -> None:
+        self._progress(f"{self._adapter.cls.__name__}: {text}")
 
 
 class _Done(Exception):
@@ -121,10 +165,10 @@ def _workers(cls: type, jobs: int) -> Iterator[Callable[[Plan], Callable[[], Tri
     """Gives a function that begins a run, and returns a function that waits for it."""
     try:
         if jobs == 1:
-            yield lambda plan: partial(_attempt_apart, cls, plan)
+            yield lambda plan: partial(attempt, cls, plan)
             return
         with worker_pool(jobs) as pool:
-            yield lambda plan: pool.submit(_attempt_apart, cls, plan).result
+            yield lambda plan: pool.submit(attempt, cls, plan).result
             raise _Done
     except _Done:
         pass

@@ -1,0 +1,111 @@
+"""Gives each run a process of its own, forked from one that has imported the program and never runs it.
+
+So no run meets what another has left in a module, a library or the environment.
+"""
+
+from __future__ import annotations
+
+import _thread
+import gc
+import marshal
+import os
+import pickle
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import NoReturn, TypeVar
+
+from pyspec.base.processes import ChildDied, describe_exit, forking
+from pyspec.sim.preemption import SPINNING
+from pyspec.sim.preloading import ReadyCopies
+from pyspec.sim.replacing import prepare_patches
+
+T = TypeVar("T")
+
+
+@dataclass
+class RunIsolation:
+    """How the runs of one adapter are kept apart."""
+
+    forks: bool = False
+    ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
+
+    def call(self, work: Callable[[], T]) -> T:
+        """Returns or raises what `work` does, which may run the program once. Raises ChildDied."""
+        if not self.forks:
+            return work()
+        # Finding a loop that spins takes over a second, so later runs must know of it.
+        result, spinning = call_in_fork(lambda: (work(), marshal.dumps(SPINNING.functions)))
+        SPINNING.functions = marshal.loads(spinning)
+        return result
+
+
+def call_in_fork(work: Callable[[], T]) -> T:
+    """Returns or raises what `work` does in a child. Raises ChildDied.
+
+    A worker of `multiprocessing` would lose standard input, which a debugger needs in a replay.
+    """
+    prepare_patches()
+    _flush_output()
+    answer_out, answer_in = os.pipe()
+    lifeline_out, lifeline_in = os.pipe()
+    with forking():
+        child = os.fork()
+    if not child:
+        os.close(lifeline_in)
+        _thread.start_new_thread(_end_with_parent, (lifeline_out, os.read, os._exit))
+        _answer(work, answer_in)
+    os.close(answer_in)
+    os.close(lifeline_out)
+    try:
+        with open(answer_out, "rb") as pipe:
+            answer = pipe.read()
+        exit_code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    finally:
+        os.close(lifeline_in)
+    if exit_code or not answer:
+        raise ChildDied(describe_exit(exit_code))
+    result: T
+    result, problem = pickle.loads(answer)
+    if problem is not None:
+        raise problem
+    return result
+
+
+def read_cpu_seconds() -> float:
+    """Returns the CPU time of this process and of the runs that it has forked."""
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
+
+
+def _answer(work: Callable[[], object], descriptor: int) -> NoReturn:
+    try:
+        # A collection would write to every inherited object, and so copy all of the parent's memory.
+        gc.disable()
+        gc.freeze()
+        try:
+            answer = pickle.dumps((work(), None))
+        except BaseException as problem:  # noqa: BLE001 - the parent raises it again
+            problem.add_note(traceback.format_exc())  # pickling drops the traceback
+            answer = pickle.dumps((None, problem))
+        _flush_output()
+        with open(descriptor, "wb") as pipe:
+            pipe.write(answer)
+        os._exit(0)
+    finally:
+        os._exit(1)
+
+
+def _end_with_parent(lifeline: int, read: Callable[[int, int], bytes], leave: Callable[[int], object]) -> None:
+    """Gets the real functions as arguments, since the simulator may replace those of `os` before this begins."""
+    read(lifeline, 1)
+    leave(1)
+
+
+def _flush_output() -> None:
+    for stream in (sys.stdout, sys.stderr, sys.__stdout__):
+        with suppress(AttributeError, OSError, ValueError):  # the program may have closed or replaced it
+            stream.flush()  # type: ignore[union-attr]

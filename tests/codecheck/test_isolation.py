@@ -1,0 +1,161 @@
+"""Each run has a process of its own, so it meets the program as the import left it."""
+
+import os
+from dataclasses import dataclass, field
+from enum import Enum, Flag
+from textwrap import dedent
+
+import pytest
+
+import pyspec.run
+from tests.codecheck.conftest import checked, plain
+from tests.codecheck.orders import orders
+
+pytestmark = pytest.mark.processes
+
+
+@pytest.fixture
+def refine(tmp_path):
+    def run(source, **options):
+        (tmp_path / "adapter.py").write_text("import pyspec\n" + dedent(source))
+        return pyspec.run.refine(tmp_path / "adapter.py", **{"runs": 4, "jobs": 1, **options})
+
+    return run
+
+
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_nothing_passes_from_one_run_to_the_next(refine, jobs):
+    source = """
+        import itertools, logging, os
+        numbers = itertools.count()
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestFresh:
+            def start(self, me):
+                seen = (next(numbers), os.environ.get("MARK"), logging.getLogger("shop").level)
+                os.environ["MARK"] = "set"
+                logging.getLogger("shop").setLevel(5)
+                return seen
+            def check(self, nodes):
+                assert nodes == {"n1": (0, None, 0)}
+        class TestNext(TestFresh): pass
+    """
+    assert refine(source, jobs=jobs).ok
+
+
+def test_a_race_on_the_first_use_of_a_global_is_found_and_replays(refine):
+    source = """
+        import threading
+        pool = None
+        def get_pool(made):
+            global pool
+            if pool is None:
+                made.append(1)
+                pool = []
+        @pyspec.implements(nodes=1, timescale=1, faults=["preemption"])
+        class TestLazy:
+            def start(self, me):
+                return []
+            def client(self, made, random):
+                for _ in range(3):
+                    threading.Thread(target=get_pool, args=[made]).start()
+            def check(self, nodes):
+                assert len(nodes["n1"]) <= 1, "two pools"
+    """
+    (found,) = refine(source, runs=200).checks
+    assert "two pools" in found.problem
+    assert refine(source, runs=None, replay=found.saved).checks[0].problem == found.problem
+
+
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_the_death_of_a_run_is_an_error(refine, jobs):
+    source = """
+        import os
+        @pyspec.implements(nodes=1, timescale=1, faults=["crash"])
+        class TestDeath:
+            restarted = False
+            def start(self, me):
+                self.restarted |= me.incarnation > 0
+                return me
+            def close(self):
+                if self.restarted:
+                    os._exit(7)
+    """
+    result = refine(source, runs=50, jobs=jobs)
+    assert result.exit_code == 2 and "died (exit code 7)" in result.text
+
+
+def test_a_search_finds_the_same_with_and_without_forks():
+    assert checked(orders(), 12, forks=True) == checked(orders(), 12)
+
+
+def test_a_report_shows_values_whose_classes_only_the_run_had():
+    def start(self, me):
+        @dataclass
+        class Account:
+            owner: str
+            balance: int
+            hook: object = field(default=lambda: None, compare=False, repr=False)
+
+        class Opaque:
+            def __repr__(self):
+                return "an opaque message"
+
+        state = {
+            "mode": Enum("Mode", "IDLE").IDLE,
+            "rights": Flag("Rights", "READ")(0),
+            "account": Account("x" * 80, 0),
+        }
+        me.on_message = lambda *_: state.update(account=Account("x" * 80, 1), mode=Enum("Mode", "BUSY").BUSY)
+        me.every(1, lambda: me.send(me.name, Opaque()))
+        return state
+
+    def check(self, nodes):
+        assert nodes["n1"]["account"].balance == 0
+
+    cls = plain({"start": start, "check": check, "view": lambda self, state: state})
+    chart = "\n".join(checked(cls, forks=True).counterexample.chart)
+    assert "mode = BUSY" in chart and "an opaque message" in chart and "account.balance = 1" in chart
+
+
+COUNTED = """
+    import os
+    with open(os.path.join(os.path.dirname(__file__), "imports"), "a") as file:
+        file.write("x")
+    users = []
+"""
+SHOP = """
+    import os
+    @pyspec.implements(nodes=2, timescale=1, faults=["crash"])
+    class TestShop:
+        def start(self, me):
+            os.environ["NODE"] = me.name
+            shop = me.load("shop")
+            shop.lib_broker.users.append(me.name)
+            return shop
+        def check(self, nodes):
+            for name, shop in nodes.items():
+                assert shop.lib_broker.users == [name] == [getattr(shop, "NODE", name)]
+"""
+
+
+def test_libraries_are_imported_ahead_and_each_incarnation_still_has_its_own(write, refine, tmp_path):
+    write(shop="import lib_broker", lib_broker=COUNTED)
+    (found,) = refine(SHOP.replace('["crash"]', "[]"), runs=30).checks
+    assert found.findings.verdict == "passed" and "copies of lib_broker, shop;" in found.assumed[0]
+    assert os.path.getsize(tmp_path / "lib_broker/imports") < 15
+    assert refine(SHOP, runs=20).ok
+
+
+@pytest.mark.parametrize(
+    "library",
+    [
+        "import os\nNODE = os.getenv('NODE')",
+        "try:\n    from settings import NODE\nexcept ImportError:\n    NODE = None",
+        "from lib_broker import NODE",
+        "import lib_broker\nNODE = getattr(lib_broker, 'NODE', None)",
+    ],
+)
+def test_a_library_that_reads_the_programs_settings_at_its_import_gets_them(write, refine, library):
+    shop = "import lib_broker, settings\nlib_broker.NODE = settings.NODE\nfrom lib_reader import NODE"
+    write(shop=shop, settings="import os\nNODE = os.environ['NODE']", lib_broker="users = []", lib_reader=library)
+    assert refine(SHOP, runs=12).ok
