@@ -16,21 +16,13 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.exceptions import (
-    breaks_connection,
     describe,
-    find_frames,
     format_frames,
-    is_bug,
-    is_bug_of_job,
     is_expected,
-    is_mistake_with_service,
     is_standard,
-    locate_exception,
-    refuses_connection,
-    reports_failover,
     uncover_assertion,
 )
-from pyspec.codecheck.logged import left_the_users_code, noting_logged_exceptions
+from pyspec.codecheck.logged import noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.record import INSTANT, Failure, RunRecord, Signature
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
@@ -39,18 +31,18 @@ from pyspec.codecheck.shared_state import SharedVariables
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
+from pyspec.codecheck.unhandled import ExceptionJudge
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation
 from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
-from pyspec.sim import Conditions, Deadlock, Host, ProgramError, Simulation, SimulationError, Step
+from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step
 from pyspec.sim.process import CURRENT
 
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
 STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
 SETTLING = 20  # the fault-free period before `finish`, in time scales
-LOGGED = "was caught and logged"  # ends the text of a tolerated exception
 STUCK = "a thread waits without end for a lock whose holder"  # begins the text of a warning
 LONG_WAIT = 5  # in time scales
 
@@ -65,7 +57,6 @@ class Run(RunRecord):
         self.fault_lengths: dict[str, float] = {}  # the longest of each action
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.waits_for_tasks = True  # whether such a period follows if the program holds a task that failed
-        self._unread_until = -1.0  # what failed up to this time has stayed unread throughout that period
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
         conditions = replace(conditions, stall=STALL * schedule.timescale)
@@ -90,15 +81,14 @@ class Run(RunRecord):
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
         self._dormant: Event | None = None
-        self._errors = self.sim.errors
-        self._busy = self._errors_seen = 0
+        self._busy = 0
+        self._exceptions = ExceptionJudge(self, self.sim, self.services)
         self._ended = False
         self._operations: dict[str, int] = {}  # on the files of each node, up to its latest step
         self._answered = -1  # the latest step in which a call of a client returned
         self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
         self._is_application = bool(adapter.services) and schedule.form >= 5  # earlier forms lack its rules
-        self._logged: list[Failure] = []  # bugs that a framework has caught in the current step
         self._step_limit = adapter.steps
         self._view = self._check = None
         self.messages: MessageReader | None = None
@@ -123,7 +113,7 @@ class Run(RunRecord):
         try:
             with (
                 noting_unawaited(self.tolerated, self.adapter.place),
-                noting_logged_exceptions(self._note_logged),
+                noting_logged_exceptions(self._exceptions.note_logged),
                 self.sim,
                 self.tracer or nullcontext(),
             ):
@@ -163,7 +153,7 @@ class Run(RunRecord):
 
     def _advance(self, until: float) -> None:
         self.sim.run(until, report_held=self._is_released_form)
-        self._read_errors()
+        self._exceptions.read_errors()
 
     def _enqueue(self, event: Event) -> None:
         if (event.time, event.action) == (0, "preemption") and self.schedule.form >= 3:
@@ -213,7 +203,7 @@ class Run(RunRecord):
 
     def _read_held_errors(self) -> None:
         self.sim.report_held_errors()
-        self._read_errors()
+        self._exceptions.read_errors()
 
     def _note_long_waits(self) -> None:
         limit = self.sim.now - LONG_WAIT * self.schedule.timescale
@@ -248,7 +238,7 @@ class Run(RunRecord):
             self._step_limit += factor * self.adapter.steps
             self._advance(end)
             if self.failure is None and self.sim.now >= settled:
-                self._unread_until = began
+                self._exceptions.unread_until = began
                 self._read_held_errors()
             if self.failure is not None or not self.settles:
                 return
@@ -303,13 +293,7 @@ class Run(RunRecord):
             raise assertion from None
         self.work.end_call(index in self.sim.dialed, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
-        if is_bug(problem, self.adapter.ignore) or self._is_mistake(problem):
-            raise problem
-        if not is_expected(problem, self.adapter.ignore):
-            self._tolerate("a client call raised", problem, format_frames(problem))
-
-    def _is_mistake(self, problem: BaseException) -> bool:
-        return self._is_application and is_mistake_with_service(problem, self.adapter.ignore)
+        self._exceptions.judge_call(problem)
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
@@ -325,9 +309,9 @@ class Run(RunRecord):
             self._record_service_step(step)
         else:
             signature = self._record_step(step, program)
-        if self._logged:
-            self._judge_logged(step)
-        if self._check is not None or program is None or self._errors_seen < len(self._errors):
+        if self._exceptions.logged:
+            self._exceptions.judge_logged(step)
+        if self._check is not None or program is None or self._exceptions.has_new_errors:
             self._check_step(step, program)
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
@@ -384,7 +368,7 @@ class Run(RunRecord):
         return signature
 
     def _check_step(self, step: Step, program: Any) -> None:
-        self._read_errors()
+        self._exceptions.read_errors()
         if self.failure is not None:
             return
         if step.node in self.adapter.services and not self.services.remarks[step.index]:
@@ -475,92 +459,6 @@ class Run(RunRecord):
             if result is False or inspect.isgenerator(result) or inspect.isawaitable(result):
                 message = f"`{name}` returned {'False' if result is False else 'code that has not run'}"
                 raise error("E0887", message, self.adapter.place_of(name), "its result is not used: write `assert`")
-
-    def _note_logged(self, problem: BaseException) -> None:
-        """Keeps only text: an exception that stayed alive would keep the handler's files and locks open."""
-        if is_expected(problem, self.adapter.ignore):
-            return
-        text = format_frames(problem)
-        place = locate_exception(text) or self.adapter.place
-        self.tolerated[f"{type(problem).__name__} {LOGGED}", place] += 1
-        # A program that catches an exception itself has handled it, and a handler may refuse a request by raising one.
-        is_wrong = is_bug(problem, self.adapter.ignore) or self._is_mistake(problem)
-        if is_wrong and left_the_users_code(problem) and not self._is_released_form:
-            kind = "assertion" if isinstance(problem, AssertionError) else "exception"
-            reason = (*describe(problem, text), "a library caught this exception, and logged it")
-            self._logged.append(Failure(kind, len(self.steps), reason))
-
-    def _judge_logged(self, step: Step) -> None:
-        for failure in self._logged:
-            if self.failure is None and (failure.kind == "assertion" or not breaks_connection(step)):
-                self.failure = replace(failure, index=step.index)
-        self._logged.clear()
-
-    def _read_errors(self) -> None:
-        errors, self._errors_seen = self._errors[self._errors_seen :], len(self._errors)
-        for raised in errors:
-            if self.adapter.services and (assertion := uncover_assertion(raised.exception)) is not raised.exception:
-                raised = raised._replace(exception=assertion, traceback=format_frames(assertion))
-            if self._is_failure(raised) and (self.failure is None or raised.step < self.failure.index):
-                kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
-                kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
-                reason = describe(raised.exception, raised.traceback)
-                if raised.origin is not None:
-                    reason += ("a job of a thread pool raised this exception, and nothing read its result",)
-                is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
-                self.failure = Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion")
-
-    def _is_failure(self, raised: ProgramError) -> bool:
-        """Returns whether an unhandled exception fails the run. Raises SpecError if the adapter is to blame."""
-        problem, frames = raised.exception, find_frames(raised.traceback)
-        place = Span(frames[-1].file, frames[-1].line, 1) if frames else None
-        if raised.node in self.adapter.services:
-            message = f"the service {raised.node} cannot simulate a request: {type(problem).__name__}: {problem}"
-            raise error("E0876", message, self.adapter.place)
-        if raised.in_start and all(event.action == "client" for _, event in self.applied):
-            raise self.adapter.raised("start", problem, place)
-        starts_in_failover = self._is_application and raised.in_start and reports_failover(problem)
-        if is_expected(problem, self.adapter.ignore) or starts_in_failover:
-            if raised.in_start:
-                self._tolerate("a node did not start: it raised", problem, raised.traceback)
-                self._start_again(raised.node)
-            elif raised.ends_lasting_thread and not isinstance(problem, self.adapter.ignore):
-                self._tolerate("a thread that `start` began has ended: it raised", problem, raised.traceback)
-            return False
-        if isinstance(problem, AssertionError | Deadlock) or raised.in_start:
-            return True
-        if self._is_mistake(problem) and not raised.is_held:
-            return True
-        if frames and frames[-1].function == "client" and frames[-1].file == self.adapter.place_of("client").file:
-            raise self.adapter.raised("client", problem, place)
-        step = self.steps[raised.step]
-        # Libraries wrap a refusal in exceptions of their own.
-        is_broken = breaks_connection(step) or (refuses_connection(step) and not is_bug(problem))
-        if is_broken or (self._is_released_form and step.kind == "network"):
-            self._tolerate("a broken connection left unhandled", problem, raised.traceback)
-            return False
-        if self._may_be_read_later(raised) or (raised.origin and not is_bug_of_job(raised, self.adapter.ignore)):
-            what = "a job whose result was not read" if raised.origin else "a task that was not awaited"
-            self._tolerate(f"{what} raised", problem, raised.traceback)
-            return False
-        return True
-
-    def _start_again(self, node: str) -> None:
-        """Restarts a node that could not reach its service, as a supervisor would. `finish` may need its work."""
-        checker = self.adapter.checker
-        if self.adapter.services and (checker is None or checker.crashes):
-            self.sim.kill(node)
-            self.sim.at(self.sim.now + self.schedule.timescale, partial(self.sim.restart, node))
-
-    def _may_be_read_later(self, raised: ProgramError) -> bool:
-        """Returns whether only a crash or the end of the run may have kept the program from handling an exception."""
-        if self._is_released_form:
-            return raised.time < self.sim.now and not is_standard(raised.exception)
-        return raised.is_held and (raised.time > self._unread_until or not is_standard(raised.exception))
-
-    def _tolerate(self, what: str, problem: BaseException, text: str) -> None:
-        place = locate_exception(text) or self.adapter.place
-        self.tolerated[f"{what} {type(problem).__name__}", place] += 1
 
 
 def _latencies(greatest: float) -> tuple[float, float]:

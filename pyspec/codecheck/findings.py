@@ -14,7 +14,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import describe_service_faults, message_chart
 from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
-from pyspec.codecheck.execution import LOGGED, STUCK, Run
+from pyspec.codecheck.execution import STUCK, Run
 from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.finished import execute_apart
 from pyspec.codecheck.record import Failure, RunRecord
@@ -22,6 +22,7 @@ from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.strength import list_flaws
 from pyspec.codecheck.tracing import SourceLine
+from pyspec.codecheck.unhandled import LOGGED
 from pyspec.inference import Observation
 from pyspec.sim.program_files import is_program_file
 
