@@ -14,6 +14,7 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.findings import Counterexample, Findings, counterexample, findings
 from pyspec.codecheck.finished import execute_apart
 from pyspec.codecheck.isolation import call_in_fork
+from pyspec.codecheck.record import RunRecord
 from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.codecheck.search import Totals, Trial
 from pyspec.codecheck.shrinking import shrink
@@ -102,22 +103,29 @@ def conclude(
 def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object] | None) -> Counterexample:
     failure = trial.failure
     assert failure is not None
-    run = execute_apart(Run(adapter, trial.schedule, Tracer()))
+
+    def trace(schedule: Schedule) -> RunRecord:
+        # A failure in `finish` has no step whose lines the report would show.
+        return execute_apart(Run(adapter, schedule, Tracer(without_libraries=failure.in_finish)))
+
+    run = execute_apart(Run(adapter, trial.schedule))
     determinism.require_repeatable(run)
     if failure.index >= len(run.steps):
         raise determinism.not_repeated(run)
     events = len(run.failing_schedule(failure).events)
     if failure.kind == "unknown":
-        return counterexample(run.check(effort=0), failure, events)
+        return counterexample(trace(trial.schedule).check(effort=0), failure, events)
     schedules = shrink(run, failure, on_shrink)
     while schedules:
-        smaller = execute_apart(Run(adapter, schedules[-1], Tracer())).check()
+        smaller = trace(schedules[-1]).check()
         if smaller.failure is not None and smaller.failure.kind != "unknown":
             return counterexample(smaller, smaller.failure, events)
         schedules = schedules[: len(schedules) // 2]
-    if run.check().failure is None:
-        raise determinism.not_repeated(run)
-    return counterexample(run, failure, events)
+    traced = trace(trial.schedule)
+    determinism.require_same(run, traced)
+    if traced.check().failure is None:
+        raise determinism.not_repeated(traced)
+    return counterexample(traced, failure, events)
 
 
 def replay(adapter: Adapter, schedule: Schedule) -> Findings:

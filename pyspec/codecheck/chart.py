@@ -11,6 +11,7 @@ from pyspec.codecheck.record import RunRecord
 from pyspec.sim import Step
 
 ROWS = 25
+CONTEXT = 3  # rows before a fault
 MOST_FAULTS = 5  # of services, that a report names
 
 
@@ -39,10 +40,14 @@ def message_chart(run: RunRecord, last: int, *, is_blamed: bool = True) -> list[
     kept = (*causes, *faults[-MOST_FAULTS:])
     rows.sort(key=lambda row: row[0])
     lines = [f"{'time':>9}  {''.join(node.ljust(width) for node in nodes)}".rstrip()]
-    if len(rows) > ROWS:
-        lines.append(f"{'':>9}  (earlier rows are left out)")
-        rows = [row for row in rows[:-ROWS] if row[0] in kept] + rows[-ROWS:]
-    for _, time, shown in rows:
+    chosen = {number for number, row in enumerate(rows) if number >= len(rows) - ROWS or row[0] in kept}
+    if run.adapter.services:  # the housekeeping of workers would crowd out the command that a fault has followed
+        events = [number for number, row in enumerate(rows) if isinstance(row[2], str)][-MOST_FAULTS:]
+        chosen.update(number for event in events for number in range(max(0, event - CONTEXT), event + 1))
+    for number in sorted(chosen):
+        if number and number - 1 not in chosen:
+            lines.append(f"{'':>9}  (earlier rows are left out)" if number == min(chosen) else f"{'...':>9}")
+        _, time, shown = rows[number]
         lanes = _lanes(nodes, width, None if isinstance(shown, str) else shown)
         first, *others = [shown] if isinstance(shown, str) else _text(run, shown, actions[shown.index])
         lines.append(f"{time:9.3f}  {lanes}{first}")

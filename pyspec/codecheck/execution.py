@@ -39,11 +39,16 @@ from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
 from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step
 from pyspec.sim.process import CURRENT
+from pyspec.sim.simulation import STEP_SECONDS
 
 IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
 STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
 SETTLING = 20  # the fault-free period before `finish`, in time scales
 STUCK = "a thread waits without end for a lock whose holder"  # begins the text of a warning
+LATE = "`finish` held only after several minutes"
+LAST_PERIOD = 600.0  # in seconds; with those before, less than the quarter of an hour after which TCP gives up
+MOMENT = 1e-3  # in seconds; less than a request and its reply take
+TRACING_SLOWDOWN = 5
 LONG_WAIT = 5  # in time scales
 
 
@@ -57,6 +62,7 @@ class Run(RunRecord):
         self.fault_lengths: dict[str, float] = {}  # the longest of each action
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
         self.waits_for_tasks = True  # whether such a period follows if the program holds a task that failed
+        self.awaits_long_leases = True
         self.on_step: Callable[[Step, Signature | None], None] | None = None
         conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
         conditions = replace(conditions, stall=STALL * schedule.timescale)
@@ -66,6 +72,7 @@ class Run(RunRecord):
             schedule.seed,
             self._observe,
             conditions=conditions,
+            step_seconds=STEP_SECONDS if tracer is None else STEP_SECONDS * TRACING_SLOWDOWN,
             version=schedule.form,
             unpreempted=adapter.own_code,
             sqlite_rollback="sqlite_rollback" in adapter.faults,
@@ -124,6 +131,8 @@ class Run(RunRecord):
                 self._advance(self.schedule.until)
                 self._finish()
                 self._note_long_waits()
+                self._note_ended_workers()
+                self.services.add_unanswered()
         except SimulationError as wrong:
             place = Span(wrong.file, wrong.line or 0, 1) if wrong.file else self.adapter.place
             raise error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place) from None
@@ -212,6 +221,15 @@ class Run(RunRecord):
             list(dict.fromkeys((f"{STUCK} {one.reason}", Span(one.file, one.line, 1)) for one in waits))
         )
 
+    def _note_ended_workers(self) -> None:
+        for node, time in self.sim.ended_workers.items():
+            self.tolerated[f"the worker of {node} ended", self.adapter.place_of("start")] += 1
+            self._add_reason(f"the worker of {node} ended at {time:.3f} s")
+
+    def _add_reason(self, line: str) -> None:
+        if self.failure is not None:
+            self.failure = replace(self.failure, reason=(*self.failure.reason, line))
+
     def _settle(self) -> None:
         """Ends all faults, lets the program settle, and calls `finish`."""
         for action, arguments in dict.fromkeys(filter(None, (event.ending() for _, event in self.applied))):
@@ -243,11 +261,39 @@ class Run(RunRecord):
             if self.failure is not None or not self.settles:
                 return
             self._assert("finish", self._instance.finish)
-            if self.failure is None or self.sim.now >= periods[-1][1] or self._is_released_form:
+            if self.failure is None or self._is_released_form:
+                return
+            if self.sim.now >= periods[-1][1]:
+                if self._is_application and self.awaits_long_leases:
+                    self._await_long_leases(began)
                 return
             self.failure = None
             self.judged["finish"] -= 1
         self.judged["unsettled"] += 1
+
+    def _await_long_leases(self, began: float) -> None:
+        """Gives a `finish` that has failed a last period, as far as a run's usual steps reach."""
+        sim, failure = self.sim, self.failure
+        self.failure = None
+        self._step_limit = max(self._busy, len(self.steps) // IDLE_STEPS) + self.adapter.steps
+        expiries = sorted({sim.now + seconds for seconds in self.services.list_leases() if seconds < LAST_PERIOD})
+        # A stale value in a cache is a bug although it expires. So `finish` must hold through what the program does,
+        # and not just because a key has gone.
+        moments = [(time + offset, offset > 0) for time in expiries for offset in (-MOMENT, MOMENT)]
+        for time, follows_expiry in [*moments, (sim.now + LAST_PERIOD, False)]:
+            self._advance(time)
+            if self.failure is not None:
+                return
+            self.judged["finish"] -= 1
+            self._assert("finish", self._instance.finish)
+            if self.failure is None and not follows_expiry:
+                self.tolerated[LATE, self.adapter.place_of("finish")] += 1
+                return
+            if self.failure is None or sim.now < time:
+                break
+            self.failure = None
+        self.failure = failure
+        self._add_reason(f"this lasted for at least {sim.now - began:.0f} s after the last fault")
 
     def _start(self, host: Host) -> Any:
         if host.name in self.adapter.services:

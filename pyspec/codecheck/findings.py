@@ -14,7 +14,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import describe_service_faults, message_chart
 from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
-from pyspec.codecheck.execution import STUCK, Run
+from pyspec.codecheck.execution import LATE, STUCK, Run
 from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.finished import execute_apart
 from pyspec.codecheck.record import Failure, RunRecord
@@ -152,7 +152,7 @@ def findings(
     tolerated = totals.tolerated.most_common(5)
     warnings = [
         Diagnostic(
-            "W0877" if what.endswith(LOGGED) else "W0878" if what.startswith(STUCK) else "W0872",
+            _choose_code(what),
             f"{what} ({times:,} times)" if times > 1 else what,
             place,
             severity="warning",
@@ -206,6 +206,14 @@ def findings(
         unexposed_flaws=tuple(flaw for flaw in list_flaws(adapter) if flaw not in exposed),
         guards_never_false=totals.sightings.describe_true_guards(adapter),
     )
+
+
+def _choose_code(warning: str) -> str:
+    if warning == LATE:
+        return "W0881"
+    if warning.endswith(LOGGED):
+        return "W0877"
+    return "W0878" if warning.startswith(STUCK) else "W0872"
 
 
 def _warn_of_unreached_files(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:

@@ -24,7 +24,7 @@ from pyspec.codecheck.rare_delays import RareDelays
 from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.record import Failure
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.service_faults import LeaseExpiry, ServiceNemesis
+from pyspec.codecheck.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.strength import Sightings, Sought, find_sightings
@@ -53,7 +53,8 @@ class Plan:
     seed: int  # of the new faults
     budget: float = math.inf  # the most new faults
     is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
-    single: tuple[type[SingleFault | Handovers | RareDelays], int] | None = None  # what injects faults, and its turn
+    #: What injects the faults, and its turn.
+    single: tuple[type[SingleFault | Handovers | RareDelays | CommandFaults], int] | None = None
     sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
 
 
@@ -153,7 +154,7 @@ def attempt(cls: type, plan: Plan) -> Trial:
     """Carries out a plan. Raises SpecError."""
     adapter = prepared(cls)
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
-    run = Run(adapter, plan.schedule, Tracer(for_coverage=True) if is_traced else None)
+    run = Run(adapter, plan.schedule, Tracer(without_libraries=True) if is_traced else None)
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
@@ -184,6 +185,7 @@ def search(
     suspicions = Suspicions()
     numbers = itertools.count()
     turns = itertools.count()
+    aimed_turns = itertools.count()
     handovers = itertools.count() if _can_hand_over(adapter) else None
     while True:
         while len(pending) < LAG:
@@ -191,7 +193,7 @@ def search(
             plan = _plan(next(numbers), random, corpus, timescales, missing)
             plan = _vary_density(plan, turns, handovers)
             if adapter.services:
-                plan = _aim_at_services(plan, adapter)
+                plan = _aim_at_services(plan, adapter, aimed_turns)
             plan = replace(plan, sought=missing)
             pending.append((plan, start(plan)))
         plan, result = pending.popleft()
@@ -246,16 +248,17 @@ def _vary_density(plan: Plan, turns: Iterator[int], handovers: Iterator[int] | N
     return plan
 
 
-def _aim_at_services(plan: Plan, adapter: Adapter) -> Plan:
-    """Returns the plan, or in its place one in which a lease expires, or one with a single fault of the whole mix."""
+def _aim_at_services(plan: Plan, adapter: Adapter, turns: Iterator[int]) -> Plan:
+    """Returns the plan, or in its place one in which a lease expires, or one with faults after commands."""
     cycle, place = divmod(plan.number, CYCLE)
     place ^= cycle % 2  # as in `_vary_density`
     timescale = plan.schedule.timescale
     fresh = Plan(plan.number, Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)), 0.0, plan.seed)
-    if place in (3, 4) and not adapter.faults.isdisjoint(LEASE_FAULTS):
+    if place == 3 and not adapter.faults.isdisjoint(LEASE_FAULTS):
         return replace(fresh, single=(LeaseExpiry, cycle))
-    if place == 5:
-        return replace(fresh, budget=1)
+    # A whole application gets only a few dozen runs in a minute, so the aimed ones come first.
+    if place in (4, 5) or (place in (1, 2) and cycle < EARLY_CYCLES // 2):
+        return replace(fresh, single=(CommandFaults, next(turns)))
     return plan
 
 

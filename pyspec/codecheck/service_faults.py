@@ -6,6 +6,7 @@ commands here, as they follow changes of a view elsewhere.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -25,6 +26,8 @@ LONGEST_LEASE = 3600.0  # in seconds
 LONGEST_POLLED = 12
 MOST_REQUESTS = 30  # one can take dozens of commands, and few bugs need many
 TOGETHER = 0.4  # of the client calls come with one at another node
+AFTER_WRITE, AFTER_READ = 0.5, 0.05  # the chance of an aimed fault, which falls once a kind of command has had one
+MOST_STRIKES = (1, 4, 8, 8)  # in one run; a later fault can repair what an earlier one broke
 CROWDED, CROWD = 0.3, 6  # so many of the runs open with so many calls at once
 
 
@@ -110,6 +113,39 @@ class ServiceNemesis(Nemesis):
 
     def _on_command(self, step: Step, client: str, signature: Signature) -> None:
         self._apply_rule(signature, client, ())
+
+
+class CommandFaults(ServiceNemesis):
+    """Injects one kind of fault, just after each kind of command. Successive turns go through the kinds of fault.
+
+    The gap between a pop and the write that records it lasts a few milliseconds, which random faults seldom hit.
+    """
+
+    def __init__(self, run: Run, seed: int, turn: int) -> None:
+        super().__init__(run, seed, 0.0, budget=0)
+        kinds = self._list_service_faults()
+        if not self.faults.isdisjoint(("crash", "power_loss")):
+            # A crash is the likeliest to do harm, so it has two turns.
+            kinds.insert(len(kinds) // 2, self._crash_at_once)
+            kinds.insert(0, self._crash_at_once)
+        self.fault = kinds[turn % len(kinds)] if kinds else None
+        self.strikes: Counter[Signature] = Counter()
+        self.pace = self.scale * self._between(0.3, 1)
+        self.client_gap = self.scale * self._between(0.3, 0.8)
+        self.most_strikes = self.random.choice(MOST_STRIKES)
+
+    def _crash_at_once(self, node: str, receivers: Sequence[str]) -> None:
+        self._kill(node, None)
+
+    def _on_command(self, step: Step, client: str, signature: Signature) -> None:
+        if self.fault is None or self.active or step.time < self.reserved or self.injections >= self.most_strikes:
+            return
+        # Others can get ahead of any command, but only a write can be left half done.
+        is_telling = dict(signature.changes)["wrote"] or self.fault == self._delay_command
+        chance = (AFTER_WRITE if is_telling else AFTER_READ) / 8 ** self.strikes[signature]
+        if self.random.random() < chance:
+            self.strikes[signature] += 1
+            self._inject(self.fault, client, (), burst=False)
 
 
 class LeaseExpiry(ServiceNemesis, LongFault):

@@ -45,6 +45,11 @@ class RunningServices:
         """How often each fault of a service took effect."""
         return sum((service.effects for service in self.by_name.values()), Counter())
 
+    @property
+    def has_stranded_client(self) -> bool:
+        """Whether a client has gone on writing to a master that was demoted."""
+        return any(service.has_stranded_client for service in self.by_name.values())
+
     def start(self, name: str) -> SimulatedService:
         """Starts a service on its node."""
         deployments = self._adapter.services
@@ -67,11 +72,20 @@ class RunningServices:
 
     def end_faults(self) -> float:
         """Lets no more faults begin. Returns the seconds for which what a client has left may still block others."""
-        leases = [0.0]
         for service in self.by_name.values():
             service.spare_replies()
-            leases += [seconds for node in self._adapter.nodes for seconds in service.list_leases(node)]
-        return max(seconds for seconds in leases if seconds <= LONGEST_AWAITED_LEASE)
+        return max([0.0, *(seconds for seconds in self.list_leases() if seconds <= LONGEST_AWAITED_LEASE)])
+
+    def list_leases(self) -> list[float]:
+        """Returns the seconds after which each key or session expires."""
+        services = self.by_name.values()
+        return [left for service in services for node in self._adapter.nodes for left in service.list_leases(node)]
+
+    def add_unanswered(self) -> None:
+        """Adds the remarks on writes that took effect, and had no reply yet when the run ended."""
+        for service in self.by_name.values():
+            for index, remark in service.unanswered.values():
+                self.remarks.setdefault(index, []).append(remark)
 
     def record(self, step: Step) -> None:
         """Keeps what a service did in a step. Raises SpecError if it was asked for something that it lacks."""

@@ -111,7 +111,9 @@ class _Shrinker:
         self._tried.add(candidate)
         # With other timing, the failure may come a little later.
         longer = replace(candidate, until=candidate.until + candidate.timescale * (not self.adapter.has("finish")))
-        run = execute_apart(Run(self.adapter, longer)).check(effort=0, tries=TRIES)
+        planned = Run(self.adapter, longer)
+        planned.awaits_long_leases = False  # that is slow, and the result is checked in full
+        run = execute_apart(planned).check(effort=0, tries=TRIES)
         self._runs_left -= 1
         if self._on_run is not None:
             self._on_run(len(self.best.events))
@@ -192,13 +194,16 @@ def _races(schedule: Schedule, nodes: Sequence[str]) -> Iterator[Schedule]:
     node, _ = calls[-1]
     rival = next((other for other in nodes if other != node), node)
     scale = schedule.timescale
-    for _, seed in calls[-3:-1]:
-        for latencies in (0.01, 0.5, 1, 2):
-            events = (
-                Event(scale, "client", (rival, seed)),
-                Event(scale + latencies * schedule.latency, "client", calls[-1]),
-            )
-            yield replace(schedule, until=2 * scale, events=events)
+    pairs = [([], call) for call in calls[-3:-1]]
+    if len(calls) > 2:  # the race may need what earlier calls have stored
+        pairs.append((calls[:-2], calls[-2]))
+    for latencies in (0.01, 0.5, 1, 2):
+        for earlier, (caller, seed) in pairs:
+            events = [Event(scale * (1 + number / 2), "client", call) for number, call in enumerate(earlier)]
+            start = scale * (1 + len(earlier) / 2)
+            events.append(Event(start, "client", (rival if caller == node else caller, seed)))
+            events.append(Event(start + latencies * schedule.latency, "client", calls[-1]))
+            yield replace(schedule, until=start + scale, events=tuple(events))
 
 
 def _milder(schedule: Schedule) -> Iterator[Schedule]:

@@ -47,11 +47,11 @@ def _is_traced(file: str) -> bool:
 class Tracer:
     """A context manager that collects lines until it is paused.
 
-    `for_coverage` leaves out the libraries that a node has copied. A framework runs a thousand lines in a step.
+    `without_libraries` leaves out those that a node has copied. A framework runs a thousand lines in a step.
     """
 
-    def __init__(self, with_values: bool = False, for_coverage: bool = False) -> None:
-        self._for_coverage = for_coverage
+    def __init__(self, with_values: bool = False, without_libraries: bool = False) -> None:
+        self._without_libraries = without_libraries
         self._lines: list[SourceLine] = []
         self._with_values = with_values
         self._line_tracers: dict[tuple[str, str], Callable[..., Any] | None] = {}
@@ -84,7 +84,7 @@ class Tracer:
         process = CURRENT.process
         if process is not None and process.quiet:  # the import of a library
             return None
-        if self._for_coverage and isinstance(process, Node) and process.packages.is_in_library(frame):
+        if self._without_libraries and isinstance(process, Node) and process.packages.is_in_library(frame):
             return None
         code = frame.f_code
         place = (code.co_filename, code.co_name)

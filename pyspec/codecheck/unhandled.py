@@ -7,6 +7,7 @@ from functools import partial
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
+from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.exceptions import (
     breaks_connection,
     describe,
@@ -59,6 +60,13 @@ class ExceptionJudge:
 
     def _is_mistake(self, problem: BaseException) -> bool:
         """Returns whether an exception shows a bug only because the program uses services."""
+        if (
+            self._services.has_stranded_client
+            and "demotion" in self._adapter.named_faults
+            and reports_failover(problem)
+        ):
+            # Most programs leave it to Sentinel to close such a connection, so a test must ask for this.
+            return not is_expected(problem, self._adapter.ignore)
         return self._is_application and is_mistake_with_service(problem, self._adapter.ignore)
 
     def note_logged(self, problem: BaseException) -> None:
@@ -94,6 +102,9 @@ class ExceptionJudge:
                 reason = describe(raised.exception, raised.traceback)
                 if raised.origin is not None:
                     reason += ("a job of a thread pool raised this exception, and nothing read its result",)
+                frames = find_frames(raised.traceback)
+                if kind == "exception" and self._is_application and frames and not is_user_code(frames[-1].file):
+                    reason += (f"to search past it, pass ignore=[{type(raised.exception).__name__}]",)
                 is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
                 self._run.failure = Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion")
 

@@ -33,6 +33,8 @@ class SimulatedService(ABC):
         self.effects: Counter[str] = Counter()  #: how often each fault took effect
         self.lacking: str | None = None  #: the first thing that a client asked for, and that is not simulated
         self.keys = KeyRecord()
+        self.unanswered: dict[ClientLink, tuple[int, Remark]] = {}  #: writes that took effect, each with its step
+        self.has_stranded_client = False  #: a connection to a demoted master was still used long after a refusal
         self.is_down = False
         self._listeners: list[socket.socket] = []
         self._replies_before_loss: dict[str, int] = {}  # by client

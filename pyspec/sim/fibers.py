@@ -102,7 +102,7 @@ class Threads:
         self.current: Fiber | None = None
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
-        self.has_only_monitors = False  #: all threads so far are those with which pymongo watches its servers
+        self.has_no_rivals = False  #: none of the threads so far races with the program, so preemption is useless
         self.has_async_start = False
         self.may_stall = True
         self.overdue_step = -1  #: the last step in which a thread went on after a stall, or after its timeout

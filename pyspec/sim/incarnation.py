@@ -138,7 +138,7 @@ class Incarnation(Node):
         threads.may_stall = kind != "network"
         threads.met_break = None
         share = self.network.conditions.preemption
-        if self.machine.is_strict and (not threads.is_used or threads.has_only_monitors):
+        if self.machine.is_strict and (not threads.is_used or threads.has_no_rivals):
             share = 0.0  # until `start_midway`, so that a program without threads of its own is not traced
         try:
             if (share or SPINNING.functions) and (threads.is_used or not self.started):

@@ -58,6 +58,7 @@ class Machine(Gate):
         self.effects: Counter[str] = Counter()
         self.wall_offset = EPOCH - UPTIME  #: from the monotonic clock to the wall clock
         self.has_read_uptime = False
+        self.worker_ends: list[float] = []  #: the times at which a function of `run_as_main` returned or exited
         disk.clock = self.read_wall_clock
 
     @property

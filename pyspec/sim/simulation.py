@@ -43,6 +43,7 @@ from pyspec.sim.replacing import replacing_functions
 from pyspec.sim.scheduler import Scheduler
 from pyspec.sim.watchdog import watchdog
 
+STEP_SECONDS = 5.0
 _CHORE_STEPS = 5000  #: steps between garbage collections
 _STORM_STEPS = 50_000  #: so many steps in one virtual second are an error
 _MEMORY_FOLDER, _MEMORY_NEEDED = "/dev/shm", 1 << 28
@@ -75,7 +76,7 @@ class Simulation:
         conditions: Conditions | None = None,
         addresses: Mapping[str, tuple[str, int]] | None = None,
         sector_size: int = 512,
-        step_seconds: float = 5.0,
+        step_seconds: float = STEP_SECONDS,
         version: int = MODEL_VERSION,
         sqlite_rollback: bool = False,
         unpreempted: Collection[CodeType] = (),
@@ -234,6 +235,11 @@ class Simulation:
     def long_waits(self) -> list[LongWait]:
         """The threads that wait for a lock whose holder has ended, or waits for a condition."""
         return [wait for process in self._processes() for wait in find_long_waits(process.threads)]
+
+    @property
+    def ended_workers(self) -> dict[str, float]:
+        """For each node at which a function of `run_as_main` has returned or exited, the last time of that."""
+        return {name: machine.worker_ends[-1] for name, machine in self._machines.items() if machine.worker_ends}
 
     @property
     def transmissions(self) -> Mapping[int, Sequence[Transmission]]:

@@ -82,8 +82,10 @@ def _start(threads: Threads, thread: Any) -> None:
     if "_context" in _ATTRIBUTES and thread._context is None and getattr(sys.flags, "thread_inherit_context", False):
         thread._context = contextvars.copy_context()
     mark_started(threads, thread)
-    is_monitor = getattr(getattr(thread, "_target", None), "__module__", None) == "pymongo.periodic_executor"
-    threads.has_only_monitors = is_monitor and (threads.has_only_monitors or not threads.is_used)
+    # pymongo's threads only watch its servers, and that of `start_as_main` stands for the main thread.
+    home = getattr(getattr(thread, "_target", None), "__module__", None)
+    is_no_rival = home in ("pymongo.periodic_executor", __name__)
+    threads.has_no_rivals = is_no_rival and (threads.has_no_rivals or not threads.is_used)
     threads.begin_use()
     thread._sim_threads = threads
     thread._sim_fiber = threads.spawn(partial(_run, threads, thread), thread)
@@ -326,7 +328,12 @@ def start_as_main(function: Callable[[], object]) -> None:
         threads = running_threads()
         assert threads is not None
         threads.me.acts_as_main = threads.me.is_worker = True
-        function()
+        try:
+            function()
+        except SystemExit as problem:
+            if problem.code:
+                threads.process.record_error(problem)
+        threads.process.machine.worker_ends.append(threads.process.machine.time)
 
     if not callable(function):
         raise TypeError(f"run_as_main takes a function, not {function!r}")

@@ -208,6 +208,9 @@ class MongoService(SimulatedService):
         if concern == store.LOCAL:
             done((result,))
         else:  # meanwhile others can read the write, which may still be rolled back
+            link = request.link
+            remark = Remark(f"{text} -> no reply yet", link.client, line=link.line)
+            self.unanswered[link] = (self.sim.steps - 1, remark)
             seconds = random.uniform(*self.sim.conditions.delay)
             self.loop.call_later(seconds, self._acknowledge, self._term, self._history.latest, result, done)
 
@@ -272,6 +275,7 @@ class SetMember(front_end.Service):  # type: ignore[name-defined, misc]  # `impl
         fill_in_dates(command)
         ttl_indexes = take_ttl_indexes(command)
         reply: Document = await super().answer(command, login)
+        self._service.unanswered.pop(request.link, None)
         if reply["ok"]:
             for index in ttl_indexes:
                 self._service.add_ttl_index(index)

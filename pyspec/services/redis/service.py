@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import deque
 from typing import Any, NamedTuple
@@ -24,6 +25,7 @@ from pyspec.sim.process import EPOCH
 ROUTINE = frozenset(
     {b"HELLO", b"AUTH", b"CLIENT", b"SELECT", b"PING", b"INFO", b"SCRIPT", b"UNWATCH", b"QUIT", b"SENTINEL"}
 )
+STRANDED_SECONDS = 1.0  #: far longer than the commands of one request are apart
 SYNC_SECONDS = 1.0  #: of `appendfsync everysec`
 #: A key expires so much early, far below Redis's resolution, so that the engine never finds it overdue first.
 EARLY = 1e-4
@@ -161,6 +163,7 @@ class RedisHandler(asyncio.Protocol):
         self._blocked: Blocked | None = None
         self._timeout: asyncio.TimerHandle | None = None
         self._last_write = 0
+        self._refused_at = math.inf
 
     def data_received(self, data: bytes) -> None:
         try:
@@ -250,6 +253,9 @@ class RedisHandler(asyncio.Protocol):
         self._record(self._queue.popleft(), reply, writes)
         if isinstance(reply, Failure) and READONLY in reply.text:
             self._service.note_fault("demotion", f"{self._link.client} is still connected to the old master")
+            now = self._service.sim.now
+            self._refused_at = min(self._refused_at, now)
+            self._service.has_stranded_client |= now > self._refused_at + STRANDED_SECONDS
         self._send(encode_reply(reply, self._runner.resp_version))
 
     def _record(self, command: Command, reply: Any, writes: list[str]) -> None:

@@ -88,6 +88,24 @@ def test_a_request_that_meets_a_demoted_master_gives_a_warning():
     assert (run.failure, [text for text, _ in run.tolerated]) == (None, ["a client call raised ReadOnlyError"])
 
 
+@pytest.mark.parametrize("reconnects", [False, True])
+def test_a_program_that_stays_with_a_demoted_master_fails_if_the_test_names_that_fault(reconnects):
+    def client(self, cache, random):
+        try:
+            cache.incr("n")
+        except redis.ReadOnlyError:
+            if reconnects:
+                cache.connection_pool.disconnect()
+            raise
+
+    cls = plain(
+        {"start": lambda self, me: redis.Redis(), "client": client}, services={"c": "redis"}, faults=["demotion"]
+    )
+    first, *later = (Event(time, "client", ("n1", 0)) for time in (1, 3, 5))
+    failure = Run(prepared(cls), Schedule(0, 1, 6, (first, Event(2, "demote", ("c",)), *later))).execute().failure
+    assert failure is None if reconnects else "ReadOnlyError" in failure.reason[0]
+
+
 @pytest.mark.parametrize(
     ("timeout", "probes", "sends", "seconds"),
     [(3000, 0, False, 3000), (None, 0, True, 925), (None, 1, False, 25 + 9 * 75)],

@@ -1,6 +1,7 @@
 """The verdict and the report of a test with services follow what happened in its runs."""
 
 import shlex
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -18,6 +19,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import FORM, Event, Schedule
 from pyspec.codecheck.search import prepared
+from pyspec.codecheck.service_faults import CommandFaults
 from pyspec.codecheck.shrinking import shrink
 from tests.codecheck.conftest import checked, plain
 
@@ -122,7 +124,9 @@ def test_assertions_must_read_a_key_that_existed_at_some_time(look, verdict):
     assert checked(plain(members, services=CACHE), runs=1).verdict == verdict
 
 
-@pytest.mark.parametrize(("lease", "form", "passes"), [(100, FORM, True), (100, 4, False), (1000, FORM, False)])
+@pytest.mark.parametrize(
+    ("lease", "form", "passes"), [(100, FORM, True), (600, FORM, True), (100, 4, False), (1000, FORM, False)]
+)
 def test_finish_waits_for_a_lease_in_a_value(lease, form, passes):
     def reap(cache):
         cache.zadd("taken", {"job": time.time() + lease})
@@ -136,7 +140,86 @@ def test_finish_waits_for_a_lease_in_a_value(lease, form, passes):
         "start": lambda self, me: [threading.Thread(target=reap, args=[redis.Redis()]).start()],
         "finish": finish,
     }
-    assert (run_one_call(plain(members, services=CACHE), form).failure is None) == passes
+    run = run_one_call(plain(members, services=CACHE), form)
+    assert (run.failure is None) == passes
+    assert ("`finish` held only" in str(run.tolerated)) == (lease == 600)
+
+
+@pytest.mark.parametrize("is_lock", [True, False])
+def test_finish_waits_for_a_long_lock_and_not_for_a_stale_value(is_lock):
+    def work(cache):
+        cache.set("key", "old", ex=305)
+        while cache.exists("key"):
+            time.sleep(10)
+        cache.set("done", 1)
+
+    def finish(self, nodes):
+        stored = self.services["cache"].read()
+        assert "done" in stored if is_lock else "key" not in stored
+
+    members = {"start": lambda self, me: [me.run_as_main(lambda: work(redis.Redis()))], "finish": finish}
+    failure = run_one_call(plain(members, services=CACHE)).failure
+    assert failure is None if is_lock else "s after the last fault" in failure.reason[-1]
+
+
+@pytest.mark.parametrize(("end", "fails"), [(int, False), (sys.exit, False), (lambda: sys.exit(1), True)])
+def test_the_end_of_a_worker_is_reported(end, fails):
+    run = run_one_call(plain({"start": lambda self, me: [me.run_as_main(end)]}, services=CACHE))
+    assert "SystemExit: 1" in run.failure.reason[0] if fails else "the worker of n1 ended" in str(run.tolerated)
+
+
+def test_a_crash_between_two_of_many_commands_is_aimed_at_and_shown():
+    def work(cache):
+        while True:
+            with suppress(redis.RedisError):
+                cache.incr("heartbeats")
+                if not cache.sismember("taken", "job") and cache.lpop("queue"):
+                    cache.sadd("taken", "job")
+            time.sleep(5)
+
+    def start(self, me):
+        cache = redis.Redis()
+        cache.eval("if redis.call('setnx', 'made', 1) == 1 then redis.call('rpush', 'queue', 'job') end", 0)
+        return [me.run_as_main(lambda: work(cache))]
+
+    def finish(self, nodes):
+        assert "taken" in self.services["cache"].read()
+
+    adapter = prepared(plain({"start": start, "finish": finish}, services=CACHE, faults=["crash"], steps=100))
+    runs = [Run(adapter, Schedule(seed, 1, 5)) for seed in range(12)]
+    failed = (run for seed, run in enumerate(runs) if run.execute(CommandFaults(run, seed, 0).attach).failure)
+    chart = "\n".join(campaign.replay(adapter, next(failed).schedule).counterexample.chart)
+    assert "LPOP queue -> job" in chart and "[kill n1]" in chart
+
+
+def test_a_report_shows_a_write_that_still_waits_for_its_majority():
+    def client(self, items, random):
+        items.insert_one({"_id": 1})
+
+    def check(self, nodes):
+        assert not self.services["db"].read().get("shop.items")
+
+    def start(self, me):
+        me.every(0.001, int)
+        return pymongo.MongoClient().shop.items
+
+    adapter = prepared(plain({"start": start, "client": client, "check": check}, services={"db": "mongodb"}))
+    found = campaign.replay(adapter, Schedule(0, 1, 1, (Event(0.1, "client", ("n1", 0)),)))
+    assert "insert items" in "\n".join(found.counterexample.chart)
+
+
+def test_a_race_that_needs_an_earlier_call_is_reported_without_a_fault():
+    def client(self, cache, random):
+        if not cache.setnx("seats", 1) and int(cache.get("seats")):
+            time.sleep(0.03)
+            assert cache.decr("seats") == 0
+
+    adapter = prepared(plain({"start": lambda self, me: redis.Redis(), "client": client}, nodes=3, services=CACHE))
+    first, second, third = (Event(time, "client", (node, time)) for time, node in ((1, "n1"), (3, "n2"), (5, "n3")))
+    events = (first, Event(2, "pause", ("n2",)), second, third, Event(5.001, "resume", ("n2",)))
+    runs = (Run(adapter, Schedule(seed, 1, 6, events)).execute() for seed in range(20))
+    run = next(run for run in runs if run.failure)
+    assert {event.action for event in shrink(run, run.failure)[-1].events} == {"client"}
 
 
 def test_a_race_is_reported_without_the_fault_that_exposed_it_and_with_its_lines():
