@@ -46,7 +46,9 @@ FORMS = ("svg", "png", "pdf", "tikz", "dot", "mermaid", "plantuml")
 @click.option("--check", is_flag=True, help="Write nothing; exit 1 if a file is out of date or missing.")
 @click.option("--witness", metavar="DIR", help="With --by or --graph: link each edge to a chart of a run, in DIR.")
 @click.option("--stutter", is_flag=True, help="With --by: also draw stuttering steps.")
-@click.option("--max-nodes", type=click.IntRange(min=1), default=30, show_default=True, help="Draw at most this many.")
+@click.option(
+    "--max-nodes", type=click.IntRange(min=1), default=30, show_default=True, help="Refuse a graph with more nodes."
+)
 @click.option("--max-states", type=click.IntRange(min=1), metavar="N", help="Explore or search at most N states.")
 @click.option(
     "--max-seconds", type=click.FloatRange(min=0, min_open=True), metavar="S", help="Explore at most S seconds."

@@ -14,7 +14,7 @@ from pyspec.cli.running.calling import call
 @click.command("export")
 @options.spec_argument()
 @click.option("-o", "--output", required=True, metavar="FOLDER", help="The folder for the files; it is created.")
-@options.model_options("Enable a flaw. Repeatable. One flaw without -m brings the model that it names.")
+@options.model_options("Enable a flaw. Repeatable. Without -m, a single flaw also selects its own model.")
 @click.option("--no-symmetry", is_flag=True, help="Leave SYMMETRY out of the configuration.")
 @click.option("--force", is_flag=True, help="Overwrite files that were edited, or not written by an export.")
 @options.output_options()

@@ -19,7 +19,7 @@ from pyspec.run.verbs.importing import MOST_STATES
 @click.argument("config", metavar="[SPEC.cfg]", required=False)
 @click.option("-o", "--output", metavar="OUT.pspec", help="The file to write (default: SPEC.pspec in this folder).")
 @click.option("--force", is_flag=True, help="Overwrite the output if it exists.")
-@click.option("--for-proofs", is_flag=True, help="Write what `prove` uses: no bounds, and constants of any size.")
+@click.option("--for-proofs", is_flag=True, help="Translate as `prove` does, without guessed bounds or fixed sizes.")
 @click.option("--library", "libraries", multiple=True, metavar="DIR", help=options.LIBRARY_HELP)
 @click.option(
     "--max-states",
@@ -27,7 +27,7 @@ from pyspec.run.verbs.importing import MOST_STATES
     default=MOST_STATES,
     show_default=True,
     metavar="N",
-    help="Try the guessed ranges and capacities on up to N states.",
+    help="Search up to N states to confirm the guessed integer ranges and collection sizes.",
 )
 @options.output_options()
 def command(spec: str, config: str | None, output: str | None, **given: Any) -> int:

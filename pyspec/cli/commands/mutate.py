@@ -70,12 +70,12 @@ def command(spec: str, as_json: bool, **given: Any) -> int:
     A mutant drops a guard, flips a comparison, removes an assignment or a send, makes a stable field volatile, or
     weakens a quorum. It is killed if it violates a property. The summary says how many of all mutants are killed.
 
-    The score, which --threshold tests, leaves out two kinds: survivors with a comment `# survives: why` on their line,
-    and equivalent mutants, which have exactly the original's behaviours in the searched models. Behaviours are compared
-    in models of up to 50,000 states, counted without symmetry. In a larger one, a mutant with the same counts of states
-    and steps as the original is listed as "same counts", and counts as not killed.
+    The score is the percentage of mutants killed, not counting harmless ones. To mark a surviving mutant as harmless,
+    write `# survives: why` on its line, or elsewhere below a comment `# in ACTION: LINE` that quotes that line.
 
-    The comment may also stand elsewhere in the file, below a comment `# in ACTION: LINE` that quotes the whole line.
+    A mutant is also harmless if it is equivalent: it has exactly the original's behaviours in the searched models.
+    pyspec can decide this for up to 50,000 states, counted without symmetry. In a larger model, a mutant with as many
+    states and steps as the original is listed as "same counts", and counts as not killed.
 
     A mutant is unfinished, and counts as not killed, if its search exceeds twenty times the original's states or
     time and random walks find no violation.

@@ -44,7 +44,7 @@ model ci: Worker = 2
 def command(name: str, source: str | None, bare: bool = False) -> int:
     """Create NAME.pspec from a small template, or as a copy of another specification with its imports.
 
-    A copy has no pinned counts. No file is overwritten.
+    A copy omits the original's expected state counts. No file is overwritten.
 
     A bare copy has no flaws, variants, lemmas, goals, scenarios or refinements. If the file has a comment heading
     `# --- guarantees`, it has only the properties between that heading and the next.

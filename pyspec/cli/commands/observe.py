@@ -30,8 +30,8 @@ def command(name: str, sources: tuple[Path, ...], **given: Any) -> int:
     """Compare the files of real servers, and name lost or diverging writes.
 
     The verdict comes from comparing the files; the specification only illustrates the first finding. Only recordings
-    of clients and .jsonl files of events are validated against it. "accepted" means that every position from the first
-    common one on is accounted for on every server. Files and ranges that were not seen are listed.
+    of clients and .jsonl files of events are validated against it. "accepted" means that the servers agree from their
+    first common log position to the end. Files and ranges that were not seen are listed.
 
     SYSTEM is a bundled system, or your own folder with an observe.py and a map.toml. Each SOURCE is a log, recording
     or data folder, or an archive of one (.tar, .tar.gz, .tar.zst, .zip); it is only read. See docs/observing.md.

@@ -24,10 +24,18 @@ __all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
 @click.option("--any-size", is_flag=True, help="Prove for any number of nodes (the default without -m).")
 @options.model_options()
 @click.option(
-    "--property", "only", multiple=True, metavar="NAME", help="Prove only this and what its proof uses. Repeatable."
+    "--property",
+    "only",
+    multiple=True,
+    metavar="NAME",
+    help="Prove only this property and the lemmas that it needs. Repeatable.",
 )
 @click.option(
-    "--seconds", type=click.FloatRange(min=0.1), default=20.0, show_default=True, help="Solver work per obligation."
+    "--seconds",
+    type=click.FloatRange(min=0.1),
+    default=20.0,
+    show_default=True,
+    help="The solver's limit for each proof obligation, in approximate CPU seconds.",
 )
 @click.option(
     "--threads",

@@ -91,7 +91,10 @@ def run_and_exit(
 @SEED
 @click.option("--jobs", type=click.IntRange(1), help="How many processes (default: one for each processor).")
 @click.option(
-    "--shard", metavar="K/N", callback=shards.parse, help="One of N jobs with runs of their own; see `pyspec merge`."
+    "--shard",
+    metavar="K/N",
+    callback=shards.parse,
+    help="Run as job K of N, each with its own seed; see `pyspec merge`.",
 )
 @JSON
 @SAVE
@@ -118,14 +121,14 @@ def exhaustive_(**given: Any) -> None:
     run_and_exit(run.exhaustive, on_progress=print_progress, **given)
 
 
-@core_command(short_help="Aim walks at every behaviour of the specification.")
+@core_command(short_help="Find actions and branches that the code never takes.")
 @PROTOCOL
 @lasting(60.0)
 @SEED
 @JSON
 @SAVE
 def guided(**given: Any) -> None:
-    """Aim walks at every behaviour of the specification, and list those that the code never shows."""
+    """Steer random walks towards each action and branch of the specification, and list those never taken."""
     run_and_exit(run.guided, on_progress=print_progress, **given)
 
 
@@ -149,13 +152,13 @@ def live(**given: Any) -> None:
     run_and_exit(run.live, on_progress=print_progress, **given)
 
 
-@core_command(short_help="Plant each listed mutant, and see which check finds it.")
+@core_command(short_help="Plant known bugs, and see which check finds each.")
 @PROTOCOL
 @lasting(6.0, "Time limit for each mutant and strategy.")
 @JSON
 @click.option("--only", multiple=True, help="Only the mutant of this name. Repeatable.")
 def mutants(**given: Any) -> None:
-    """Plant each listed mutant and report which strategy finds it. Exit code 1 if one is not found."""
+    """Plant each bug of tests/impl/mutants and report which strategy finds it. Exit code 1 if one is not found."""
     run_and_exit(run.plant_mutants, text_is_progress=True, **given)
 
 

@@ -19,7 +19,7 @@ from pyspec.run.verbs.simulate import COVER_RUNS, COVER_STEPS, FEW, WALK_RUNS, W
 @click.option(
     "--runs",
     type=click.IntRange(min=1),
-    help=f"The number of runs (default: {WALK_RUNS}); with --cover, the most (default: {COVER_RUNS:,}).",
+    help=f"The number of runs (default: {WALK_RUNS}); with --cover, the maximum (default: {COVER_RUNS:,}).",
 )
 @click.option(
     "--steps",
@@ -44,7 +44,7 @@ from pyspec.run.verbs.simulate import COVER_RUNS, COVER_STEPS, FEW, WALK_RUNS, W
     type=click.Choice(["auto", "native", "python"]),
     default="auto",
     show_default=True,
-    help=f"The engines make different runs from one seed. auto: native above {FEW:,} steps in total.",
+    help=f"auto uses the native engine above {FEW:,} steps in total. A seed gives different runs in each engine.",
 )
 @click.option(
     "--threads", type=click.IntRange(1, 256), help="Threads of the native engine (default: one per processor)."

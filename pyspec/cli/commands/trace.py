@@ -31,7 +31,13 @@ def command() -> None:
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...")
 @click.option("--map", "mapping", metavar="MAP.toml", help="The mapping from log events to actions.")
 @options.model_options()
-@click.option("--width", type=click.IntRange(1), default=256, show_default=True, help="Candidate states to keep.")
+@click.option(
+    "--width",
+    type=click.IntRange(1),
+    default=256,
+    show_default=True,
+    help="How many states that match the log to track at once.",
+)
 @click.option("--window", type=click.IntRange(1), default=1000, show_default=True, help="Events to backtrack over.")
 @click.option(
     "--tries", type=click.IntRange(1), default=200_000, show_default=True, help="States to try in backtracking."

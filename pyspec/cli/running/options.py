@@ -139,7 +139,7 @@ def model_options(flaw_help: str = "Enable a flaw. Repeatable.") -> Decorate:
 
 def named_only_option() -> Decorate:
     """--named-only."""
-    help_text = "In the search without a flaw, check only the properties that flaws name (faster)."
+    help_text = "When confirming that a flaw's model passes without it, check only the properties that flaws name."
     return click.option("--named-only", is_flag=True, help=help_text)
 
 
@@ -154,7 +154,7 @@ def search_options() -> Decorate:
     threads, positive = click.IntRange(1, 256), click.IntRange(min=1)
     seconds = click.FloatRange(min=0, min_open=True)
     engines = click.Choice(["auto", "native", "python"])
-    engine_help = "The model checking engine. auto: native where compiling pays."
+    engine_help = "The model checking engine. auto uses Python for small models and compiles larger ones to C."
     return _options(
         click.option("--threads", type=threads, help="Threads of the native engine (default: one for each processor)."),
         click.option("--engine", type=engines, default="auto", show_default=True, help=engine_help),
