@@ -61,7 +61,7 @@ class LockMapping(ProtocolMapping):
     free = frozenset({"master", "replica", "belief"})
     walk_options = ({"backlog": 1},)
     options = {"compact_changes": 15, "backlog": 6}
-    fault_free_seconds = 20.0
+    fault_free_seconds = 20.0  # a promise binds a node's vote for a while, so a repeated election is slow
     admin_commands = ("campaign", "resign", "compact")
 
     # ------------------------------------------------------------------------------------------- values
