@@ -54,7 +54,7 @@ CHAIN = """## From the code to a proof
 
 [Refinement testing](refinement.md) compares the steps of each implementation with a specification, whose guarantees are
 proved for any number of nodes. The code itself is therefore tested, not proved. The guarantees are the
-invariants and step properties under that heading in the specification; liveness is only model checked."""
+invariants and step properties in the specification's section "guarantees"; liveness is only model checked."""
 SUMMARY = ("system", "searched", "live", "proved", "implemented")
 COLUMNS = ("specification", "what it is", "properties", "flaws", "models", "inductive")
 
