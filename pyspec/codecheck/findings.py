@@ -130,6 +130,8 @@ def _code(lines: list[SourceLine], failure: Failure) -> tuple[CodeLine, ...]:
     distinct = list(dict.fromkeys(lines))
     if len(distinct) > MOST_LINES:
         kept = [line for line in distinct if is_user_code(line.file)][-MOST_LINES:]
+        if not kept and failure.kind == "exception":  # the last lines are a library's cleanup
+            return ()
         # A package may be the program, so its lines fill the room that is left. A traceback has the telling ones.
         has_traceback = any(f"{line.file}:{line.line} " in text for line in kept for text in failure.reason)
         if not has_traceback and 2 * len(kept) < len(distinct):

@@ -15,6 +15,7 @@ from pyspec.codecheck.isolation import read_cpu_seconds
 from pyspec.codecheck.record import Failure, RunRecord
 from pyspec.codecheck.schedule import Event, Schedule
 
+OF_DATAGRAMS = ("loss", "duplication", "reordering", "late_copies")
 MOST_RUNS = 600
 LONG_WAIT = 5  # in time scales
 TRIES = 500  # of the checker's fast search, for each step of a candidate
@@ -67,6 +68,8 @@ class _Shrinker:
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
         self._try_races()
+        if self.adapter.services:
+            self._try(replace(self.best, events=tuple(e for e in self.best.events if e.action not in OF_DATAGRAMS)))
         # These seldom succeed, so they must leave time for the rest.
         halfway = (read_cpu_seconds() + self._deadline) / 2
         any(map(self._try, takewhile(lambda _: read_cpu_seconds() < halfway, _endings(self.best))))

@@ -13,7 +13,7 @@ from typing import Any
 
 from pyspec.sim.host import Node
 from pyspec.sim.native import guard_loaded_libraries
-from pyspec.sim.object_hashes import hash_functions_by_age, hashing_by_age
+from pyspec.sim.object_hashes import hashing_by_age, mark_module
 from pyspec.sim.patching import Patch, substitute
 from pyspec.sim.process import CURRENT, Process
 from pyspec.sim.trio_support import adapt_trio
@@ -29,12 +29,12 @@ def _import(real: Callable[..., object], process: Process, name: str, *args: obj
     is_own = process.packages.claim(top, sys._getframe())
     if is_own and process.dead:  # a finalizer would import the whole package again
         raise ImportError(f"the process that had {name} has ended")
-    if is_own and top not in process.packages.libraries:
-        return _import_program(process, load)
     with ExitStack() as setting:
-        if is_own:
-            setting.enter_context(hashing_by_age(process.packages.libraries))
-        elif name not in sys.modules:
+        if is_own and process.machine.version >= 5:
+            setting.enter_context(hashing_by_age())
+        if is_own and top not in process.packages.libraries:
+            return _import_program(process, load)
+        if not is_own and name not in sys.modules:
             setting.callback(process.own_globals.enter)
             setting.enter_context(process.packages.set_aside())
         return _import_quietly(process, top, load)
@@ -68,11 +68,12 @@ def _import_quietly(process: Process, top: str, load: Callable[[], object]) -> o
 
 
 def _get_code(process: Process, loader: SourceFileLoader, fullname: str) -> CodeType | None:
-    is_copy = isinstance(process, Node) and fullname.partition(".")[0] in process.packages.libraries
-    if is_copy and fullname in sys.modules:
-        hash_functions_by_age(sys.modules[fullname])
-    if is_copy and type(loader) is SourceFileLoader:
-        return _read_library_code(fullname, loader.path)
+    top = fullname.partition(".")[0]
+    if isinstance(process, Node) and process.machine.version >= 5 and top in process.private_packages:
+        if getattr(getattr(sys.modules.get(fullname), "__spec__", None), "_initializing", False):
+            mark_module(sys.modules[fullname])
+        if top in process.packages.libraries and type(loader) is SourceFileLoader:
+            return _read_library_code(fullname, loader.path)
     return _real_get_code(loader, fullname)
 
 

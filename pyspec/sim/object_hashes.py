@@ -1,4 +1,4 @@
-"""Hashes the objects and functions of a node's own libraries by their age, so that their sets have one order.
+"""Hashes the objects and functions of a node's own modules by their age, so that their sets have one order.
 
 A method `__hash__` would change what `dataclass` generates, and hide that of a later base class. So only the class's
 slot in C is replaced. Python computes that slot anew for each subclass, and whenever `__hash__` is assigned.
@@ -10,7 +10,7 @@ import atexit
 import builtins
 import ctypes
 import weakref
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache, partial
 from itertools import count
@@ -22,6 +22,7 @@ from pyspec.sim.patching import read_words
 from pyspec.sim.process import outside
 
 _TP_HASH = 59  #: Py_tp_hash, of the stable ABI
+_MARK = "__function_ages__"  #: a variable of each such module, with the counter for its functions
 _real_build_class = builtins.__build_class__
 
 
@@ -29,6 +30,7 @@ class _AgeTable:
     """Numbers objects when they are first hashed. An attribute would show in `vars`, and go with each copy."""
 
     def __init__(self) -> None:
+        self.imports = 0  #: in progress. They need not end in order: one node may wait in its import for another.
         self._ages: dict[int, tuple[int, object]] = {}
         self._counters: weakref.WeakKeyDictionary[type, Iterator[int]] = weakref.WeakKeyDictionary()
 
@@ -40,7 +42,7 @@ class _AgeTable:
 
     def hash_function(self, function: FunctionType) -> int:
         """All functions have one class, so this serves those of Python too."""
-        counter = function.__globals__.get("__function_ages__")
+        counter = function.__globals__.get(_MARK)
         return object.__hash__(function) if counter is None else self._find_age(function, counter)
 
     def _find_age(self, subject: object, counter: Iterator[int]) -> int:
@@ -66,9 +68,9 @@ def _find_hash_slot() -> int:
     return list(read_words(tuple)).index(read_slot(tuple, _TP_HASH))
 
 
-def _build_class(packages: Collection[str], body: Any, /, *args: Any, **kwargs: Any) -> object:
+def _build_class(body: Any, /, *args: Any, **kwargs: Any) -> object:
     built = _real_build_class(body, *args, **kwargs)
-    is_own = str(body.__globals__.get("__name__")).partition(".")[0] in packages
+    is_own = _MARK in body.__globals__
     # The instances of a metaclass are classes, which Python's shared caches hash at other times in each run.
     if is_own and issubclass(type(built), type) and built.__weakrefoffset__ and not issubclass(built, type):
         slot = _find_hash_slot()
@@ -78,19 +80,21 @@ def _build_class(packages: Collection[str], body: Any, /, *args: Any, **kwargs: 
 
 
 @contextmanager
-def hashing_by_age(packages: Collection[str]) -> Iterator[None]:
-    """Let the classes that these packages define in a block hash by age, if they would hash by address."""
-    outer = builtins.__build_class__
-    builtins.__build_class__ = partial(_build_class, packages)
+def hashing_by_age() -> Iterator[None]:
+    """Let the classes that marked modules define in a block hash by age, if they would hash by address."""
+    _AGES.imports += 1
+    builtins.__build_class__ = _build_class
     try:
         yield
     finally:
-        builtins.__build_class__ = outer
+        _AGES.imports -= 1
+        if not _AGES.imports:
+            builtins.__build_class__ = _real_build_class
 
 
-def hash_functions_by_age(module: ModuleType) -> None:
-    """Let the functions of a module hash by age. Call it before the module is executed."""
-    vars(module).setdefault("__function_ages__", count(crc32(module.__name__.encode())))
+def mark_module(module: ModuleType) -> None:
+    """Let what a module defines hash by age. Call it before the module is executed, within `hashing_by_age`."""
+    vars(module).setdefault(_MARK, count(crc32(module.__name__.encode())))
     _replace_hash_of_functions()
 
 

@@ -61,7 +61,8 @@ def test_an_import_between_runs_does_not_make_a_module_shared(write, module):
         importlib.import_module(module)
 
 
-def test_a_set_of_a_librarys_objects_and_functions_has_one_order(write):
+@pytest.mark.parametrize("loaded", ["shop", "lib_broker"])
+def test_a_set_of_objects_and_functions_has_one_order(write, loaded):
     library = """
         import dataclasses
         class Channel: pass
@@ -76,7 +77,7 @@ def test_a_set_of_a_librarys_objects_and_functions_has_one_order(write):
             return order, channels
     """
     write(shop="from lib_broker import list_order", lib_broker=library)
-    assert len({order for order, _ in list_programs(lambda me: me.load("shop").list_order())}) == 1
+    assert len({order for order, _ in list_programs(lambda me: me.load(loaded).list_order())}) == 1
 
 
 def test_each_node_has_what_a_shared_library_renews_after_a_fork(write):
