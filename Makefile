@@ -89,10 +89,11 @@ endif
 nightly-installed: setup
 	@$(SWEEPS) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
 
-# The manual's commands and examples with the newest dependencies, in the first shard.
+# The manual's commands and examples, and the usual stacks, with the newest dependencies, in the first shard.
 nightly-newest: setup
 ifeq ($(filter-out 1/%,$(SHARD)),)
 	@sh .ci/installed --newest -n $(WORKERS) --dist worksteal -m "not slow and not bench$(REDIS)" tests/installed tests/conform/test_docs.py $(filter tests/docs/%,$(INSTALLED))
+	@sh .ci/installed --newest -n $(WORKERS) --dist worksteal -m slow --no-skips tests/codecheck/test_stacks.py
 endif
 
 nightly-tests: setup

@@ -107,7 +107,9 @@ class Run(RunRecord):
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
-        with separating_clients(self.schedule.form) if self.adapter.services else nullcontext():
+        if not self.adapter.services:
+            return self._execute(attach)
+        with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
             return self._execute(attach)
 
     def _execute(self, attach: Callable[[], None] | None) -> Run:

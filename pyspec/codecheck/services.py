@@ -47,8 +47,12 @@ class RunningServices:
 
     @property
     def has_stranded_client(self) -> bool:
-        """Whether a client has gone on writing to a master that was demoted."""
-        return any(service.has_stranded_client for service in self.by_name.values())
+        """Whether a client has gone on writing to an old master, and should have known better.
+
+        Behind one address, most programs leave it to the server to close their connections, so a test must ask.
+        """
+        is_asked = "demotion" in self._adapter.named_faults
+        return any(one.has_stranded_client and (is_asked or one.announces_master) for one in self.by_name.values())
 
     def start(self, name: str) -> SimulatedService:
         """Starts a service on its node."""

@@ -60,12 +60,7 @@ class ExceptionJudge:
 
     def _is_mistake(self, problem: BaseException) -> bool:
         """Returns whether an exception shows a bug only because the program uses services."""
-        if (
-            self._services.has_stranded_client
-            and "demotion" in self._adapter.named_faults
-            and reports_failover(problem)
-        ):
-            # Most programs leave it to Sentinel to close such a connection, so a test must ask for this.
+        if self._services.has_stranded_client and reports_failover(problem):
             return not is_expected(problem, self._adapter.ignore)
         return self._is_application and is_mistake_with_service(problem, self._adapter.ignore)
 

@@ -18,7 +18,9 @@ from contextlib import ExitStack, contextmanager
 from typing import Any
 from unittest.mock import patch
 
+from pyspec.sim.fibers import running_threads
 from pyspec.sim.process import CURRENT, Process
+from pyspec.sim.program_files import find_responsible_line
 from pyspec.sim.records import MODEL_VERSION
 
 _REDIS = ("redis", "redis.asyncio")
@@ -38,7 +40,7 @@ Substitute = Callable[[Process, Any], Any]
 
 
 @contextmanager
-def separating_clients(version: int = MODEL_VERSION) -> Iterator[None]:
+def separating_clients(version: int = MODEL_VERSION, *, notes_lines: bool = False) -> Iterator[None]:
     """Patches the clients that are imported, for one run."""
     packages = _REDIS + _VALKEY if version >= 5 else _REDIS
     pools = [f"{package}.{name}" for package in packages for name in _POOLS]
@@ -56,9 +58,34 @@ def separating_clients(version: int = MODEL_VERSION) -> Iterator[None]:
             patches.enter_context(patch.multiple(cls, __init__=constructor, __hash__=_hash_by_age))
         for cls in _find_classes(["kazoo.client.KazooClient"]):
             patches.enter_context(patch.object(cls, "__setattr__", _order_callbacks))
+            if notes_lines:
+                patches.enter_context(_passing_lines_on(cls))
         for cls in _find_classes(["bson.ObjectId"]):
             # An ObjectId has a counter and five random bytes, both drawn once for each real process.
             patches.enter_context(patch.multiple(cls, _inc=0, _random=staticmethod(_hash_process)))
+        yield
+
+
+@contextmanager
+def _passing_lines_on(client_class: Any) -> Iterator[None]:
+    """A thread of kazoo's sends all requests, so it must learn which line of the program has made each."""
+    (connection_class,) = _find_classes(["kazoo.protocol.connection.ConnectionHandler"])
+    enqueue, submit = client_class._call, connection_class._submit
+    lines: dict[int, tuple[object, tuple[str, int] | None]] = {}  # holding a request keeps its id from being reused
+
+    def enqueue_with_line(client: object, request: object, *rest: object) -> object:
+        lines[id(request)] = request, find_responsible_line()
+        return enqueue(client, request, *rest)
+
+    def submit_with_line(connection: object, request: object, *rest: object) -> object:
+        if (threads := running_threads()) is not None:
+            threads.me.acts_for = lines.pop(id(request), (None, None))[1]
+        return submit(connection, request, *rest)
+
+    with (
+        patch.object(client_class, "_call", enqueue_with_line),
+        patch.object(connection_class, "_submit", submit_with_line),
+    ):
         yield
 
 

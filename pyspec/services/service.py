@@ -35,6 +35,7 @@ class SimulatedService(ABC):
         self.keys = KeyRecord()
         self.unanswered: dict[ClientLink, tuple[int, Remark]] = {}  #: writes that took effect, each with its step
         self.has_stranded_client = False  #: a connection to a demoted master was still used long after a refusal
+        self.announces_master = False
         self.is_down = False
         self._listeners: list[socket.socket] = []
         self._replies_before_loss: dict[str, int] = {}  # by client

@@ -73,6 +73,7 @@ class Fiber:
         self.needs_notice = False  #: it waits for a condition without a timeout
         self.host: Fiber | None = None  #: stands still until this fiber ends or waits
         self.origin: list[tuple[str, int]] = []  #: the line that started it, or submitted its job
+        self.acts_for: tuple[str, int] | None = None  #: the line of another thread, whose request it sends
         self.locals: dict[int, tuple[object, dict[str, Any]]] = {}
 
 

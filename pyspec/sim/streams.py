@@ -150,7 +150,8 @@ class StreamSocket(Socket):
         if peer._has_vanished:
             self._time_out_after(silence.write_seconds(self.options.given), link)
         if network.notes_lines:
-            peer.line_of_peer = find_responsible_line()
+            fiber = process.threads.current
+            peer.line_of_peer = (fiber and fiber.acts_for) or find_responsible_line()
         causes = network.note_sending(process, link.target, data, self._identity)
         conditions, last = network.conditions, self._last_write
         if conditions.coalescing and last and link.random() < conditions.coalescing and self._can_join(last):

@@ -13,9 +13,9 @@ SENTINEL_PORT = 26379
 GREETINGS = frozenset({b"HELLO", b"AUTH", b"CLIENT", b"PING", b"QUIT"})
 
 
-def answer_as_sentinel(service: SimulatedService, master: bytes, command: Command) -> Any:
+def answer_as_sentinel(service: SimulatedService, master: bytes, master_port: int, command: Command) -> Any:
     """Returns the reply of one of three Sentinels. It lists no replica, so clients read from the master."""
-    host, port = service.host.encode(), b"%d" % service.port
+    host, port = service.host.encode(), b"%d" % master_port
     state = {
         b"name": master,
         b"ip": host,

@@ -40,12 +40,16 @@ class KeyLease(NamedTuple):
 
 
 class RedisService(SimulatedService):
-    """The master. After a failover, its successor has the same address."""
+    """The master. After a failover, its successor has the same address, unless a Sentinel announces it."""
 
     def __init__(self, name: str, deployment: Redis, sim: Simulation) -> None:
         super().__init__(name, deployment, sim)
         self.replicas = deployment.replicas
         self.master_name = (deployment.sentinel or "").encode()
+        self.master_port = self.port
+        if self.master_name and self.replicas:
+            self.announces_master = True
+            self.ports.append(self.port + 1)
         self._unsynced_seconds = SYNC_SECONDS if deployment.appendonly else SNAPSHOT_SECONDS
         self.waiting: list[RedisHandler] = []  #: in a blocking command, the longest first
         self._leases: dict[Key, KeyLease] = {}
@@ -74,6 +78,7 @@ class RedisService(SimulatedService):
     def fail_over(self, writes: int, seconds: float) -> None:
         """Promotes a replica that lacks up to so many writes."""
         self._forget("failover", writes, seconds)
+        self._promote_replica()
 
     def fall_silent(self, seconds: float) -> None:
         """Loses the master's machine, which closes no connection. Its successor has all writes."""
@@ -84,13 +89,22 @@ class RedisService(SimulatedService):
         for link in links:
             link.close(is_silent=True)
         self._suspend(seconds)
+        self._promote_replica()
 
     def demote(self) -> None:
         """Swaps the master and a replica, as FAILOVER does. Open connections stay with the old master."""
+        old_port = self.master_port
+        self._promote_replica()
         for link in self.list_data_links():
             handler = link.get_protocol()
             assert isinstance(handler, RedisHandler)
-            handler.demote()
+            if link.port == old_port:
+                handler.demote()
+            else:
+                handler.promote()
+
+    def _promote_replica(self) -> None:
+        self.master_port = next((port for port in self.ports if port != self.master_port), self.port)
 
     def restart_unsynced(self, writes: int, seconds: float) -> None:
         """Restarts from a file that lacks up to so many writes."""
@@ -158,6 +172,7 @@ class RedisHandler(asyncio.Protocol):
         self._link = link
         self._parser = Parser(Limits())
         self._runner = CommandRunner(service.databases, "{}:{}".format(*link.get_extra_info("peername")), self._push)
+        self._runner.is_at_replica = link.port != service.master_port
         self._queue: deque[Command] = deque()
         self._output = bytearray()
         self._blocked: Blocked | None = None
@@ -196,6 +211,11 @@ class RedisHandler(asyncio.Protocol):
             self._queue.clear()
             self._service.loop.call_soon(self._link.close)  # after the reply has left
 
+    def promote(self) -> None:
+        """Makes this a connection to the master."""
+        self._runner.is_at_replica = False
+        self._refused_at = math.inf
+
     def _run_queue(self) -> None:
         while self._queue and self._blocked is None and not self._link.is_closing():
             self._service.expire_keys()
@@ -210,7 +230,7 @@ class RedisHandler(asyncio.Protocol):
 
     def _run(self, command: Command) -> list[Any]:
         if self._link.port == SENTINEL_PORT and command[0] not in GREETINGS:
-            return [answer_as_sentinel(self._service, self._service.master_name, command)]
+            return [answer_as_sentinel(self._service, self._service.master_name, self._service.master_port, command)]
         if command[0] == b"QUIT":
             return [OK]
         if command[0] == b"WAIT" and not self._runner.is_queueing:

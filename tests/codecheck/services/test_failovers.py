@@ -1,5 +1,7 @@
 """Masters that fall silent or are demoted, snapshots, Sentinel and passwords. The slow tests ask real servers."""
 
+import os
+import signal
 import socket
 import time
 from contextlib import ExitStack
@@ -178,6 +180,66 @@ def test_a_real_sentinel(tmp_path_factory):
         real_servers.sentinel(tmp_path_factory.mktemp("sentinel"), "main", master) as address,
     ):
         check_discovery(address)
+
+
+def check_moved_master(address, fail_over):
+    host, port = address.split(":")
+    sentinel = redis.Sentinel([(host, int(port))])
+    old = sentinel.discover_master("main")
+    assert sentinel.master_for("main").set("k", 1)
+    fail_over()
+    assert sentinel.discover_master("main") != old and sentinel.master_for("main").set("k", 2)
+    with pytest.raises(redis.ReadOnlyError):
+        redis.Redis(*old).set("k", 3)
+
+
+@pytest.mark.parametrize("fault", [("fail_over", 0, 0.1), ("fall_silent", 0.1), ("demote",)])
+def test_with_a_sentinel_the_old_master_comes_back_as_a_replica(fault):
+    def use(service):
+        for _ in range(2):
+            check_moved_master("service:26379", partial(inject, service, *fault, wait=1))
+
+    drive(Redis(sentinel="main"), use)
+
+
+@pytest.mark.slow
+def test_a_real_sentinel_replaces_a_silent_master(tmp_path_factory):
+    with ExitStack() as stack:
+        old, new = (stack.enter_context(real_servers.redis(tmp_path_factory.mktemp("redis"))) for _ in range(2))
+        connect(new).replicaof(*old.split(":"))
+        until(lambda: connect(new).info().get("master_link_status") == "up")
+        address = stack.enter_context(real_servers.sentinel(tmp_path_factory.mktemp("sentinel"), "main", old))
+        connect(address).sentinel_set("main", "down-after-milliseconds", 2000)
+        until(lambda: connect(address).execute_command("SENTINEL", "REPLICAS", "main"))
+
+        def fall_silent():
+            process = connect(old).info()["process_id"]
+            link = stack.enter_context(socket.create_connection(tuple(old.split(":")), 1))
+            os.kill(process, signal.SIGSTOP)
+            try:
+                link.send(b"PING\r\n")
+                until(lambda: connect(new).info()["role"] == "master")
+                with pytest.raises(TimeoutError):  # the failover has neither answered nor closed it
+                    link.recv(1)
+            finally:
+                os.kill(process, signal.SIGCONT)
+            until(lambda: redis.Redis(*old.split(":")).info().get("master_link_status") == "up")
+
+        check_moved_master(address, fall_silent)
+
+
+@pytest.mark.slow
+def test_a_real_redis_without_an_append_only_file_goes_back_to_its_snapshot(tmp_path):
+    with real_servers.redis(tmp_path) as address, connect(address) as server:
+        assert server.config_get("appendonly") == {"appendonly": "no"}
+        server.config_set("save", "3600 1 300 100 60 10000")  # the default, which `real_servers` turns off
+        server.set("saved", 1)
+        server.save()
+        server.set("lost", 1)
+        until(lambda: server.info()["uptime_in_seconds"] >= 4)
+        os.kill(server.info()["process_id"], signal.SIGKILL)
+    with real_servers.redis(tmp_path) as address, connect(address) as server:
+        assert server.keys() == [b"saved"]
 
 
 def check_password(address):

@@ -208,6 +208,12 @@ def test_a_report_shows_a_write_that_still_waits_for_its_majority():
     assert "insert items" in "\n".join(found.counterexample.chart)
 
 
+def test_a_command_of_kazoo_shows_its_line_although_another_thread_sends_it():
+    adapter = prepared(plain({"client": lambda self, node, random: read_absent_znode()}, services={"zk": "zookeeper"}))
+    found = campaign.replay(adapter, Schedule(0, 1, 2, (Event(1, "client", ("n1", 0)),)))
+    assert f"(test_verdicts.py:{read_absent_znode.__code__.co_firstlineno + 3})" in str(found.counterexample.chart)
+
+
 def test_a_race_that_needs_an_earlier_call_is_reported_without_a_fault():
     def client(self, cache, random):
         if not cache.setnx("seats", 1) and int(cache.get("seats")):
