@@ -3,7 +3,8 @@
 Only one thread runs at a time, and it gives way only inside this module, so a seed determines the order. Within a step
 the order is that of PCT (Burckhardt et al., ASPLOS 2010): each thread draws a priority, the highest that can run does,
 and at a few random points the running thread drops below all that have not dropped. A step has no known length, so each
-point is such a change point with a fixed probability.
+point is such a change point with a fixed probability p. Without stalls, a bug that needs d orderings among n threads,
+in a step of k points, shows with a probability of at least p^(d-1) (1-p)^k / (n (d-1)!).
 
 Messages arrive at different times, so their handlers would never meet within a step. A thread may therefore also
 *stall* at a change point, while time passes. Its node is then in the middle of a change, and must not be observed.
