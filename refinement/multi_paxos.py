@@ -65,8 +65,12 @@ class PaxosMapping(OrderedMapping):
 
     def votes(self, spec: SpecCursor, node: str, decided: int, votes: dict[int, Vote]) -> Map:
         """An acceptor's votes. Compacted slots keep the values that the specification already has."""
-        known = spec.get("Acceptor.votes", self.atom(node))
-        return Map({k: known[k] if k <= decided else self.vote(votes.get(k)) for k in known})
+        known: Any = spec.get("Acceptor.votes", self.atom(node))
+        now: Map = known
+        for slot, old in known.items():
+            if slot > decided and (old is not None or slot in votes) and (new := self.vote(votes.get(slot))) != old:
+                now = now.put(slot, new)
+        return now
 
     def view(self, spec: SpecCursor, node: str, state: State) -> View:
         """The promised ballot and the votes."""

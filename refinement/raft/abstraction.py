@@ -40,7 +40,7 @@ class RaftAbstraction(ProtocolMapping):
 
     def __init__(self) -> None:
         self._numbers: dict[tuple[int, bytes], int] = {}
-        self._entries: dict[tuple[int, Atom], Rec] = {}  # one object for equal ones: comparing long logs is fast
+        self._entries: dict[tuple[int, int, bytes], Rec] = {}  # one object for each: comparing long logs is fast
 
     # ------------------------------------------------------------------------------------------- values
 
@@ -51,10 +51,11 @@ class RaftAbstraction(ProtocolMapping):
 
     def entry(self, entry: messages.Entry) -> Rec:
         """An entry of the log."""
-        value = self.value(entry.kind, entry.data)
-        found = self._entries.get((entry.term, value))
+        key = (entry.term, entry.kind, entry.data)
+        found = self._entries.get(key)
         if found is None:
-            found = self._entries[entry.term, value] = Rec("Entry", ("term", "value"), (entry.term, value))
+            value = self.value(entry.kind, entry.data)
+            found = self._entries[key] = Rec("Entry", ("term", "value"), (entry.term, value))
         return found
 
     def log(self, spec: SpecCursor, me: Atom, s: State) -> tuple[Value, ...]:

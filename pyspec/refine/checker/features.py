@@ -15,7 +15,8 @@ def coverage_feature(step: Step) -> tuple[Any, ...]:
     state = cast(Any, type(step.after))
     numbers = [(getattr(came, name), before[name]) for name in _shared(kind, state)]
     order = tuple([(theirs > ours) - (theirs < ours) for theirs, ours in numbers if _ordered(theirs, ours)])
-    changed = tuple([name for name in _compared(state) if getattr(step.after, name) is not before[name]])
+    after = vars(step.after)
+    changed = tuple([name for name in _compared(state) if after[name] is not before[name]])
     return kind, order, changed, frozenset([type(getattr(one, "message", one)) for one in step.effects])
 
 

@@ -156,7 +156,10 @@ class Refiner:
         for problem in self.mapping.check_invariants(cursor, step):
             raise self._rejection("demand", problem, [], cursor, step)
         incarnation = self._disk(cursor, position, step, self._stable(cursor, step.node, step.after, view))
-        incarnation = replace(incarnation, said=self._waiting(cursor, position, step, incarnation, left))
+        if (said := self._waiting(cursor, position, step, incarnation, left)) != incarnation.said:
+            incarnation = replace(incarnation, said=said)
+        if incarnation is position.incarnations.get(step.node):
+            return cursor.position(position)
         incarnations = position.incarnations.set(step.node, incarnation)
         return replace(cursor.position(position), incarnations=incarnations)
 
@@ -222,12 +225,14 @@ class Refiner:
         incarnation = position.incarnations.get(step.node) or Incarnation()
         if step.event is None:
             incarnation = Incarnation(step.records, 0, ((0, stable),))
-        for effect in step.effects:
-            if isinstance(effect, Persist | Rewrite):
-                kept = () if isinstance(effect, Rewrite) else incarnation.records
-                incarnation = replace(incarnation, records=(*kept, *effect.records), written=incarnation.written + 1)
+        writes = [effect for effect in step.effects if isinstance(effect, (Persist, Rewrite))]
+        if not writes and incarnation.views == ((incarnation.written, stable),):
+            return incarnation  # the disk has all stable variables as they are, so no message can be early
+        for effect in writes:
+            kept = () if isinstance(effect, Rewrite) else incarnation.records
+            incarnation = replace(incarnation, records=(*kept, *effect.records), written=incarnation.written + 1)
         views = tuple(pair for pair in incarnation.views if pair[0] >= step.durable) or incarnation.views[-1:]
-        if any(isinstance(effect, Persist | Rewrite) for effect in step.effects) or views[-1][1] != stable:
+        if writes or views[-1][1] != stable:
             self._recover(cursor, step, incarnation, stable)
         self._check_durability(cursor, step, views, stable)
         if views[-1] != (incarnation.written, stable):
@@ -293,7 +298,7 @@ class Refiner:
 
     def _properties(self, cursor: SpecCursor, position: Position, after: Position, step: Step) -> None:
         changed = cursor.changed | after.sent.changed(position.sent)
-        skipped = self._skipped(cursor, after) if changed else self.without
+        skipped = self._skipped(cursor, after) if changed and self.sampled else self.without
         for name in self.broken(after, changed, skipped):
             self._broken(name, [self.full(after)], cursor, step)
         for move in cursor.moves:

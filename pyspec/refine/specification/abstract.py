@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 from pyspec.base import implementations
@@ -20,6 +20,8 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine, Runner
+from pyspec.model.traces.text import label
+from pyspec.model.traces.trace import Step, Trace
 
 SPECS = implementations.HOME / "specs"
 
@@ -125,6 +127,17 @@ class Abstract:
             raise KeyError(name)
         fitting = [action for action in named if _takes(action, args)] if len(named) > 1 else named
         return tuple(action.name for action in fitting or named[:1])
+
+    @cached_property
+    def describe(self) -> Callable[[str, tuple[Value, ...]], str]:
+        """A function that gives the label of an action with its arguments. Heartbeats repeat the same few."""
+
+        @lru_cache(maxsize=1 << 12)
+        def describe(action: str, args: tuple[Value, ...]) -> str:
+            names = [param.name for param in self.runners[action].action.params]
+            return label(Trace((), instance=self.instance), Step(action, tuple(zip(names, args, strict=False)), None))
+
+        return describe
 
     def pools_read(self, action: str) -> tuple[str, ...]:
         """The message pools that an action reads, not counting its own receive and sends."""

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.maps import Map as Facts
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Map, Rec, Value, show
-from pyspec.model.traces.text import label
-from pyspec.model.traces.trace import Step as SpecStep
-from pyspec.model.traces.trace import Trace
 from pyspec.refine.aliases import alias
 from pyspec.refine.specification.abstract import Abstract, at
 from pyspec.refine.specification.why import why_refused
@@ -48,11 +45,14 @@ class Sent:
 
     def since(self, before: Sent) -> set[tuple[str, Rec]]:
         """The messages added since `before`, each with its pool."""
-        return {(name, message) for name in self._pools for message in self.pool(name) - before.pool(name)}
+        return {(name, message) for name in self.changed(before) for message in self.pool(name) - before.pool(name)}
 
     def changed(self, before: Sent) -> set[str]:
         """The names of the pools that differ from `before`."""
-        return {name for name in self._pools if self.pool(name) != before.pool(name)}
+        if self is before:
+            return set()
+        # Comparing a set with itself reads all its elements.
+        return {name for name, pool in self._pools.items() if pool is not (old := before.pool(name)) and pool != old}
 
 
 NOTHING_SENT = Sent()
@@ -230,8 +230,7 @@ class SpecCursor:
             attribute = self.abstract.attribute[pool]
             there = getattr(after, attribute)
             if there:
-                new = there - getattr(seen, attribute)
-                if new:
+                if there is not (read := getattr(seen, attribute)) and (new := there - read):
                     changed.add(pool)
                     self.spoken |= new
                     self.sent = self.sent.add(pool, new)
@@ -252,9 +251,7 @@ class SpecCursor:
                 self.posted[link] = (*self.posted.get(link, ()), *queue[len(kept) :])
 
     def text(self, action: str, args: tuple[Value, ...]) -> str:
-        names = [param.name for param in self.abstract.runners[action].action.params]
-        step = SpecStep(action, tuple(zip(names, args, strict=False)), None)
-        return label(Trace((), instance=self.abstract.instance), step)
+        return self.abstract.describe(action, args)
 
     def unsent(self, message: Rec) -> list[str]:
         lines = [f"nobody has sent {show(message)}"]
@@ -276,7 +273,7 @@ class SpecCursor:
 
     def position(self, old: Position) -> Position:
         """The position after the moves taken so far."""
-        return replace(old, state=self.state, sent=self.sent, facts=self.facts, moves=old.moves + len(self.moves))
+        return Position(self.state, self.sent, self.facts, old.incarnations, old.moves + len(self.moves))
 
 
 def _alike(one: Rec, other: Rec) -> int:
@@ -287,5 +284,5 @@ def _changed(abstract: Abstract, before: State, after: State) -> set[str]:
     return {
         name
         for name, attribute in abstract.attribute.items()
-        if getattr(before, attribute) != getattr(after, attribute)
+        if (old := getattr(before, attribute)) is not (new := getattr(after, attribute)) and old != new
     }

@@ -35,7 +35,7 @@ class Turn(Generic[S]):
 
     def __init__(self, state: S) -> None:
         self.s = object.__new__(type(state))
-        self.s.__dict__.update(state.__dict__)
+        self.s.__dict__ = state.__dict__.copy()
         self.out: list[Effect] = []
 
     def send(self, to: str, message: Any, held: bool = True) -> None:

@@ -7,6 +7,7 @@ Each value has the lowest version that can read it. Data of version 1 is stored 
 import dataclasses
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cache
 from typing import Any
 
 from pyspec.runtime.core.packing import Unreadable
@@ -61,13 +62,18 @@ class DataVersions:
                 return self.latest  # malformed data from a peer must not stop this node, nor reach an older one
         if type(value) is tuple:
             return max(map(self.needed, value), default=ANY)
-        if dataclasses.is_dataclass(value):
-            return self.needed(tuple([getattr(value, one.name) for one in dataclasses.fields(value)]))
+        if names := _list_fields(value.__class__):
+            return max([self.needed(getattr(value, name)) for name in names])
         return ANY
 
     def readable(self, value: Any, version: int) -> bool:
         """Whether a program of this version can read a value."""
         return version >= self.latest or not self.of or self.needed(value) <= version
+
+
+@cache
+def _list_fields(kind: Any) -> tuple[str, ...]:
+    return tuple(one.name for one in dataclasses.fields(kind)) if dataclasses.is_dataclass(kind) else ()
 
 
 UNCHANGED = DataVersions()
