@@ -37,7 +37,7 @@ def message_chart(run: RunRecord, last: int, *, is_blamed: bool = True) -> list[
     rows += [(step.index, step.time, step) for step in _list_remarks(run, last)]
     # What a fault did to a service may show only much later.
     faults = [index for index, remarks in run.remarks.items() if any(remark.fault for remark in remarks)]
-    kept = (*causes, *faults[-MOST_FAULTS:])
+    kept = (*causes, *faults[:1], *faults[-MOST_FAULTS:])
     rows.sort(key=lambda row: row[0])
     lines = [f"{'time':>9}  {''.join(node.ljust(width) for node in nodes)}".rstrip()]
     chosen = {number for number, row in enumerate(rows) if number >= len(rows) - ROWS or row[0] in kept}

@@ -26,7 +26,7 @@ def require_repeatable(run: RunRecord) -> None:
 def _repeat_in_new_processes(run: RunRecord) -> RunRecord:
     """State that is left over in a reused process survives a crash, so it could hide a bug as well as fake one."""
     again = Run(run.adapter, run.schedule)
-    again.transcript.may_reuse = False
+    again.transcript.may_reuse = again.takes_ready_copies = False
     return execute_apart(again)
 
 

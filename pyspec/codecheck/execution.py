@@ -58,6 +58,8 @@ class Run(RunRecord):
     def __init__(self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None) -> None:
         super().__init__(adapter, schedule, settles=adapter.has("finish"))
         self.tracer = tracer
+        self.transcript.may_reuse = not adapter.isolation.forks  # a fork would leave its idle processes behind
+        self.takes_ready_copies = True  # of libraries, which were imported ahead
         self.work = WorkDone()
         self.fault_lengths: dict[str, float] = {}  # the longest of each action
         self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
@@ -303,7 +305,7 @@ class Run(RunRecord):
         self.services.introduce(host)
         host.role = self.adapter.roles[host.name]
         host.context = self.transcript
-        if self.transcript.may_reuse:
+        if self.takes_ready_copies:
             self.adapter.isolation.ready_copies.offer(host)
         return self._instance.start(host)
 

@@ -18,7 +18,7 @@ class Exchange(NamedTuple):
 class Transcript:
     """The steps of all processes of one run, in order."""
 
-    may_reuse: bool = True  #: whether a node may get a process that has held another, or libraries imported ahead
+    may_reuse: bool = True  #: whether a node may get a process that has held another node before
     has_reused: bool = False
     exchanges: list[Exchange] = field(default_factory=list)
     languages: dict[str, str | None] = field(default_factory=dict)  #: of each node that is a process

@@ -1,68 +1,89 @@
-"""`make bench`: the search on the primary-backup example, its twin with threads and PySyncObj, and its memory.
+"""`make bench`: checked steps per CPU second against release 0.4.0, and what a process for each run costs.
 
-The simulator alone runs a sample of the same schedules without views, checker or coverage. `BENCH_RUNS` sets the number
-of runs of the example; PySyncObj, whose runs are longer, gets a tenth.
+`BENCH_RUNS` sets the length of each search.
 """
 
+import compileall
+import json
+import logging
 import os
-import time
+import shutil
+import subprocess
+import sys
+from contextlib import nullcontext
 from functools import partial
 
 import pytest
 
-import pyspec
-from pyspec.base.resources import resident_memory
-from pyspec.base.user_modules import Reference
+from pyspec.base import user_modules
+from pyspec.base.fixed_hash import with_fixed_hash
 from pyspec.codecheck import campaign
-from pyspec.codecheck.adapter import prepare
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.isolation import read_cpu_seconds
+from pyspec.codecheck.schedule import FORM
 from pyspec.codecheck.search import attempt, prepared, search
-from tests.codecheck.planted import EXAMPLE
+from pyspec.sim.replacing import binding_simulated_functions
+from pyspec.sim.simulation import parent_folder
+from tests.bench.peers import ROOT, measured
+from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 
-
-def measure(title: str, cls: type, runs: int) -> None:
-    adapter, schedules, memory = prepared(cls), [], []
-    timescales = campaign.timescales_of(adapter)
-
-    def carry_out(plan):
-        trial = attempt(cls, plan)
-        if plan.number % 10 == 0:
-            schedules.append(trial.schedule)
-        return trial
-
-    def go_on(totals):
-        if totals.runs % max(1, runs // 5) == 0:
-            memory.append(f"{resident_memory() / 1e6:.0f}")
-        return totals.runs < runs
-
-    began = time.process_time()
-    totals = search(adapter, lambda plan: partial(carry_out, plan), 0, timescales, go_on)
-    checked = totals.steps / (time.process_time() - began)
-    assert totals.failed is None, totals.failed.failure
-    bare = prepare(pyspec.implements()(type("Bare", (cls,), {"view": None})))
-    began = time.process_time()
-    steps = sum(len(Run(bare, schedule).execute().steps) for schedule in schedules)
-    unchecked = steps / (time.process_time() - began)
-    print(f"{title}: {totals.runs:,} runs, {totals.undecided} undecided", end="; ")
-    print(f"{totals.steps:,} steps, {totals.changes:,} change a view")
-    print(f"  search, with all checks  {checked:8,.0f} steps per CPU second")
-    print(f"  simulator alone          {unchecked:8,.0f} steps per CPU second")
-    print(f"  memory                   {', '.join(memory)} MB after each fifth of the runs")
+RELEASE = "95d9c8b0"
+RUNS = int(os.environ.get("BENCH_RUNS", "60"))
+EXAMPLES = {
+    "primary-backup": ("primary_backup/test_replica.py", "TestReplica"),
+    "the HTTP store": ("http_store/test_store.py", "TestStore"),
+    "Redis: the fenced lock": ("services/test_lock.py", "TestFencedLock"),
+    "ZooKeeper: the fenced leader": ("services/test_leader.py", "TestFencedLeader"),
+    "MongoDB: the repaired increment": ("services/test_increment.py", "TestIncrementOnce"),
+}
 
 
-@pytest.mark.filterwarnings("ignore::ResourceWarning")  # PySyncObj leaves a file open
-def test_checked_steps(publish, monkeypatch) -> None:
-    pytest.importorskip("pysyncobj")
-    monkeypatch.syspath_prepend(EXAMPLE)
-    monkeypatch.syspath_prepend(EXAMPLE.parent / "libraries")
-    runs = int(os.environ.get("BENCH_RUNS", "1000"))
-    measure("primary-backup", Reference("test_replica", "TestReplica").load(), runs)
-    measure(
-        "primary-backup with threads",
-        Reference("tests.codecheck.programs.threaded_replica", "TestThreads").load(),
-        runs,
-    )
-    measure("PySyncObj", Reference("test_pysyncobj", "TestWithoutSnapshots").load(), runs // 10)
+def test_checked_steps(publish, tmp_path, monkeypatch):
+    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs", "impl", "refinement", "docs/examples"))
+    monkeypatch.chdir(release / "docs/examples")
+    commands = {"primary-backup": f"primary_backup/test_replica.py --runs {RUNS}"}
+    if shutil.which("go"):
+        subprocess.run(["go", "build", "-o", "node", "."], cwd="etcd_raft", check=True)
+        commands["etcd's Raft"] = f"etcd_raft/test_etcd_raft.py --runs {RUNS}"
+    commands |= {f"campaign {name}": f"campaign {name} --seconds {RUNS / 3}" for name in ("raft", "multi_paxos")}
+
+    def measure_rate(source, command):
+        words = [sys.executable, "-m", "pyspec", "refine", *command.split(), "--jobs", "1", "--json"]
+        output, seconds, *_ = measured(words, PYTHONPATH=str(source))
+        result = json.loads(output)
+        return result.get("checks", [result])[0]["steps"] / seconds
+
+    for source in (release, ROOT):  # writes the byte code
+        measure_rate(source, "primary_backup/test_replica.py --runs 1")
+        compileall.compile_dir(source / "impl", quiet=2)
+    print(f"{'steps per CPU second':24}{'0.4.0':>8}{'now':>8}{'ratio':>8}")
+    for title, command in commands.items():
+        old, new = (measure_rate(source, command) for source in (release, ROOT))
+        print(f"{title:24}{old:8,.0f}{new:8,.0f}{new / old:8.2f}")
     publish("Checking your code")
+
+
+def time_run(file, name, forks, progress):
+    logging.disable()
+    with binding_simulated_functions(FORM):
+        cls = user_modules.parse(str(ROOT / "docs/examples" / file), name).load()
+    adapter = prepared(cls)
+    adapter.isolation.forks = forks
+    with binding_simulated_functions(FORM) if forks else nullcontext():
+        timescales = campaign.timescales_of(adapter)
+        began = read_cpu_seconds()
+        totals = search(adapter, lambda plan: partial(attempt, cls, plan), 0, timescales, lambda t: t.runs < RUNS)
+    assert totals.failed is None, totals.failed.failure
+    return 1000 * (read_cpu_seconds() - began) / totals.runs
+
+
+def test_cost_of_forking(publish):
+    print(f"{'CPU ms for a run':34}{'in one process':>16}{'forked':>8}{'ratio':>8}")
+    for title, example in EXAMPLES.items():
+        shared, forked = (
+            with_fixed_hash(partial(time_run, *example, forks), print, temporary=parent_folder(), interactive=False)
+            for forks in (False, True)
+        )
+        print(f"{title:34}{shared:16.0f}{forked:8.0f}{forked / shared:8.2f}")
+    publish("A process for each run")
