@@ -88,7 +88,7 @@ def implements(
     model: str | None = None,
     flaws: Sequence[str] | str = (),
     faults: Mapping[str, bool] | Sequence[str] | None = None,
-    ignore: Sequence[type[BaseException]] = (),
+    ignore: Sequence[type[BaseException] | str] = (),
     runs: int | None = None,
     steps: int = 2000,
     timescale: float | None = None,

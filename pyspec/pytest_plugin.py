@@ -24,6 +24,7 @@ from pyspec import run
 from pyspec.base import system
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.library import library
+from pyspec.pytest_fixtures import FixtureWatch, is_search
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.schema import ModelReport, Report
@@ -78,15 +79,10 @@ class AdapterClass(pytest.Class):
         return type(self.name, (adapter,), members)
 
 
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Warns that most of what an adapter's fixtures can do does not reach its search."""
-    if (
-        hasattr(getattr(item, "cls", None), "__pyspec_implements__")
-        and item.name.partition("[")[0] == "test_implements"
-    ):
-        for name in (name for mark in item.iter_markers("usefixtures") for name in mark.args):
-            text = f"of the fixture {name}, only changes of the environment and of files reach the search's process"
-            item.warn(UserWarning(text))
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Watches the fixtures, if there are adapters."""
+    if searches := list(filter(is_search, session.items)):
+        session.config.pluginmanager.register(FixtureWatch(searches))
 
 
 def run_adapter(cls: type, config: pytest.Config) -> None:

@@ -8,6 +8,7 @@ import sys
 import traceback
 from dataclasses import dataclass
 from pathlib import Path
+from types import ModuleType
 
 from pyspec.base.code_owners import find_owner
 
@@ -108,3 +109,9 @@ def describe(problem: BaseException) -> str | None:
         return f"{problem.filename}:{problem.lineno}: SyntaxError: {problem.msg}"
     frames = [frame for frame in traceback.extract_tb(problem.__traceback__) if is_user_code(frame.filename)]
     return f"{frames[-1].filename}:{frames[-1].lineno}: {type(problem).__name__}: {problem}" if frames else None
+
+
+def is_user_module(value: object) -> bool:
+    """Whether a value is a module of the user's. It runs no code of a proxy or a lazy module."""
+    file = vars(value).get("__file__") if type(value) is ModuleType else None
+    return isinstance(file, str) and is_user_code(file)

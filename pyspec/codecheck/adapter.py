@@ -19,6 +19,7 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.faults import FAULT_ROWS, NODE_FAULTS
+from pyspec.codecheck.ignored import match_by_name
 from pyspec.codecheck.isolation import RunIsolation
 from pyspec.inference import Checker
 from pyspec.inference.assumptions import check_assumptions
@@ -381,6 +382,8 @@ def _allowed(checker: Checker | None) -> set[str]:
 
 def _ignored(given: Declaration) -> tuple[type[BaseException], ...]:
     kinds = tuple(given.ignore) if isinstance(given.ignore, list | tuple) else (given.ignore,)
-    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in kinds):
-        raise given.invalid(f"ignore= must be a list of exception classes, not {given.ignore!r}")
-    return kinds
+    matchers = tuple(map(match_by_name, kinds))
+    if None in matchers:
+        message = f"ignore= must be a list of exception classes, not {given.ignore!r}"
+        raise given.invalid(message, 'a name needs its package, as in "mongoengine.NotUniqueError"')
+    return matchers

@@ -77,6 +77,10 @@ def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
             f"a node keeps state only in its own copies of {copied}; "
             "nodes share Python's library, packages with compiled code, and what was imported before me.load"
         )
+    if len(adapter.nodes) > 1 and totals.reach.shared_variables:
+        yield f"it does no harm that nodes share {name_files(sorted(totals.reach.shared_variables))}"
+    if adapter.isolation.has_real_threads:
+        yield "no run leaves state for the next; they share a process, because the import has started a real thread"
     if adapter.isolation.ready_copies.modules:
         yield "libraries act the same if they are imported before the program, as they did in the runs compared"
 
@@ -147,8 +151,14 @@ def _judge_services(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterat
                 # Excused, since a node may rightly take a lease or a range of numbers only when it starts.
                 reason = "only `start` sent commands; is an `await` or `execute()` missing?"
                 yield SkippedClaim(f"the use of {name} by `client`", reason, excused=True)
-            asked = sorted(key for service, key in totals.reach.asked_keys if service == name)
-            if asked and name not in totals.reach.with_asked_key:
+            asked = sorted(
+                {
+                    key
+                    for service, reader, key in totals.reach.asked_keys
+                    if service == name and (service, reader) not in totals.reach.with_asked_key
+                }
+            )
+            if asked:
                 reason = f"they read only what never existed: {name_files(asked)}; is the name or the database wrong?"
                 yield SkippedClaim(f"assertions on the data of {name}", reason, is_replay)
         else:

@@ -7,7 +7,9 @@ import errno
 import re
 import sys
 import traceback
+from types import FrameType
 
+from pyspec.base.code_owners import find_owner
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.tracing import SourceLine, is_program
@@ -109,8 +111,7 @@ def _find_error_reply(problem: BaseException | None) -> BaseException | None:
         if problem is None or ERROR_REPLIES & _name_classes(problem):
             return problem
         problem = problem.__cause__ or problem.__context__
-        catcher = None if problem is None else problem.__traceback__
-        if catcher is not None and is_user_code(catcher.tb_frame.f_code.co_filename):
+        if problem is not None and is_user_code(_find_catcher(problem)):
             return None
     return None
 
@@ -126,6 +127,25 @@ def uncover_assertion(problem: BaseException) -> BaseException:
             return cause if isinstance(cause, AssertionError) else problem
         cause = cause.__context__
     return problem
+
+
+def uncover_bug(problem: Exception) -> Exception:
+    """Returns the bug that left a `with` block, if its exit has raised another exception; otherwise that exception."""
+    hidden = problem.__context__
+    for frame, _ in traceback.walk_tb(problem.__traceback__):
+        is_exit = frame.f_code.co_name in ("__exit__", "__aexit__") and _is_of_library(frame)
+        if is_exit and isinstance(hidden, (*BUGS, KeyError)) and is_user_code(_find_catcher(hidden)):
+            return hidden
+    return problem
+
+
+def _is_of_library(frame: FrameType) -> bool:
+    return find_owner(frame.f_code.co_filename).kind == "library"
+
+
+def _find_catcher(problem: BaseException) -> str:
+    """The file of the outermost function that an exception has reached."""
+    return "<none>" if problem.__traceback__ is None else problem.__traceback__.tb_frame.f_code.co_filename
 
 
 def is_standard(problem: BaseException) -> bool:

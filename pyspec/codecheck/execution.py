@@ -18,16 +18,15 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.exceptions import (
     describe,
     format_frames,
-    is_expected,
-    is_standard,
     uncover_assertion,
+    uncover_bug,
 )
 from pyspec.codecheck.logged import noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.record import INSTANT, Failure, RunRecord, Signature
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
-from pyspec.codecheck.shared_state import SharedVariables
+from pyspec.codecheck.shared_state import SharedVariables, find_real_times
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
@@ -85,7 +84,8 @@ class Run(RunRecord):
         self.services = RunningServices(adapter, self.sim)
         self.remarks = self.services.remarks
         self.losses = self.sim.losses
-        self.shared = None if tracer is None else SharedVariables(adapter.cls)  # too slow for every run
+        self.shared: SharedVariables | None = None
+        self.real_times: set[str] = set()
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
@@ -118,6 +118,9 @@ class Run(RunRecord):
         self._instance = self._call("__init__", self.adapter.cls)
         if self.adapter.services and not hasattr(self._instance, "services"):
             self._call("__init__", partial(setattr, self._instance, "services", self.services.by_name))
+        if self.tracer is not None and self.adapter.isolation.has_own_interpreter:  # too slow for every run
+            self.shared = SharedVariables(self.adapter.cls)
+            self.real_times = set(find_real_times(self._instance))
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
@@ -209,7 +212,7 @@ class Run(RunRecord):
     def _finish(self) -> None:
         self._ended, self.on_step = True, None
         self.fault_lengths = measure_faults((event for _, event in self.applied), self.sim.now)
-        is_open = any(is_standard(one) and not is_expected(one, self.adapter.ignore) for one in self.sim.held_errors)
+        is_open = any(map(self._exceptions.must_be_read, self.sim.held_errors))
         if self.failure is None and (self.settles or (is_open and self.waits_for_tasks)):
             self._settle()
         self._read_held_errors()
@@ -341,6 +344,8 @@ class Run(RunRecord):
             return  # closing the coroutine of a killed node raised it
         if self.adapter.services and (assertion := uncover_assertion(problem)) is not problem:
             raise assertion from None
+        if self._is_application:
+            problem = uncover_bug(problem)
         self.work.end_call(index in self.sim.dialed, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
         self._exceptions.judge_call(problem)
@@ -491,6 +496,7 @@ class Run(RunRecord):
     def _assert(self, name: str, method: Callable[[dict[str, Any]], object]) -> None:
         programs = {node: program for node in self._views if (program := self.sim.program(node)) is not None}
         self.judged[name] += 1
+        self.services.attribute_reads(name)
         try:
             if name == "finish" and not self.adapter.services:  # it may wait for real processes, by the real clock
                 result = method(programs)

@@ -168,6 +168,9 @@ def findings(
         message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
         hint = "import the program only in `start`, with me.load"
         warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
+    if found is None and totals.reach.real_times:
+        message = f"{name_files(sorted(totals.reach.real_times))} came from the real clock, which is years ahead"
+        warnings.append(Diagnostic("W0882", message, adapter.place, "read the clock in `start`", "warning"))
     if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
         hint = "write `restart action` for one that stands for a crash"
         warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))

@@ -11,6 +11,7 @@ import marshal
 import os
 import pickle
 import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable
@@ -31,7 +32,13 @@ class RunIsolation:
     """How the runs of one adapter are kept apart."""
 
     forks: bool = False
+    has_real_threads: bool = False  # the import has started some that the program needs, and a fork would lack
     ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
+
+    @property
+    def has_own_interpreter(self) -> bool:
+        """Whether all of the user's modules that are imported belong to a program in Python or to its test."""
+        return self.forks or self.has_real_threads
 
     def call(self, work: Callable[[], T]) -> T:
         """Returns or raises what `work` does, which may run the program once. Raises ChildDied."""
@@ -73,6 +80,11 @@ def call_in_fork(work: Callable[[], T]) -> T:
     if problem is not None:
         raise problem
     return result
+
+
+def has_real_threads() -> bool:
+    """Returns whether a thread runs on which the program may rely, such as a pool's. Daemons only tend to watch."""
+    return any(not thread.daemon and thread is not threading.current_thread() for thread in threading.enumerate())
 
 
 def read_cpu_seconds() -> float:

@@ -37,10 +37,12 @@ class Reach:
     commands: Counter[str] = field(default_factory=Counter)  # how many each service has answered
     writes: Counter[str] = field(default_factory=Counter)  # those of them that changed its data
     after_start: Counter[str] = field(default_factory=Counter)  # those that came after their node's `start`
-    asked_keys: set[tuple[str, str]] = field(default_factory=set)  # each service with what `read()` was asked for
-    with_asked_key: set[str] = field(default_factory=set)  # the services that ever had one of those
+    asked_keys: set[tuple[str, str, str]] = field(default_factory=set)  # a service, a method, and a key that it read
+    with_asked_key: set[tuple[str, str]] = field(default_factory=set)  # the pairs for which such a key has existed
     copied_packages: set[str] = field(default_factory=set)  # as in `Simulation`
     contested: set[str] = field(default_factory=set)  # the shared variables that several nodes have changed
+    shared_variables: set[str] = field(default_factory=set)  # those that any node has changed
+    real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
     has_real_sqlite: bool = False  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
@@ -53,7 +55,12 @@ class Reach:
         viewed = {step.node for step, change in zip(run.steps, run.changes) if change}
         uncompared = len(run.steps) - len(run.compared)
         messages = [message for observation in run.compared for message in observation.messages]
-        records = {name: service.keys for name, service in run.services.by_name.items()}
+        records = {
+            (name, reader): service.keys
+            for name, service in run.services.by_name.items()
+            for reader in service.keys.asked
+        }
+        writers = run.shared.writers if run.shared else {}
         return cls(
             messages=Counter(message.name for message in messages),
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
@@ -64,14 +71,16 @@ class Reach:
             writes=run.services.writes,
             after_start=run.services.after_start,
             asked_keys={
-                (name, key)
-                for name, record in records.items()
-                if not record.has_match
-                for key in record.describe_asked()
+                (name, reader, key)
+                for (name, reader), record in records.items()
+                if not record.has_match(reader)
+                for key in record.describe_asked(reader)
             },
-            with_asked_key={name for name, record in records.items() if record.has_match},
+            with_asked_key={(name, reader) for (name, reader), record in records.items() if record.has_match(reader)},
             copied_packages=sim.copied_packages,
-            contested=run.shared.contested if run.shared else set(),
+            contested={name for name, nodes in writers.items() if len(nodes) > 1},
+            shared_variables=set(writers),
+            real_times=run.real_times,
             judged=run.judged,
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
             viewed=viewed,
@@ -110,6 +119,8 @@ class Reach:
         self.with_asked_key |= other.with_asked_key
         self.copied_packages |= other.copied_packages
         self.contested |= other.contested
+        self.shared_variables |= other.shared_variables
+        self.real_times |= other.real_times
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
         self.gaps |= other.gaps

@@ -85,6 +85,11 @@ class RunningServices:
         services = self.by_name.values()
         return [left for service in services for node in self._adapter.nodes for left in service.list_leases(node)]
 
+    def attribute_reads(self, method: str) -> None:
+        """Counts the calls of `read` from now on to a method of the test."""
+        for service in self.by_name.values():
+            service.keys.reader = method
+
     def add_unanswered(self) -> None:
         """Adds the remarks on writes that took effect, and had no reply yet when the run ended."""
         for service in self.by_name.values():

@@ -1,19 +1,24 @@
-"""Notices that several nodes change one variable of a module that the test file imports. Real processes could not."""
+"""Notices what is wrong with modules outside the nodes: variables that nodes share, and times of the real clock."""
 
 from __future__ import annotations
 
 import sys
+import time
 from collections import defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
 from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
 
-from pyspec.base.user_modules import is_user_code
+from pyspec.base.user_modules import is_user_module
 from pyspec.codecheck.adapter import METHODS
 from pyspec.codecheck.tracing import read_attributes
 from pyspec.codecheck.views import ATOMS
+from pyspec.sim.process import CURRENT
 
+MOST_COMPARISONS = 300_000  # in one run, which then takes a second more
+NEAR = 2 * 86_400  # seconds; more than any time zone adds
 DEPTH = 3  # an object, its table, and a list in that
 MOST_ITEMS = 20  # of a container, beyond which only its size is compared
 
@@ -22,57 +27,62 @@ class SharedVariables:
     """Compares the variables after each step. Those of the test's own files are left out: they record the run."""
 
     def __init__(self, cls: type) -> None:
-        self._holders = dict(_list_holders(cls))
-        self._values = self._summarize_all()
-        self._writers: dict[str, set[str]] = defaultdict(set)
-
-    @property
-    def contested(self) -> set[str]:
-        """The variables that more than one node has changed."""
-        return {name for name, nodes in self._writers.items() if len(nodes) > 1}
+        parts = (*cls.__mro__, *(getattr(cls, name, None) for name in METHODS))
+        self._known = {getattr(part, "__module__", None) for part in parts}
+        self._holders: dict[str, object] = {}
+        self._values: dict[str, object] = {}
+        self._comparisons = 0
+        self.writers: dict[str, set[str]] = defaultdict(set)  # the nodes that have changed each variable
+        self._add_new_modules()
 
     def note_step(self, node: str) -> None:
         """Attributes all changes since the last call to a node."""
-        earlier, self._values = self._values, self._summarize_all()
+        if self._comparisons > MOST_COMPARISONS:
+            return
+        earlier, self._values = self._values, _summarize_all(self._holders)
+        self._comparisons += len(earlier)
         for name, value in self._values.items():
             if value != earlier.get(name):
-                self._writers[name].add(node)
+                self.writers[name].add(node)
+        self._add_new_modules()
 
-    def _summarize_all(self) -> dict[str, object]:
-        return {
-            f"{prefix}.{name}": _summarize(value, DEPTH)
-            for prefix, holder in self._holders.items()
-            for name, value in vars(holder).items()
-            if type(value) is not FunctionType and not name.startswith("__")
-        }
-
-
-def _list_holders(cls: type) -> Iterator[tuple[str, object]]:
-    """Yields the user's modules that the adapter's files import, directly or not, and their classes."""
-    parts = (*cls.__mro__, *(getattr(cls, name, None) for name in METHODS))
-    of_test = {module for module in map(_find_user_module, parts) if module is not None}
-    seen = set(of_test)
-    pending = list(of_test)
-    while pending:
-        module = pending.pop()
-        for value in list(vars(module).values()):
-            home = _find_user_module(value)
-            if home is not None and home not in seen:
-                seen.add(home)
-                pending.append(home)
-                yield home.__name__, home
-            if home is module and module not in of_test and issubclass(type(value), type):
-                yield f"{module.__name__}.{value.__name__}", value
+    def _add_new_modules(self) -> None:
+        private = CURRENT.process.private_packages if CURRENT.process is not None else ()
+        for name in sys.modules.keys() - self._known:
+            self._known.add(name)
+            if name.partition(".")[0] not in private:
+                holders = dict(_list_holders(name))
+                self._holders |= holders
+                self._values |= _summarize_all(holders)
 
 
-def _find_user_module(value: Any) -> ModuleType | None:
-    """Returns the module that is or defines a value, if it is the user's. Of a proxy, `isinstance` would run code."""
-    module = value
-    if type(value) is not ModuleType:
-        definition = value if issubclass(type(value), type | FunctionType) else type(value)
-        module = sys.modules.get(str(definition.__module__))
-    file = vars(module).get("__file__") if type(module) is ModuleType else None
-    return module if isinstance(file, str) and is_user_code(file) else None
+def find_real_times(instance: object) -> Iterator[str]:
+    """Yields the variables that hold a time near the real one. Call it just before the simulation."""
+    now = time.time()
+    holders = dict(pair for name in list(sys.modules) for pair in _list_holders(name))
+    for prefix, holder in (*holders.items(), ("self", instance)):
+        for name, value in getattr(holder, "__dict__", {}).items():
+            seconds = value.replace(tzinfo=UTC).timestamp() if type(value) is datetime else value
+            if type(seconds) in (int, float) and now - NEAR < seconds < now + NEAR:
+                yield f"{prefix}.{name}"
+
+
+def _list_holders(name: str) -> Iterator[tuple[str, object]]:
+    """Yields a module and its classes, if it is the user's."""
+    if is_user_module(module := sys.modules[name]):
+        yield name, module
+        for value in vars(module).values():
+            if issubclass(type(value), type) and vars(value).get("__module__") == name:
+                yield f"{name}.{value.__name__}", value
+
+
+def _summarize_all(holders: Mapping[str, object]) -> dict[str, object]:
+    return {
+        f"{prefix}.{name}": _summarize(value, DEPTH)
+        for prefix, holder in holders.items()
+        for name, value in vars(holder).items()
+        if type(value) not in (FunctionType, ModuleType) and not name.startswith("__")
+    }
 
 
 def _summarize(value: Any, depth: int) -> object:
@@ -83,6 +93,11 @@ def _summarize(value: Any, depth: int) -> object:
         return dict.__len__(value), [_summarize(item, depth - 1) for item in islice(dict.values(value), MOST_ITEMS)]
     if depth and kind in (list, set, deque):
         return len(value), [_summarize(item, depth - 1) for item in islice(value, MOST_ITEMS)]
-    if depth and kind.__dictoffset__ and not issubclass(kind, type) and _find_user_module(kind) is not None:
+    if (
+        depth
+        and kind.__dictoffset__
+        and not issubclass(kind, type)
+        and is_user_module(sys.modules.get(kind.__module__))
+    ):
         return _summarize(read_attributes(value), depth)
     return id(value)

@@ -67,6 +67,8 @@ class _Shrinker:
 
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
+        if self.failure.in_finish and self.adapter.services:
+            self._find_last_needed()
         self._try_races()
         if self.adapter.services:
             self._try(replace(self.best, events=tuple(e for e in self.best.events if e.action not in OF_DATAGRAMS)))
@@ -88,6 +90,19 @@ class _Shrinker:
             self._try_races()
             if self.best == before:
                 return self._found
+
+    def _find_last_needed(self) -> None:
+        """Bisects for the event after which the harm is done. That takes few runs, and keeps the timing before it."""
+        whole = self.best
+        low, high = 0, len(whole.events)
+        while low < high:
+            middle = (low + high) // 2
+            if self._try(
+                replace(whole, events=whole.events[:middle], until=max(whole.events[middle].time, whole.latency))
+            ):
+                high = middle
+            else:
+                low = middle + 1
 
     def _try_races(self) -> None:
         """A fault often only widens a race. Removing it does not show that, since the calls are then too far apart."""

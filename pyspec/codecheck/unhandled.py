@@ -23,6 +23,7 @@ from pyspec.codecheck.exceptions import (
     reports_failover,
     uncover_assertion,
 )
+from pyspec.codecheck.ignored import format_for_ignore
 from pyspec.codecheck.logged import left_the_users_code
 from pyspec.codecheck.record import Failure, RunRecord
 from pyspec.codecheck.services import RunningServices
@@ -57,6 +58,10 @@ class ExceptionJudge:
             raise problem
         if not is_expected(problem, self._adapter.ignore):
             self._tolerate("a client call raised", problem, format_frames(problem))
+
+    def must_be_read(self, problem: BaseException) -> bool:
+        """Returns whether the exception of a task fails the run if the program never awaits it."""
+        return (is_standard(problem) or self._is_mistake(problem)) and not is_expected(problem, self._adapter.ignore)
 
     def _is_mistake(self, problem: BaseException) -> bool:
         """Returns whether an exception shows a bug only because the program uses services."""
@@ -99,7 +104,7 @@ class ExceptionJudge:
                     reason += ("a job of a thread pool raised this exception, and nothing read its result",)
                 frames = find_frames(raised.traceback)
                 if kind == "exception" and self._is_application and frames and not is_user_code(frames[-1].file):
-                    reason += (f"to search past it, pass ignore=[{type(raised.exception).__name__}]",)
+                    reason += (f"to search past it, pass ignore=[{format_for_ignore(type(raised.exception))}]",)
                 is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
                 self._run.failure = Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion")
 
@@ -149,7 +154,7 @@ class ExceptionJudge:
         """Returns whether only a crash or the end of the run may have kept the program from handling an exception."""
         if self._is_released_form:
             return raised.time < self._sim.now and not is_standard(raised.exception)
-        return raised.is_held and (raised.time > self.unread_until or not is_standard(raised.exception))
+        return raised.is_held and (raised.time > self.unread_until or not self.must_be_read(raised.exception))
 
     def _tolerate(self, what: str, problem: BaseException, text: str) -> None:
         place = locate_exception(text) or self._adapter.place

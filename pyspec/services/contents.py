@@ -7,6 +7,7 @@ are recorded, to be compared with those that the program has stored.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
@@ -18,21 +19,21 @@ class KeyRecord:
     """The keys that a test has asked a service for, and those that have existed at any time of the run."""
 
     def __init__(self) -> None:
-        self.asked: set[DataKey] = set()
+        self.reader = "check"  #: the method of the test to which reads count
+        self.asked: dict[str, set[DataKey]] = defaultdict(set)
         self._stored: set[DataKey] = set()
 
     def note_stored(self, keys: Iterable[DataKey]) -> None:
         """Records the keys that exist now."""
         self._stored.update(keys)
 
-    @property
-    def has_match(self) -> bool:
-        """Whether any key that was asked for has existed."""
-        return not self.asked.isdisjoint(self._stored | {(database, None) for database, _ in self._stored})
+    def has_match(self, reader: str) -> bool:
+        """Whether any key that a method has asked for has existed."""
+        return not self.asked[reader].isdisjoint(self._stored | {(database, None) for database, _ in self._stored})
 
-    def describe_asked(self) -> Iterator[str]:
+    def describe_asked(self, reader: str) -> Iterator[str]:
         """Yields a name for each key that was asked for."""
-        for database, key in self.asked:
+        for database, key in self.asked[reader]:
             name = "any key" if key is None else repr(key)
             yield f"{name} in database {database}" if database else name
 
@@ -53,7 +54,7 @@ class ServiceContents(dict[str, Any]):
 
     def __init__(self, data: Mapping[str, Any], record: KeyRecord, database: int = 0) -> None:
         super().__init__(data)
-        self._asked = record.asked
+        self._asked = record.asked[record.reader]
         self._database = database
 
     __iter__ = _reading_all(dict.__iter__)

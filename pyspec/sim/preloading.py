@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 from types import ModuleType
 from typing import Any
 
-from pyspec.base.code_owners import find_owner
+from pyspec.base.user_modules import is_user_module
 from pyspec.sim.host import Host, Node
 from pyspec.sim.packages import PrivatePackages, list_copied_packages
 from pyspec.sim.process import CURRENT
@@ -51,7 +51,7 @@ class ImportWatch:
         copied = {node: tuple(simulation.copied_modules.get(node, ())) for node in simulation.nodes}
         libraries = {_find_top(name) for names in copied.values() for name in names}
         loaded = simulation.copied_packages - libraries
-        of_program = loaded | {_find_top(name) for name in new if _is_users(sys.modules[name])}
+        of_program = loaded | {_find_top(name) for name in new if is_user_module(sys.modules[name])}
         unshared = of_program | list_copied_packages()
         shared = tuple(name for name in new if _find_top(name) not in unshared)
         variables = (name for name, _ in self._environment ^ set(os.environ.items()))
@@ -152,8 +152,3 @@ def _find_packages() -> PrivatePackages:
 
 def _find_top(name: str) -> str:
     return name.partition(".")[0]
-
-
-def _is_users(module: object) -> bool:
-    file = vars(module).get("__file__") if type(module) is ModuleType else None
-    return isinstance(file, str) and find_owner(file).kind == "user"

@@ -159,3 +159,58 @@ def test_a_library_that_reads_the_programs_settings_at_its_import_gets_them(writ
     shop = "import lib_broker, settings\nlib_broker.NODE = settings.NODE\nfrom lib_reader import NODE"
     write(shop=shop, settings="import os\nNODE = os.environ['NODE']", lib_broker="users = []", lib_reader=library)
     assert refine(SHOP, runs=12).ok
+
+
+@pytest.mark.parametrize(
+    ("top", "start"),
+    [
+        ("", "__import__('ledger').pay"),
+        ("from ledger import PRICE", "me.load('shop').pay"),
+        ("from ledger import routes", "routes[0]"),
+    ],
+)
+def test_a_pass_warns_of_a_shared_variable_however_it_was_imported(write, refine, top, start):
+    write(ledger="PRICE = 3\npaid = []\ndef pay(): paid.append(1)\nroutes = [pay]", shop="from ledger import pay")
+    source = f"""
+        {top}
+        @pyspec.implements(nodes=2, timescale=1, faults=[])
+        class TestShop:
+            def start(self, me):
+                return {start}
+            def client(self, pay, random):
+                pay()
+    """
+    (found,) = refine(source, runs=2).checks
+    assert "several nodes changed ledger.paid" in found.findings.warnings[-1].message
+    assert "ledger.paid" in str(found.assumed)
+
+
+def test_a_pass_warns_of_times_that_were_read_before_the_simulation(refine):
+    source = """
+        import datetime, time
+        BEGAN = time.time()
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestDue:
+            def __init__(self):
+                self.due = datetime.datetime.now() + datetime.timedelta(hours=1)
+            def start(self, me):
+                self.started = time.time()
+                return me
+    """
+    assert "W0882: adapter.BEGAN, self.due came from the real clock" in refine(source, runs=2).text
+
+
+def test_a_program_that_needs_a_thread_from_its_import_is_not_forked(refine):
+    source = """
+        from concurrent.futures import ThreadPoolExecutor
+        pool = ThreadPoolExecutor(1)
+        pool.submit(int).result()
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestPool:
+            def start(self, me):
+                return me
+            def close(self):
+                assert any(thread.is_alive() for thread in pool._threads)
+    """
+    result = refine(source)
+    assert result.ok and "real thread" in result.checks[0].assumed[0]

@@ -142,6 +142,7 @@ def test_a_library_may_block_in_plain_calls_that_overlap_and_not_in_a_task(write
     assert seen == [(version == 5, True, True), (version == 5, version == 5, True), False]
 
 
+@pytest.mark.processes
 @pytest.mark.parametrize("change", ["paying.add(len(paying))", "Till.total += 1", "till.rows.append(1)"])
 @pytest.mark.parametrize(("nodes", "codes"), [(1, []), (2, ["W0880"])])
 def test_a_pass_warns_if_two_nodes_changed_an_imported_variable(write, change, nodes, codes):
@@ -150,9 +151,16 @@ def test_a_pass_warns_if_two_nodes_changed_an_imported_variable(write, change, n
         shop="from ledger import pay",
         shop_adapter="import shop\ncalls = []\ndef client(self, me, random): calls.append(shop.pay())",
     )
-    found = checked(plain({"client": importlib.import_module("shop_adapter").client}, nodes=nodes), runs=2)
+    found = checked(plain({"client": importlib.import_module("shop_adapter").client}, nodes=nodes), runs=2, forks=True)
     assert [warning.code for warning in found.warnings] == codes
     assert "calls" not in str([warning.message for warning in found.warnings])
+
+
+@pytest.mark.parametrize(("ignored", "verdict"), [(None, "passed"), ("shop.Gone", "passed"), ("lib.Gone", "failed")])
+def test_ignore_covers_each_nodes_copy_of_a_class(write, ignored, verdict):
+    write(shop="class Gone(IndexError): pass\nclass SoldOut(Gone): pass\ndef buy(): raise SoldOut")
+    members = {"start": lambda self, me: [me.every(1, me.load("shop").buy)]}
+    assert checked(plain(members, ignore=[ignored or importlib.import_module("shop").Gone]), 1).verdict == verdict
 
 
 def test_reading_a_proxy_runs_none_of_its_code():

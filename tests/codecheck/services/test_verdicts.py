@@ -1,5 +1,6 @@
 """The verdict and the report of a test with services follow what happened in its runs."""
 
+import asyncio
 import shlex
 import sys
 import threading
@@ -70,6 +71,32 @@ def test_an_unhandled_error_fails_unless_ignored_or_in_an_old_schedule(kind, cal
     assert raised.__name__ in run_one_call(cls).failure.reason[0]
     assert run_one_call(cls, form=4).failure is None
     assert run_one_call(plain(members, services={"s": kind}, ignore=[raised])).failure is None
+
+
+def test_an_error_reply_that_ends_a_task_which_is_never_awaited_fails():
+    async def work():
+        await redis.asyncio.Redis().evalsha("0" * 40, 0)
+
+    cls = plain({"start": lambda self, me: [asyncio.ensure_future(work())]}, services=CACHE)
+    assert "NoScriptError" in run_one_call(cls).failure.reason[0]
+
+
+def test_releasing_a_lost_lock_does_not_hide_the_bug_in_its_block():
+    def client(self, node, random):
+        with redis.Redis().lock("job", timeout=0.01):
+            read_absent_field()
+
+    assert "KeyError" in run_one_call(plain({"client": client}, services=CACHE)).failure.reason[0]
+
+
+def test_a_right_key_in_finish_does_not_excuse_a_wrong_one_in_check():
+    members = {
+        "start": lambda self, me: redis.Redis().incr("seats"),
+        "check": lambda self, nodes: self.services["cache"].read().get("saets"),
+        "finish": lambda self, nodes: self.services["cache"].read().get("seats"),
+    }
+    (skipped,) = checked(plain(members, services=CACHE), runs=1).scope.unexcused
+    assert "'saets'" in skipped.reason and "'seats'" not in skipped.reason
 
 
 def test_an_error_reply_that_the_program_turns_into_a_refusal_is_handled():

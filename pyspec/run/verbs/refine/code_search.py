@@ -23,6 +23,7 @@ from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign
 from pyspec.codecheck.adapter import Adapter, is_adapter
 from pyspec.codecheck.findings import Findings
+from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
 from pyspec.sim.replacing import binding_simulated_functions
@@ -58,7 +59,7 @@ class Job:
             check = partial(self._check, cls, seconds)
             place = prepared(cls).place
             try:
-                if len(classes) == 1:
+                if len(classes) == 1 or has_real_threads():
                     results[name] = check(progress)
                 else:  # what is imported ahead for one class must not count as shared for the next
                     results[name] = call_with_progress(check, progress, reraise=(BaseException,))
@@ -93,7 +94,8 @@ class Job:
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
         # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
         form = FORM if schedule is None else max(schedule.form, 4)
-        adapter.isolation.forks = form >= 5 and adapter.has_lines
+        adapter.isolation.forks = form >= 5 and adapter.has_lines and not has_real_threads()
+        adapter.isolation.has_real_threads = has_real_threads()
         with binding_simulated_functions(form):  # once here, and not in each fork
             if schedule is None:
                 return _AdapterSearch(self, adapter, seconds, progress).carry_out()
