@@ -23,7 +23,7 @@ from pyspec.codecheck.tracing import Tracer
 from pyspec.sim import Host, SimulationError
 from pyspec.sim.preloading import ImportLog, ImportWatch, preload, try_preloading
 
-READY_RESTARTS = 1  # of each node, for which libraries are imported ahead; few runs have more
+READY_RESTARTS = 3  # of each node, for which libraries are imported ahead. A copy of Celery takes a third of a second.
 
 
 def timescales_of(adapter: Adapter) -> tuple[float, ...]:

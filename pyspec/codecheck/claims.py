@@ -10,11 +10,12 @@ from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import Totals
+from pyspec.codecheck.tracing import list_uncalled
 from pyspec.inference import Checker
 from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
-MOST_FILES = 3
+MOST_FILES, MOST_FUNCTIONS = 3, 12
 
 
 def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictScope:
@@ -25,6 +26,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_work(totals, is_replay),
         *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
+        *_judge_functions(totals, is_replay),
         *_judge_python(totals),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
@@ -65,10 +67,10 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
     return reasons | checker.unevaluated
 
 
-def name_files(files: list[str]) -> str:
+def name_files(files: list[str], most: int = MOST_FILES) -> str:
     """Returns the first few of some files."""
-    more = len(files) - MOST_FILES
-    return ", ".join(files[:MOST_FILES]) + (f" and {more:,} more" if more > 0 else "")
+    more = len(files) - most
+    return ", ".join(files[:most]) + (f" and {more:,} more" if more > 0 else "")
 
 
 def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
@@ -179,6 +181,13 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
             yield CheckedClaim(name, "sampled", _describe_runs(totals))
         else:
             yield SkippedClaim(name, "no run got so far")
+
+
+def _judge_functions(totals: Totals, is_replay: bool) -> Iterator[Claim]:
+    names = [name for name in dict.fromkeys(list_uncalled(totals.reach.called)) if not name.startswith("__")]
+    if names and not is_replay:
+        claim = f"the {'function' if len(names) == 1 else 'functions'} {name_files(names, MOST_FUNCTIONS)}"
+        yield SkippedClaim(claim, "never called in the sample of runs whose lines were traced", excused=True)
 
 
 def _judge_python(totals: Totals) -> Iterator[Claim]:

@@ -6,6 +6,7 @@ import os
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
+from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.exceptions import refuses_connection
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.work import WorkDone
@@ -43,6 +44,7 @@ class Reach:
     contested: set[str] = field(default_factory=set)  # the shared variables that several nodes have changed
     shared_variables: set[str] = field(default_factory=set)  # those that any node has changed
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
+    called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
     has_real_sqlite: bool = False  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
@@ -60,6 +62,7 @@ class Reach:
             for name, service in run.services.by_name.items()
             for reader in service.keys.asked
         }
+        traced = {(line.file, line.function) for lines in run.lines for line in lines}
         writers = run.shared.writers if run.shared else {}
         return cls(
             messages=Counter(message.name for message in messages),
@@ -80,6 +83,7 @@ class Reach:
             copied_packages=sim.copied_packages,
             contested={name for name, nodes in writers.items() if len(nodes) > 1},
             shared_variables=set(writers),
+            called={(file, function) for file, function in traced if is_user_code(file)},
             real_times=run.real_times,
             judged=run.judged,
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
@@ -121,6 +125,7 @@ class Reach:
         self.contested |= other.contested
         self.shared_variables |= other.shared_variables
         self.real_times |= other.real_times
+        self.called |= other.called
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
         self.gaps |= other.gaps

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import takewhile
+from typing import Any
 
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run
@@ -212,7 +213,7 @@ def _races(schedule: Schedule, nodes: Sequence[str]) -> Iterator[Schedule]:
     node, _ = calls[-1]
     rival = next((other for other in nodes if other != node), node)
     scale = schedule.timescale
-    pairs = [([], call) for call in calls[-3:-1]]
+    pairs: list[tuple[list[Any], Any]] = [([], call) for call in calls[-3:-1]]
     if len(calls) > 2:  # the race may need what earlier calls have stored
         pairs.append((calls[:-2], calls[-2]))
     for latencies in (0.01, 0.5, 1, 2):

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import ast
 import functools
 import linecache
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
 from types import FrameType, GetSetDescriptorType
 from typing import Any, NamedTuple
 
@@ -102,6 +104,15 @@ class Tracer:
             return on_line
 
         return on_line
+
+
+def list_uncalled(called: Collection[tuple[str, str]]) -> Iterator[str]:
+    """Given the files and functions of traced lines, yields the other functions of the modules that nodes imported."""
+    for file in sorted(file for file, function in called if function == "<module>"):
+        with suppress(SyntaxError):  # it was edited meanwhile, or is a template
+            for node in ast.walk(ast.parse("".join(linecache.getlines(file)))):
+                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (file, node.name) not in called:
+                    yield node.name
 
 
 def _digest(value: Any, depth: int) -> Any:

@@ -17,6 +17,7 @@ from types import CodeType
 from typing import Any
 
 from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
+from pyspec.sim.environment import exchange_environment
 from pyspec.sim.fibers import Stalls, Threads
 from pyspec.sim.files import close_all
 from pyspec.sim.fork_hooks import RENEWALS
@@ -44,6 +45,7 @@ class Run:
         self.losses: dict[int, list[str]] = {}
         self.copied: set[str] = set()
         self.copied_modules: dict[str, list[str]] = {}
+        self.changed_variables: set[bytes] = set()
         self.stalls = Stalls()
         self.unpreempted: Collection[CodeType] = ()
 
@@ -199,6 +201,8 @@ class Incarnation(Node):
             self.packages.enter()
         if RENEWALS.known:
             self.own_globals.enter()
+        if self.other_environment:
+            exchange_environment(self)
         if self.cwd is not None:
             self.outer_cwd = posix.getcwd()
             with suppress(OSError):  # the program has removed it
@@ -210,6 +214,8 @@ class Incarnation(Node):
             self.packages.leave()
         if RENEWALS.known:
             self.own_globals.leave()
+        if self.other_environment:
+            exchange_environment(self)
         if self.cwd is not None:
             posix.chdir(self.outer_cwd)
         self.exception_hook = threading.excepthook
@@ -331,6 +337,7 @@ class Incarnation(Node):
         """Close the files, sockets and real resources of the dead process."""
         self.machine.process = None
         self._run.copied |= self.private_packages
+        self._run.changed_variables.update(self.other_environment)
         self._run.copied_modules.setdefault(self.name, self.packages.list_library_modules())
         close_all(self)
         for loop in (self.loop, *self.loop.others):

@@ -54,7 +54,7 @@ class ImportWatch:
         of_program = loaded | {_find_top(name) for name in new if is_user_module(sys.modules[name])}
         unshared = of_program | list_copied_packages()
         shared = tuple(name for name in new if _find_top(name) not in unshared)
-        variables = (name for name, _ in self._environment ^ set(os.environ.items()))
+        variables = simulation.changed_variables | {name for name, _ in self._environment ^ set(os.environ.items())}
         return ImportLog(shared, copied, frozenset(of_program), frozenset(variables))
 
 

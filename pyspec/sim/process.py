@@ -124,6 +124,8 @@ class Process:
         self.socket_timeout: float | None = None  #: of new sockets
         self.cwd: str | None = None  #: None until the program changes its working directory
         self.outer_cwd = ""
+        #: The variables that it has changed: with the shared values during its steps, and with its own between them.
+        self.other_environment: dict[bytes, bytes | None] = {}
         self.job_owner: object = None  #: the coroutine that submitted the executor job which is running
         self.private_packages: set[str] = set()
         self.on_kill: list[Callable[[], object]] = []

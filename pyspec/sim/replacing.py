@@ -10,6 +10,7 @@ from random import Random
 from pyspec.sim import (
     clocks,
     descriptors,
+    environment,
     files,
     fork_hooks,
     generator_hooks,
@@ -35,7 +36,7 @@ from pyspec.sim.patching import Patcher
 from pyspec.sim.records import SimulationError
 from pyspec.sim.trio_support import adapt_trio
 
-_OF_SYSTEM = (clocks, randomness, files, timestamps, kernel_waits, socket_module, polling, signals)
+_OF_SYSTEM = (clocks, randomness, files, timestamps, kernel_waits, socket_module, polling, signals, environment)
 _OF_THREADS = (locks, threads, thread_hooks, thread_locals, thread_loop, generator_hooks, sqlite_threads)
 
 

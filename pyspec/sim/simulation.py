@@ -207,6 +207,11 @@ class Simulation:
         return self._run.copied_modules
 
     @property
+    def changed_variables(self) -> set[str]:
+        """The environment variables of which a node had its own value. Complete after the `with` block."""
+        return set(map(os.fsdecode, self._run.changed_variables))
+
+    @property
     def has_real_sqlite(self) -> bool:
         """Whether a node has used SQLite with the real disk and clock, because this Python hides its C functions."""
         return any(machine.disk.has_real_sqlite for machine in self._machines.values())

@@ -1,6 +1,7 @@
 """A node that uses `me.load` has its own modules, and a pass says what nodes still share."""
 
 import importlib
+import os
 import platform
 import signal
 import socket
@@ -161,6 +162,25 @@ def test_ignore_covers_each_nodes_copy_of_a_class(write, ignored, verdict):
     write(shop="class Gone(IndexError): pass\nclass SoldOut(Gone): pass\ndef buy(): raise SoldOut")
     members = {"start": lambda self, me: [me.every(1, me.load("shop").buy)]}
     assert checked(plain(members, ignore=[ignored or importlib.import_module("shop").Gone]), 1).verdict == verdict
+
+
+@pytest.mark.parametrize(("version", "expected"), [(4, ["-b", "ab", "ba"]), (5, ["-a", "-b", "-a"])])
+def test_each_incarnation_has_its_own_environment(monkeypatch, version, expected):
+    def start(me):
+        seen = [os.environ.pop("WORKER")]
+        os.environ["WORKER"] = me.name
+        me.every(0.9, lambda: seen.append(os.getenv("WORKER")))
+        return seen
+
+    monkeypatch.setenv("WORKER", "-")
+    assert ["".join(seen[:2]) for seen in list_programs(start, version=version)] == expected
+
+
+def test_a_pass_names_the_functions_that_were_not_seen_to_run(write):
+    write(shop="def order(): pass\nclass Worker:\n    async def ship(self): pass")
+    members = {"start": lambda self, me: me.load("shop"), "client": lambda self, shop, random: shop.order()}
+    (skipped,) = checked(plain(members), runs=2).scope.skipped
+    assert skipped.claim == "the function ship" and skipped.excused
 
 
 def test_reading_a_proxy_runs_none_of_its_code():
