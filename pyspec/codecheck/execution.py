@@ -354,7 +354,7 @@ class Run(RunRecord):
         if self.tracer is not None:
             self.lines.append(self.tracer.pause())
         if self.shared is not None and step.node in self.adapter.roles:
-            self.shared.note_step(step.node)
+            self.shared.note_step(step.node, self.lines[-1])
         if self._dormant is not None and self.sim.has_threads:
             self.applied.insert(0, (0, self._dormant))
             self._dormant = None

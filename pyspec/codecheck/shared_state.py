@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections import defaultdict, deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime
 from itertools import islice
 from types import FunctionType, ModuleType
@@ -13,9 +13,10 @@ from typing import Any
 
 from pyspec.base.user_modules import is_user_module
 from pyspec.codecheck.adapter import METHODS
-from pyspec.codecheck.tracing import read_attributes
+from pyspec.codecheck.tracing import SourceLine, read_attributes
 from pyspec.codecheck.views import ATOMS
 from pyspec.sim.process import CURRENT
+from pyspec.sim.program_files import is_program_file
 
 MOST_COMPARISONS = 300_000  # in one run, which then takes a second more
 NEAR = 2 * 86_400  # seconds; more than any time zone adds
@@ -31,12 +32,13 @@ class SharedVariables:
         self._known = {getattr(part, "__module__", None) for part in parts}
         self._holders: dict[str, object] = {}
         self._values: dict[str, object] = {}
+        self._unused: dict[str, ModuleType] = {}  # by file. Those of libraries are too many to watch before they run.
         self._comparisons = 0
         self.writers: dict[str, set[str]] = defaultdict(set)  # the nodes that have changed each variable
         self._add_new_modules()
 
-    def note_step(self, node: str) -> None:
-        """Attributes all changes since the last call to a node."""
+    def note_step(self, node: str, lines: Iterable[SourceLine]) -> None:
+        """Attributes all changes since the last call to a node, which has run these lines."""
         if self._comparisons > MOST_COMPARISONS:
             return
         earlier, self._values = self._values, _summarize_all(self._holders)
@@ -45,21 +47,35 @@ class SharedVariables:
             if value != earlier.get(name):
                 self.writers[name].add(node)
         self._add_new_modules()
+        for file in {line.file for line in lines} & self._unused.keys():
+            module = self._unused.pop(file)
+            if is_program_file(file):  # well-known frameworks only fill their caches
+                self._watch(module)
 
     def _add_new_modules(self) -> None:
         private = CURRENT.process.private_packages if CURRENT.process is not None else ()
         for name in sys.modules.keys() - self._known:
             self._known.add(name)
-            if name.partition(".")[0] not in private:
-                holders = dict(_list_holders(name))
-                self._holders |= holders
-                self._values |= _summarize_all(holders)
+            module = sys.modules[name]
+            if name.partition(".")[0] in private or type(module) is not ModuleType:
+                continue
+            if is_user_module(module):
+                self._watch(module)
+            else:
+                self._unused[str(vars(module).get("__file__"))] = module
+
+    def _watch(self, module: ModuleType) -> None:
+        holders = dict(_list_holders(module))
+        self._holders |= holders
+        self._values |= _summarize_all(holders)
 
 
 def find_real_times(instance: object) -> Iterator[str]:
     """Yields the variables that hold a time near the real one. Call it just before the simulation."""
     now = time.time()
-    holders = dict(pair for name in list(sys.modules) for pair in _list_holders(name))
+    holders = dict(
+        pair for module in filter(is_user_module, list(sys.modules.values())) for pair in _list_holders(module)
+    )
     for prefix, holder in (*holders.items(), ("self", instance)):
         for name, value in getattr(holder, "__dict__", {}).items():
             seconds = value.replace(tzinfo=UTC).timestamp() if type(value) is datetime else value
@@ -67,13 +83,12 @@ def find_real_times(instance: object) -> Iterator[str]:
                 yield f"{prefix}.{name}"
 
 
-def _list_holders(name: str) -> Iterator[tuple[str, object]]:
-    """Yields a module and its classes, if it is the user's."""
-    if is_user_module(module := sys.modules[name]):
-        yield name, module
-        for value in vars(module).values():
-            if issubclass(type(value), type) and vars(value).get("__module__") == name:
-                yield f"{name}.{value.__name__}", value
+def _list_holders(module: ModuleType) -> Iterator[tuple[str, object]]:
+    """Yields a module and its classes."""
+    yield module.__name__, module
+    for value in vars(module).values():
+        if issubclass(type(value), type) and vars(value).get("__module__") == module.__name__:
+            yield f"{module.__name__}.{value.__name__}", value
 
 
 def _summarize_all(holders: Mapping[str, object]) -> dict[str, object]:

@@ -33,7 +33,8 @@ _IN_SETS = ("Redis", "Connection")
 _ENTRANCES = ("get_connection", "start_async", "_call", "_get_topology")
 _TIDYING = ("release", "disconnect")
 _OUTSIDE = (
-    "a client works only in `start` and `client`, and in a module that `start` imports with me.load; "
+    "a client works only in `start` and `client`, and in a module that `start` imports with me.load "
+    "(an installed package needs a call of its own); "
     'elsewhere, get the data with self.services["name"].read()'
 )
 Substitute = Callable[[Process, Any], Any]

@@ -167,10 +167,12 @@ def test_a_library_that_reads_the_programs_settings_at_its_import_gets_them(writ
         ("", "__import__('ledger').pay"),
         ("from ledger import PRICE", "me.load('shop').pay"),
         ("from ledger import routes", "routes[0]"),
+        ("import lib_ledger", "lib_ledger.pay"),
     ],
 )
 def test_a_pass_warns_of_a_shared_variable_however_it_was_imported(write, refine, top, start):
-    write(ledger="PRICE = 3\npaid = []\ndef pay(): paid.append(1)\nroutes = [pay]", shop="from ledger import pay")
+    ledger = "PRICE = 3\npaid = []\ndef pay(): paid.append(1)\nroutes = [pay]"
+    write(ledger=ledger, lib_ledger=ledger, shop="from ledger import pay")
     source = f"""
         {top}
         @pyspec.implements(nodes=2, timescale=1, faults=[])
@@ -181,7 +183,7 @@ def test_a_pass_warns_of_a_shared_variable_however_it_was_imported(write, refine
                 pay()
     """
     (found,) = refine(source, runs=2).checks
-    assert "several nodes changed ledger.paid" in found.findings.warnings[-1].message
+    assert "ledger.paid, which processes would not share" in found.findings.warnings[-1].message
     assert "ledger.paid" in str(found.assumed)
 
 
