@@ -69,6 +69,8 @@ def _traced(run: RunRecord, until: float | None) -> RunRecord:
 
 
 def _located(run: RunRecord, message: str, time: float | None = None) -> SpecError:
+    if run.adapter.isolation.ready_copies.modules:  # nobody reads this error: the search begins again without them
+        return error("E0875", message, run.adapter.place, HINT)
     for until in [time] * (TRIES - 1) + [None]:
         one, other = (_traced(run, until) for _ in range(2))
         if line := _parting_line(one, other):

@@ -38,6 +38,7 @@ class Failure:
     differing: tuple[str, ...] = ()  # the variables that the checker could not explain
     in_finish: bool = False  # no step is to blame; `index` is the last one
     is_late: bool = False  # it showed only later that the program would not handle the step's exception
+    is_incidental: bool = False  # a library's own programming error after a fault, which a test is seldom about
 
 
 @dataclass(eq=False, repr=False)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 
-from pyspec.base.source import Span
+from pyspec.base.source import NOWHERE, Span
 from pyspec.codecheck import determinism
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_lines, features
@@ -33,6 +33,7 @@ from pyspec.codecheck.tracing import Tracer
 #: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
 #: workers, and so many can be busy.
 LAG = 32
+PATIENCE = 24  # runs after an incidental failure; each kind of fault gets its turn in them
 TRACED = 24  # one run in so many records its lines, which takes three times as long
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
@@ -112,6 +113,7 @@ class Totals:
     reach: Reach = field(default_factory=Reach)
     sightings: Sightings = field(default_factory=Sightings)
     failed: Trial | None = None
+    last_run: float = math.inf  # after a failure: the number of runs with which the search ends
     shortest_undecided: Trial | None = None
     liveliest: Trial | None = None  # the accepted run in which the views changed most
 
@@ -137,11 +139,25 @@ class Totals:
             if self.liveliest is None or trial.changes > self.liveliest.changes:
                 self.liveliest = trial
         elif trial.failure.kind != "unknown":
-            self.failed = trial
+            self._add_failure(trial, trial.failure)
         else:
             self.undecided += 1
             if self.shortest_undecided is None or trial.schedule.until < self.shortest_undecided.schedule.until:
                 self.shortest_undecided = trial
+
+    def _add_failure(self, trial: Trial, failure: Failure) -> None:
+        """An incidental failure is reported only if the next few runs find no other. Otherwise it gives a warning."""
+        earlier = self.failed
+        if earlier is None:
+            self.failed = trial
+            self.last_run = self.runs + (PATIENCE if failure.is_incidental else 0)
+        elif not failure.is_incidental:
+            assert earlier.failure is not None
+            warning = (f"another run failed inside a library: {earlier.failure.reason[0]}", NOWHERE)
+            self.tolerated[warning] += 1
+            self.tolerated_in[warning] = earlier.schedule
+            self.failed = trial
+            self.last_run = self.runs
 
 
 @functools.lru_cache(maxsize=1)
@@ -208,7 +224,7 @@ def search(
             corpus.add_sightings(trial.schedule, trial.sightings, plan.start)
             totals.sightings.add(trial.schedule, trial.sightings, plan.start)
         totals.features = len(corpus.hits)
-        if totals.failed is not None or not go_on(totals):
+        if totals.runs >= totals.last_run or not go_on(totals):
             return totals
         # An aimed run goes before those that are planned already. It leads to no other, so at most half are aimed.
         if not plan.is_aimed:

@@ -95,7 +95,7 @@ def _summarize_all(holders: Mapping[str, object]) -> dict[str, object]:
     return {
         f"{prefix}.{name}": _summarize(value, DEPTH)
         for prefix, holder in holders.items()
-        for name, value in vars(holder).items()
+        for name, value in list(vars(holder).items())  # a real thread may change it meanwhile
         if type(value) not in (FunctionType, ModuleType) and not name.startswith("__")
     }
 
@@ -105,9 +105,9 @@ def _summarize(value: Any, depth: int) -> object:
     if kind in ATOMS:
         return (value,)  # in a tuple, NaN equals itself
     if depth and issubclass(kind, dict):
-        return dict.__len__(value), [_summarize(item, depth - 1) for item in islice(dict.values(value), MOST_ITEMS)]
+        return dict.__len__(value), [_summarize(item, depth - 1) for item in [*islice(dict.values(value), MOST_ITEMS)]]
     if depth and kind in (list, set, deque):
-        return len(value), [_summarize(item, depth - 1) for item in islice(value, MOST_ITEMS)]
+        return len(value), [_summarize(item, depth - 1) for item in [*islice(value, MOST_ITEMS)]]
     if (
         depth
         and kind.__dictoffset__

@@ -26,6 +26,7 @@ from pyspec.codecheck.exceptions import (
 from pyspec.codecheck.ignored import format_for_ignore
 from pyspec.codecheck.logged import left_the_users_code
 from pyspec.codecheck.record import Failure, RunRecord
+from pyspec.codecheck.schedule import HARMLESS
 from pyspec.codecheck.services import RunningServices
 from pyspec.sim import Deadlock, ProgramError, Simulation, Step
 
@@ -97,16 +98,22 @@ class ExceptionJudge:
             if self._adapter.services and (assertion := uncover_assertion(raised.exception)) is not raised.exception:
                 raised = raised._replace(exception=assertion, traceback=format_frames(assertion))
             if self._is_failure(raised) and (self._run.failure is None or raised.step < self._run.failure.index):
-                kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
-                kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
-                reason = describe(raised.exception, raised.traceback)
-                if raised.origin is not None:
-                    reason += ("a job of a thread pool raised this exception, and nothing read its result",)
-                frames = find_frames(raised.traceback)
-                if kind == "exception" and self._is_application and frames and not is_user_code(frames[-1].file):
-                    reason += (f"to search past it, pass ignore=[{format_for_ignore(type(raised.exception))}]",)
-                is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
-                self._run.failure = Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion")
+                self._run.failure = self._describe_failure(raised)
+
+    def _describe_failure(self, raised: ProgramError) -> Failure:
+        kind = "assertion" if isinstance(raised.exception, AssertionError) else "exception"
+        kind = "deadlock" if isinstance(raised.exception, Deadlock) else kind
+        reason = describe(raised.exception, raised.traceback)
+        if raised.origin is not None:
+            reason += ("a job of a thread pool raised this exception, and nothing read its result",)
+        frames = find_frames(raised.traceback)
+        is_in_library = kind == "exception" and bool(frames) and not is_user_code(frames[-1].file)
+        has_faults = any(event.action not in HARMLESS for _, event in self._run.applied)
+        is_incidental = is_in_library and has_faults and is_bug(raised.exception)
+        if is_in_library and self._is_application:
+            reason += (f"to search past it, pass ignore=[{format_for_ignore(type(raised.exception))}]",)
+        is_late = (raised.is_held or raised.origin is not None) and not self._is_released_form
+        return Failure(kind, raised.step, reason, is_late=is_late and kind != "assertion", is_incidental=is_incidental)
 
     def _is_failure(self, raised: ProgramError) -> bool:
         """Returns whether an unhandled exception fails the run. Raises SpecError if the adapter is to blame."""

@@ -105,6 +105,7 @@ class Threads:
         self.fibers: dict[Fiber, None] = {self.main: None}
         self.is_used = False  #: the program has started a thread
         self.has_no_rivals = False  #: none of the threads so far races with the program, so preemption is useless
+        self.has_worker = False  #: a thread of `run_as_main`
         self.has_async_start = False
         self.may_stall = True
         self.overdue_step = -1  #: the last step in which a thread went on after a stall, or after its timeout
@@ -406,7 +407,7 @@ class Threads:
 
     def reach_point(self) -> None:
         """Mark a place at which the program synchronizes, and so at which another thread may go first."""
-        if self.imports or self.process.dead:
+        if self.imports or self.process.dead or (self.has_worker and self.has_no_rivals):
             return
         if self.random() < self._change_rate:
             self.change_thread()

@@ -337,8 +337,9 @@ def start_as_main(function: Callable[[], object]) -> None:
 
     if not callable(function):
         raise TypeError(f"run_as_main takes a function, not {function!r}")
-    if running_threads() is None:
+    if (starter := running_threads()) is None:
         raise RuntimeError("run_as_main works only in `start`, `client` and what they start")
+    starter.has_worker = True
     threading.Thread(target=run, name="MainThread").start()
 
 

@@ -6,6 +6,7 @@ import platform
 import signal
 import socket
 import sys
+import threading
 import time
 from importlib.machinery import EXTENSION_SUFFIXES
 from textwrap import dedent
@@ -181,6 +182,32 @@ def test_a_pass_names_the_functions_that_were_not_seen_to_run(write):
     members = {"start": lambda self, me: me.load("shop"), "client": lambda self, shop, random: shop.order()}
     (skipped,) = checked(plain(members), runs=2).scope.skipped
     assert skipped.claim == "the function ship" and skipped.excused
+
+
+@pytest.mark.parametrize(("restarts", "reason"), [(2, "too often"), (99, "AttributeError")])
+def test_a_librarys_own_bug_after_a_fault_gives_way_to_one_of_the_program(write, restarts, reason):
+    write(shop="from lib_broker import send", lib_broker="def send(channel): channel.real")
+
+    def start(self, me):
+        assert me.incarnation < restarts, "too often"
+        me.shop = me.load("shop")
+        return me
+
+    members = {"start": start, "client": lambda self, me, random: me.shop.send(None if me.incarnation else 1)}
+    found = checked(plain(members, faults=["crash"]), runs=20)
+    assert reason in found.counterexample.reason[0]
+    assert "AttributeError" in str([found.warnings, found.counterexample.reason])
+
+
+def test_a_worker_without_other_threads_does_not_stall_at_its_locks():
+    def work():
+        for _ in range(500):
+            with threading.Lock():
+                pass
+
+    with Simulation(["a"], lambda me: [me.run_as_main(work)]) as sim:
+        sim.run(9)
+        assert sim.steps == 1
 
 
 def test_reading_a_proxy_runs_none_of_its_code():
