@@ -184,17 +184,20 @@ def test_a_pass_names_the_functions_that_were_not_seen_to_run(write):
     assert skipped.claim == "the function ship" and skipped.excused
 
 
-@pytest.mark.parametrize(("restarts", "reason"), [(2, "too often"), (99, "AttributeError")])
-def test_a_librarys_own_bug_after_a_fault_gives_way_to_one_of_the_program(write, restarts, reason):
+@pytest.mark.parametrize(("lease", "reason"), [(40, "too late"), (9999, "AttributeError")])
+def test_a_librarys_own_bug_after_a_fault_gives_way_to_one_of_the_program(write, lease, reason):
     write(shop="from lib_broker import send", lib_broker="def send(channel): channel.real")
 
     def start(self, me):
-        assert me.incarnation < restarts, "too often"
+        me.began = time.time()
         me.shop = me.load("shop")
         return me
 
-    members = {"start": start, "client": lambda self, me, random: me.shop.send(None if me.incarnation else 1)}
-    found = checked(plain(members, faults=["crash"]), runs=20)
+    def client(self, me, random):
+        me.shop.send(None if me.incarnation else 1)
+        assert time.time() < me.began + lease, "too late"
+
+    found = checked(plain({"start": start, "client": client}, faults=["crash", "pause"]), runs=20)
     assert reason in found.counterexample.reason[0]
     assert "AttributeError" in str([found.warnings, found.counterexample.reason])
 
