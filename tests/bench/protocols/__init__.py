@@ -1,0 +1,1 @@
+"""Five protocols, each written for pyspec, SPIN, stateright and Rumur."""
