@@ -79,11 +79,11 @@ def test_orbits_count_once_after_spilling():
     assert check(instance, fallback=False, draft=True, memory=1).distinct == orbits
 
 
-@pytest.mark.parametrize("saver", [Model, compiled.TunedModel])
+@pytest.mark.parametrize("saver", [Model, compiled.TunedModel, compiled.IncrementalModel])
 def test_a_search_resumes_with_the_fingerprints_that_it_began_with(saver, tmp_path, monkeypatch):
     instance = make_instance(MASK, "Node = 5")
     with monkeypatch.context() as patched:
-        patched.setattr(compiled, "TunedModel", saver)
+        patched.setattr(compiled, "IncrementalModel", saver)
         assert check(instance, draft=True, threads=1, checkpoint=str(tmp_path), max_states=500).distinct < 9608
     result = check(instance, draft=True, resume=str(tmp_path))
     assert result.distinct == 9608

@@ -15,6 +15,7 @@ from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.emitter import Em, emit, truth
 from pyspec.native.codegen.guards import hoisted, list_conjuncts
+from pyspec.native.codegen.selections import LoopFilter, filter_by
 
 
 @contextmanager
@@ -26,8 +27,9 @@ def open_choices(em: Em, action: core.Action) -> Iterator[core.Block]:
         for position, param in enumerate(action.params):
             body, opened = hoisted(em, body, action.params[position:])
             scopes.callback(em.line, "}" * opened)
-            loops.choose(param.name, param.domain)
-        while body and loops.take(body[0]):
+            is_last = position == len(action.params) - 1
+            loops.choose(param.name, param.domain, filter_by(param.name, None, body) if is_last else None)
+        while body and loops.take(body[0], body[1:]):
             body = body[1:]
         yield body
 
@@ -42,13 +44,13 @@ class _Loops:
         self._depths: dict[str, int] = {}
         self._fallible_depth = 0
 
-    def take(self, statement: core.Stmt) -> bool:
+    def take(self, statement: core.Stmt, rest: core.Block) -> bool:
         """Emits a guard, a choice or a `let`. One that hides a name is left, since fairness labels read parameters."""
         em = self._em
         if isinstance(statement, core.When):
             self._require(statement.cond)
         elif isinstance(statement, core.Any) and statement.var not in em.env:
-            self.choose(statement.var, statement.domain)
+            self.choose(statement.var, statement.domain, filter_by(statement.var, statement.cond, rest))
             if statement.cond is not None:
                 self._require(statement.cond)
         elif isinstance(statement, core.Let) and statement.name not in em.env:
@@ -60,11 +62,11 @@ class _Loops:
             return False
         return True
 
-    def choose(self, name: str, domain: core.Expr) -> None:
+    def choose(self, name: str, domain: core.Expr, only: LoopFilter | None) -> None:
         """Opens a loop."""
         em = self._em
         with self._evaluating(domain):
-            item = self._scopes.enter_context(over(em, domain))
+            item = self._scopes.enter_context(over(em, domain, only=only))
         label = em.fresh("next")
         self._scopes.callback(em.line, f"{label}:;")
         self._scopes.enter_context(em.bound(name, copy_of(em, item)))

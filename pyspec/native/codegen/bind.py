@@ -19,6 +19,7 @@ from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
 from pyspec.native.codegen.guards import open_early_guards
+from pyspec.native.codegen.selections import LoopFilter, filter_of_generator, filter_of_quantifier, select, select_keys
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
 from pyspec.native.data.values import initializer, tight
@@ -30,10 +31,12 @@ class over:
     """`with over(em, domain) as item:` emits a loop over a set or sequence expression.
 
     Simple domains (a type, a range, the subsets of a mask, a filtered set) are iterated without being built. `most`
-    bounds the number of iterations. Pass `copy` if the body may change what the expression reads.
+    bounds the number of iterations. Pass `copy` if the body may change what the expression reads. With `only`,
+    elements for which the body does nothing may be left out.
     """
 
-    def __init__(self, em: Em, domain: core.Expr, copy: bool = False) -> None:
+    def __init__(self, em: Em, domain: core.Expr, copy: bool = False, only: LoopFilter | None = None) -> None:
+        self._only = only if em.is_incremental else None
         self.em, self.domain, self.copy = em, domain, copy
         self.most = 0
         self._ends: list[str] = []
@@ -50,6 +53,8 @@ class over:
 
     def _begin(self, e: core.Expr) -> V:
         if isinstance(e, core.Domain):
+            if self._only and (keys := select_keys(self.em, d.of_type(e.of), self._only)):
+                return self._each(keys)
             return self._type(e.of)
         if isinstance(e, core.Op) and e.op in ("range", "range.seq"):
             return self._range(e)
@@ -60,6 +65,11 @@ class over:
             if item is not None:
                 return item
         value = self.em.named(emit(self.em, e)) if not self.copy else copy_of(self.em, emit(self.em, e))
+        if self._only:
+            value, _ = select(self.em, value, self._only)
+        return self._each(value)
+
+    def _each(self, value: V) -> V:
         dom: Any = value.dom
         self.most = dom.cap
         loop = each(self.em, value)
@@ -81,7 +91,7 @@ class over:
             self.most = 1
             ends: list[str] = []
             for gen in e.gens:
-                inner = over(em, gen.domain)
+                inner = over(em, gen.domain, only=filter_of_generator(e, gen))
                 scope.enter_context(em.bound(gen.var, em.named(inner.__enter__())))
                 self.most, ends = self.most * inner.most, [*inner._ends, *ends]
             if e.cond is not None:
@@ -298,7 +308,7 @@ def quant(em: Em, e: core.Quant) -> V:
     stop = e.kind == "exists"
     out = em.temp(BOOL, str(int(not stop)))
     done = em.fresh("done")
-    with over(em, e.domain) as item, em.bound(e.var, em.named(item)):
+    with over(em, e.domain, only=filter_of_quantifier(e)) as item, em.bound(e.var, em.named(item)):
         start = len(em.out)
         errors = em.errors
         lines, cond = captured(em, e.body)
@@ -334,12 +344,14 @@ def choose(em: Em, e: core.Choose) -> V:
 
 def set_comp(em: Em, e: core.SetComp) -> V:
     """A set comprehension."""
+    if em.is_incremental and (selected := _select_whole(em, e)):
+        return selected
     name = em.fresh()
     result: list[Dom] = []
 
     def visit(depth: int, most: int) -> None:
         if depth < len(e.gens):
-            loop = over(em, e.gens[depth].domain)
+            loop = over(em, e.gens[depth].domain, only=filter_of_generator(e, e.gens[depth]))
             with loop as item, em.bound(e.gens[depth].var, em.named(item)):
                 visit(depth + 1, most * loop.most)
             return
@@ -357,6 +369,19 @@ def set_comp(em: Em, e: core.SetComp) -> V:
     start_set(em, V(name, result[0]))
     em.out += lines
     return V(name, result[0])
+
+
+def _select_whole(em: Em, e: core.SetComp) -> V | None:
+    """`{m in pool where p}` without a loop, if tables decide all of p. Otherwise it emits nothing."""
+    gen = e.gens[0]
+    if not (isinstance(e.body, core.Local) and _orderly(e) and isinstance(gen.domain, core.StateVar | core.Local)):
+        return None
+    with em.capture() as lines:
+        selected, is_exact = select(em, em.named(emit(em, gen.domain)), filter_of_generator(e, gen))
+    if not is_exact:
+        return None
+    em.out += lines
+    return selected
 
 
 def start_set(em: Em, out: V) -> None:

@@ -79,6 +79,7 @@ class Em:
         self.once = not os.environ.get("PYSPEC_NO_REUSE")  # see runtime/once.h
         self.calls: dict[str, tuple[str, int, int]] = {}  # cached functions: C type, cache size, variables read
         self.is_tuned = False  # see tuned.py
+        self.is_incremental = False  # see incremental.py
         self.looping: set[str] = set()  # the C functions that run a loop at every call, if only in another function
         self.fallible = 0  # how many places that can fail have been emitted
         self.can_fail: set[object] = set()  # expressions with such a place, by identity, and C functions, by name

@@ -118,14 +118,15 @@ def pack_cells(em: Em, layout: Layout, names: set[str], state: str) -> Iterator[
             if not cell.dom.bits:
                 continue
             mask, terms = words.setdefault(cell.word, (0, []))
-            text = _code(em, cell, state)
+            text = cell_code(em, cell, state)
             terms.append(f"{text} << {cell.shift}" if cell.shift else text)
             words[cell.word] = mask | ((1 << cell.dom.bits) - 1) << cell.shift, terms
     for word, (mask, terms) in sorted(words.items()):
         yield word, mask, " | ".join(terms)
 
 
-def _code(em: Em, cell: Cell, state: str) -> str:
+def cell_code(em: Em, cell: Cell, state: str) -> str:
+    """C text: the code of a cell of an unpacked state."""
     path = f"{state}->{cell.path}"
     return em.types.code(cell.dom, path) if cell.dom.rep == "struct" else f"(U){path}"
 

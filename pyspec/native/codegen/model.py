@@ -101,7 +101,7 @@ class Model:
     def write(self) -> Generated:
         """Generates the whole model."""
         em = self.em
-        members = " ".join(f"{em.types.cell(v.dom)} {v.member};" for v in em.vars.values()) or "int nothing;"
+        members = self.members()
         self.packing()
         self.write_symmetry()
         self.functions.append('#include "successor.h"')
@@ -126,6 +126,11 @@ class Model:
         return Generated(source, em, self.layout, tuple(em.spans), (*em.cover, *probes),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,
                          self.lively, key=key, source_without_probes=f"{macros[0]}\n{text}")  # fmt: skip
+
+    def members(self) -> str:
+        """The members of an unpacked state."""
+        em = self.em
+        return " ".join(f"{em.types.cell(v.dom)} {v.member};" for v in em.vars.values()) or "int nothing;"
 
     def _assemble(self, members: str) -> str:
         em = self.em
@@ -174,12 +179,17 @@ class Model:
         lines = list(unpack_cells(em, layout, "s", "w"))
         if layout.streams:
             lines.append(f"Get stream = {{w, {64 * layout.words}}}, *g = &stream;")
-            lines += [em.types.get(em.vars[v].dom, f"s->{em.vars[v].member}") for v in layout.streams]
+            lines += self.read_stream()
         self.function("static void model_unpack(const U *w UNUSED, S *s UNUSED)", lines)
         self.function("static unsigned model_pack(const S *s UNUSED, U *w)", self.pack_lines(set(em.vars), "s", False))
 
-    def pack_lines(self, dirty: set[str], state: str, partial: bool) -> list[str]:
-        """Statements that pack a state; `partial`: only these variables differ from the packed state cx->cw."""
+    def read_stream(self) -> list[str]:
+        """Statements that unpack the stream `g` into `s`."""
+        em, layout = self.em, self.layout
+        return [em.types.get(em.vars[v].dom, f"s->{em.vars[v].member}") for v in layout.streams]
+
+    def pack_words(self, dirty: set[str], state: str, partial: bool) -> list[str]:
+        """The part of `pack_lines` for the variables of fixed size."""
         em, layout = self.em, self.layout
         lines = []
         touched = {word: (mask, text) for word, mask, text in pack_cells(em, layout, dirty, state)}
@@ -187,6 +197,12 @@ class Model:
             mask, text = touched.get(word, (0, ""))
             old = f"cx->cw[{word}]" + (f" & ~{mask}ULL" if mask else "") if partial else ""
             lines.append(f"w[{word}] = {' | '.join(filter(None, [f'({old})' if old else '', text])) or '0'};")
+        return lines
+
+    def pack_lines(self, dirty: set[str], state: str, partial: bool) -> list[str]:
+        """Statements that pack a state; `partial`: only these variables differ from the packed state cx->cw."""
+        em, layout = self.em, self.layout
+        lines = self.pack_words(dirty, state, partial)
         if not layout.streams:
             return [*lines, *self.trim(layout.words)]
         if partial and not dirty & set(layout.streams):
@@ -255,10 +271,9 @@ class Model:
         em = self.em
 
         def done(run: Run) -> None:
-            em.line(f"SUCCESSOR({number}, {self.successor(frozenset(run.dirty))});")
+            em.line(self.report_successor(number, frozenset(run.dirty)))
 
         run = Run(number, done)
-        w = Statements(em, run, again=splits_in_loop(action.body))
 
         def params(position: int, body: core.Block) -> None:
             if position == len(action.params):
@@ -274,12 +289,21 @@ class Model:
 
         with em.body("c") as lines:
             em.line("const S *c UNUSED = &cx->cur; S *n UNUSED = &cx->nxt;")
+            w = self.open_action(action, run)
             if em.is_tuned:
                 with open_choices(em, action) as rest:
                     params(len(action.params), rest)
             else:
                 params(0, action.body)
         self.function(f"static void action_{number}(Cx *cx)", em.kept(lines))
+
+    def open_action(self, action: core.Action, run: Run) -> Statements:
+        """The writer of an action's statements."""
+        return Statements(self.em, run, again=splits_in_loop(action.body))
+
+    def report_successor(self, action: int, dirty: frozenset[str]) -> str:
+        """The statement that hands `n` to the search."""
+        return f"SUCCESSOR({action}, {self.successor(dirty)});"
 
     def around(self, action: int) -> AbstractContextManager[None]:
         """A hook that wraps the body of an action after its parameters are bound."""

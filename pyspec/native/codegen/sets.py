@@ -63,6 +63,7 @@ def set_in(em: Em, e: core.Op) -> V:
 
 def has_elements(em: Em, many: core.Expr) -> str:
     """C condition: a set, bag or sequence is not empty."""
+    many = unbuilt.shorten_measured(em, many)
     return unbuilt.has_elements(em, many) or f"({set_size(em.named(emit(em, many)))} != 0)"
 
 
@@ -122,7 +123,7 @@ def subset(em: Em, e: core.Op) -> V:
 
 def size_of(em: Em, e: core.Op) -> V:
     """The number of elements (of a bag: copies)."""
-    (a,) = args_of(em, e)
+    a = em.named(emit(em, unbuilt.shorten_measured(em, e.args[0])))
     return V(set_size(a), d.DInt(0, a.dom.cap))  # type: ignore[attr-defined]
 
 

@@ -100,6 +100,23 @@ class Statements:
         self.run.dirty |= names
         self.run.written |= names
 
+    def assign(self, s: core.Assign, steps: list[V | str]) -> None:
+        """Emits an assignment whose keys have been evaluated."""
+        em = self.em
+        cell = em.vars[s.var]
+        if not steps and _in_place(self, s, cell.dom):
+            return
+        value = self.expr(s.value)
+        if value.dom.rep != "struct":
+            value = em.named(value)
+        self.write({s.var})
+        _store(em, Place(f"n->{cell.member}", cell.dom), steps, value, s)
+
+    def restore(self, name: str) -> str:
+        """The statement that gives a variable its value from before the step."""
+        member = self.em.vars[name].member
+        return f"n->{member} = c->{member};"
+
     def scope(self, inner: Next) -> list[str]:
         """Emits a scope: its body, then the code that restores the state. Returns the statements that must
         precede it."""
@@ -112,11 +129,12 @@ class Statements:
             em.line(f"undo_{run.label}:;")
         for name in sorted(run.written, key=list(em.vars).index):
             cell = em.vars[name]
-            kept = f"c->{cell.member}"
             if name in before:
                 kept = em.fresh("kept")
                 saves.append(f"{em.types.cell(cell.dom)} {kept} = n->{cell.member};")
-            em.line(f"n->{cell.member} = {kept};")
+                em.line(f"n->{cell.member} = {kept};")
+            else:
+                em.line(self.restore(name))
         if f"skip_{run.label}" in run.labels_used:
             em.line(f"skip_{run.label}:;")
         run.dirty, run.written, run.label = before, outer, label
@@ -287,17 +305,7 @@ def _steps(w: Statements, s: core.Assign) -> list[V | str]:
 
 
 def _assign(w: Statements, s: core.Assign, then: Next) -> None:
-    em = w.em
-    cell = em.vars[s.var]
-    steps = _steps(w, s)
-    if not steps and _in_place(w, s, cell.dom):
-        then()
-        return
-    value = w.expr(s.value)
-    if value.dom.rep != "struct":
-        value = em.named(value)
-    w.write({s.var})
-    _store(em, Place(f"n->{cell.member}", cell.dom), steps, value, s)
+    w.assign(s, _steps(w, s))
     then()
 
 

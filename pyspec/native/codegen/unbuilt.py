@@ -16,6 +16,7 @@ from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.common import equal
 from pyspec.native.codegen.convert import each, holds_all
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
+from pyspec.native.codegen.selections import LoopFilter, filter_of_generator
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL
 from pyspec.native.data.values import signed
@@ -53,6 +54,17 @@ def contains(em: Em, item: V, many: core.Expr) -> str | None:
 def has_elements(em: Em, many: core.Expr) -> str | None:
     """C condition: a set is not empty."""
     return _exists(em, many, lambda one: "1", many)
+
+
+def shorten_measured(em: Em, many: core.Expr) -> core.Expr:
+    """A collection of the same size. A sequence that maps another, as a typed view of a queue does, has its length."""
+    if not (em.is_incremental and isinstance(many, core.SeqComp) and many.cond is None):
+        return many
+    errors, fallible = em.errors, em.fallible
+    captured(em, many)
+    can_fail = em.errors != errors
+    em.errors, em.fallible = errors, fallible
+    return many if can_fail else many.gen.domain
 
 
 def _in_range(em: Em, item: V, many: core.Op) -> str:
@@ -103,11 +115,11 @@ def _is_large(of: t.Type) -> bool:
 
 
 @contextmanager
-def _elements(em: Em, many: core.Expr) -> Iterator[V]:
+def _elements(em: Em, many: core.Expr, only: LoopFilter | None = None) -> Iterator[V]:
     """Emits loops that visit each element of a set at least once."""
     with ExitStack() as loops:
         if not _is_derived(em, many):
-            item = loops.enter_context(over(em, many))
+            item = loops.enter_context(over(em, many, only=only))
         elif isinstance(many, core.Call):
             item = _of_call(em, many, loops)
         elif isinstance(many, core.SetComp):
@@ -127,7 +139,8 @@ def _of_call(em: Em, call: core.Call, loops: ExitStack) -> V:
 def _of_comprehension(em: Em, many: core.SetComp, loops: ExitStack) -> V:
     with ExitStack() as names:
         for gen in many.gens:
-            domain = _elements(em, gen.domain) if len(many.gens) == 1 else over(em, gen.domain)
+            only = filter_of_generator(many, gen)
+            domain = _elements(em, gen.domain, only) if len(many.gens) == 1 else over(em, gen.domain, only=only)
             names.enter_context(em.bound(gen.var, em.named(loops.enter_context(domain))))
         if many.cond is not None:
             em.line(f"if ({truth(em, many.cond)}) {{")

@@ -8,6 +8,7 @@ API void search_free(Search *g) {
         for (int m = 0; m < N_MEMOS; m++) free(g->cx[i].memo[m].entry);
         free(g->cx[i].orbits);
         free(g->cx[i].handed);
+        free(g->cx[i].looked_up);
     }
     search_close(g);
 }
@@ -30,6 +31,7 @@ API Search *search_new(const Options *o) {
         g->cx[i].g = g;
         for (int m = 0; m < N_MEMOS; m++) memo_open(&g->cx[i].memo[m], MEMO_WORDS[m]);
         if (!(g->cx[i].handed = calloc((W_MAX + 2) << HANDED_LOG2, sizeof(U)))) { search_free(g); return NULL; }
+        if (!(g->cx[i].looked_up = calloc(LOOKED_UP, sizeof(U)))) { search_free(g); return NULL; }
 #ifdef HAS_ORBITS
         if (!(g->cx[i].orbits = orbits_open(&ORBITS))) { search_free(g); return NULL; }
 #endif

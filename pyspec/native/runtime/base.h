@@ -37,6 +37,11 @@ typedef unsigned __int128 UU;
 #define UNLIKELY(x) __builtin_expect(!!(x), 0)
 #define AT_LEAST_1(n) ((n) > 0 ? (n) : 1)
 #define ONE_WORD (STATE_BITS <= 63 && !HAS_VIEW)
+#ifdef FIXED_LENGTH /* a constant unrolls the loops over the words of a state */
+#define LENGTH(n) W_MAX
+#else
+#define LENGTH(n) (n)
+#endif
 #define MASK(bits) ((bits) >= 64 ? ~(U)0 : ((U)1 << (bits)) - 1)
 #define LOAD(p, type, at) (((const struct __attribute__((packed)) { type v; } *)((const char *)(p) + (at)))->v)
 
@@ -86,9 +91,22 @@ SMALL I mod_floor(I a, I b) {
 #define lowest(x) ((I)__builtin_ctzll(x))
 #define highest(x) ((I)(63 - __builtin_clzll(x)))
 
+/* The positions of a value among n <= 64 bytes, as a set. It compares eight at once, and may read seven too many. */
+SMALL U positions_of(const uint8_t *bytes, unsigned n, uint8_t value) {
+    U set = 0, ones = 0x0101010101010101ULL, low = 0x7f * ones;
+    for (unsigned i = 0; i < n; i += 8) {
+        U differs = LOAD(bytes, U, i) ^ value * ones;
+        if (__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__) differs = __builtin_bswap64(differs);
+        U tops = ~(((differs & low) + low) | differs | low); /* the top bit of each zero byte */
+        set |= tops * 0x0002040810204081ULL >> 56 << i;      /* the product has these bits in its top byte */
+    }
+    return set & MASK(n);
+}
+
 /* Sets of more than 64 elements: k words, element i in bit i % 64 of word i / 64. */
 SMALL int wide_in(const U *a, U i) { return (int)(a[i >> 6] >> (i & 63) & 1); }
 SMALL void wide_add(U *a, U i) { a[i >> 6] |= (U)1 << (i & 63); }
+SMALL void wide_remove(U *a, U i) { a[i >> 6] &= ~((U)1 << (i & 63)); }
 SMALL I wide_size(const U *a, int k) {
     I n = 0;
     for (int i = 0; i < k; i++) n += popcount(a[i]);
@@ -118,11 +136,12 @@ SMALL I wide_last(const U *a, int k) {
 typedef struct { U *w; unsigned at; } Put;
 typedef struct { const U *w; unsigned at; } Get;
 
-/* The words from the current one on must be zero. */
+/* Overwrites the rest of the last word that it reaches with zeros. */
 SMALL void put_bits(Put *p, U code, unsigned bits) {
+    if (!bits) return; /* the stream may have filled its last word */
     unsigned i = p->at >> 6, o = p->at & 63;
-    p->w[i] |= code << o;
-    if (o + bits > 64) p->w[i + 1] |= code >> (64 - o);
+    p->w[i] = (p->w[i] & (((U)1 << o) - 1)) | code << o;
+    if (o + bits > 64) p->w[i + 1] = code >> (64 - o);
     p->at += bits;
 }
 SMALL U get_bits(Get *g, unsigned bits) {
@@ -131,6 +150,18 @@ SMALL U get_bits(Get *g, unsigned bits) {
     if (o + bits > 64) v |= g->w[i + 1] << (64 - o);
     g->at += bits;
     return v & MASK(bits);
+}
+/* Appends the bits from .. to - 1 of w, and may read one word beyond them. */
+SMALL void copy_bits(Put *p, const U *w, unsigned from, unsigned to) {
+    for (; from < to; from += 64) {
+        unsigned i = from >> 6, o = from & 63, bits = to - from < 64 ? to - from : 64;
+        put_bits(p, (w[i] >> o | w[i + 1] << 1 << (63 - o)) & ~(U)0 >> (64 - bits), bits);
+    }
+}
+/* For the few words of a state, a loop is faster than a call of memcpy. */
+SMALL void copy_words(U *to, const U *from, unsigned n) {
+    if (__builtin_constant_p(n)) memcpy(to, from, n * sizeof(U));
+    else for (unsigned i = 0; i < n; i++) to[i] = from[i];
 }
 
 /* ------------------------------------------------------------------------------------------------------- hashing */

@@ -10,6 +10,7 @@
 #include "once.h"
 
 #define BATCH 64
+#define LOOKED_UP 4096 /* most repeats are close together; a larger table costs as much as it saves */
 #define OUT_WORDS (2048 > 4 * (W_MAX + 1) ? 2048 : 4 * (W_MAX + 1)) /* records are written in chunks of this size */
 #define PROPERTIES (N_INVARIANTS + N_STEPS + N_GOALS + 2) /* ... deadlock, evaluation error */
 #define P_DEADLOCK (N_INVARIANTS + N_STEPS + N_GOALS)
@@ -126,6 +127,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor a 
     uint8_t strong[MOST_LABELS];
     int labels;
     U *handed; /* once.h; only in the threads of a search */
+    U *looked_up; /* LOOKED_UP fingerprints, by their low bits; likewise */
     U changed[2]; /* variables in which cur differs from last, and nxt from cur */
     S last;       /* the state that this thread checked before cur */
     U last_words[W_MAX];

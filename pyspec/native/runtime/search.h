@@ -16,9 +16,11 @@
 void close_level(Search *g) {}
 #endif
 #ifdef RANKS
+#define SKIPS_LOOKUPS 0 /* a state has a second fingerprint there */
 static int is_new(Cx *cx, const Entry *e);
 static U shared_position(const Search *g, U at);
 #else
+#define SKIPS_LOOKUPS REUSE
 #define shared_position(g, at) (at)
 #ifdef BITSTATE
 #define is_new(cx, e) table_mark(&(cx)->g->table, (e)->fp)
@@ -123,18 +125,30 @@ static int check_steps(Cx *cx, void (*steps)(Cx *, const S *, const S *)) {
 
 /* ------------------------------------------------------------------------------------------------- one state */
 
-/* Look up the batch; new states go to the log. */
+/* Looks up the batch; new states go to the log.
+ *
+ * A lookup misses the processor's caches, and also its cache of page addresses, for which even a prefetch waits. So
+ * fingerprints that this thread has looked up lately are dropped first: the table or one of its runs has them. The
+ * others are prefetched in one burst, in which the waits overlap. */
 void drain(register Cx *cx) {
     Search *g = cx->g;
-    unsigned n = cx->bn;
+    Entry *left[BATCH];
+    register unsigned n = 0;
+    for (register Entry *e = cx->b, *end = e + cx->bn; e < end; e++) {
+        register U *recent = cx->looked_up + (e->fp & (LOOKED_UP - 1));
+        left[n] = e;
+        n += !SKIPS_LOOKUPS || *recent != e->fp;
+        *recent = e->fp;
+    }
+    for (register unsigned i = 0; i < n; i++) table_prefetch(&g->table, left[i]->fp);
     for (unsigned i = 0; i < n; i++) {
-        register Entry *e = &cx->b[i];
+        register Entry *e = left[i];
         if (!is_new(cx, e)) continue;
         cx->inserted++;
         cx->fresh++;
         if (cx->on + e->n + 1 > OUT_WORDS) write_out(cx);
         cx->out[cx->on++] = e->parent << 16 | e->n;
-        memcpy(cx->out + cx->on, e->w, (ONE_WORD ? 1 : e->n) * sizeof(U));
+        copy_words(cx->out + cx->on, e->w, LENGTH(e->n));
         cx->on += e->n;
     }
     cx->bn = 0;
@@ -189,7 +203,9 @@ FN void forget_changed(Cx *cx) {
 #if KEEPS_RESULTS
     cx->changed[0] = cx->stamp[0] == 1 ? ~(U)0 : model_changed(&cx->last, cx->last_words, &cx->cur, cx->cw);
     memcpy(cx->last_words, cx->cw, sizeof cx->last_words);
+#ifndef FIXED_LENGTH /* otherwise the words say what has changed */
     memcpy(&cx->last, &cx->cur, sizeof(S));
+#endif
     model_forget(cx);
 #endif
 }
@@ -202,7 +218,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     cx->cw = w;
     cx->cn = n;
     cx->pos = pos;
-#if W_MAX > 1
+#if W_MAX > 1 && !defined(FIXED_LENGTH)
     memset(cx->padded + n, 0, (W_MAX + 1 - n) * sizeof(U));
     memcpy(cx->padded, w, n * sizeof(U));
     cx->cw = cx->padded;

@@ -1,7 +1,6 @@
 /* Adds a successor to the search: counts it, checks step properties and applies limits.
  *
- * The successor is packed into the thread's batch, and its table slot is prefetched. A full batch is drained, by which time
- * the slots are in the cache. This hides the cache misses that dominate a naive search.
+ * The successor is packed into the thread's batch, which is looked up as a whole (drain() in search.h).
  *
  * Step properties and limits see the real successor. What is stored is its representative, unless the model is
  * UNPERMUTED (codegen/tuned.py). */
@@ -79,7 +78,6 @@ HOT void push(register Cx *cx, register Entry *e, unsigned n, U fp) {
     e->n = n;
     e->fp = fp;
     e->parent = cx->pos;
-    table_prefetch(&cx->g->table, fp);
     if (++cx->bn == BATCH) drain(cx);
 }
 
@@ -123,9 +121,7 @@ static void start(Cx *cx) {
 /* Adds the successor from a completed run of an action. */
 HOT void completed(register Cx *cx, int action, unsigned n) {
     register Entry *e = &cx->b[cx->bn];
-#ifdef FIXED_LENGTH
-    n = W_MAX; /* a constant unrolls the loops over words */
-#endif
+    n = LENGTH(n);
     if (UNLIKELY(cx->tap != NULL)) {
         e->n = n;
         tapped(cx);
@@ -139,6 +135,14 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
 #endif
     cx->successors++;
     cx->nw = e->w;
+#if REUSE && !(N_STEPS || HAS_LIMIT || HAS_VIEW || HAS_SYMMETRY)
+    /* Admitting costs less than recall() here, so repeated successors are left to drain(). */
+    if (N_PROBES) {
+        probe_step(cx, &cx->cur, &cx->nxt);
+        cx->stamp[1] = 0;
+    }
+    if (n != LENGTH(cx->cn) || !same_words(e->w, cx->cw, n)) push(cx, e, n, fingerprint(e->w, n));
+#else
     register int seen = REUSE ? recall(cx->handed, HANDED_LOG2, W_MAX, cx->stamp[0], e->w, n) : UNSEEN;
     /* A step property is a predicate of the two states alone, so another action with the same successor adds nothing. */
     if (seen == SEEN_HERE) return;
@@ -147,6 +151,7 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
     /* A successor that was seen has been admitted, and so has cur. */
     if (seen || (REUSE && n == cx->cn && same_words(e->w, cx->cw, n))) cx->stamp[1] = 0;
     else admit(cx, e, n);
+#endif
 }
 
 #define SUCCESSOR(action, pack) completed(cx, action, pack(cx, n, cx->b[cx->bn].w))

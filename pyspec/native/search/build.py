@@ -40,7 +40,7 @@ NOT_IN_SEARCHES = ("steps.h", "classes.h")
 #: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
 #: only if fingerprints, representatives and the saved files stay as they are.
 SAME_SEARCHES = {
-    "d0f9fddf1178307152a4eff13b337d2141ace8cec457b920f77c776f9bfa8707": (
+    "00b8769f9ea35619d9d57a677a9188a563a789d2bf27c713222dbffb8e6603ea": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

@@ -10,7 +10,8 @@ from pyspec.base.deadline import phase
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
-from pyspec.native.codegen.model import Generated, generate
+from pyspec.native.codegen.incremental import IncrementalModel
+from pyspec.native.codegen.model import Generated, Model, generate
 from pyspec.native.codegen.tuned import TunedModel
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
@@ -44,7 +45,7 @@ def compile_model(
 ) -> Compiled:
     """Generate, compile and load, for a `kind` of search. Raises CannotEmit and CannotBuild.
 
-    `suffix` is further C. A caller that needs no representatives in the log can ask for codegen/tuned.py.
+    `suffix` is further C. A caller that needs no representatives in the log can ask for codegen/incremental.py.
     """
     began = time.perf_counter()
     try:
@@ -68,10 +69,13 @@ def _generate(instance: Instance, symmetry: bool, kind: SearchOptions, is_tuned:
         return ReducedModel(instance, symmetry).write()
     if not is_tuned or instance.view is not None or os.environ.get("PYSPEC_NO_REUSE"):
         return generate(instance, symmetry)
-    # A search that 0.3.0 began goes on with representatives, since its table has their fingerprints.
-    if kind.resume and kind.checkpoint and is_saved(kind.checkpoint, plain := generate(instance, symmetry)):
-        return plain
-    return TunedModel(instance, symmetry).write()
+    if kind.resume and kind.checkpoint:
+        # A search that 0.3.0 or 0.4.0 began goes on with the code that identifies it.
+        for earlier in (Model, TunedModel):
+            made = earlier(instance, symmetry).write()
+            if is_saved(kind.checkpoint, made):
+                return made
+    return IncrementalModel(instance, symmetry).write()
 
 
 def raise_failure(state: Progress) -> None:

@@ -1,0 +1,65 @@
+"""Generates the model of every new ordinary search: that of tuned.py, with less work for each successor.
+
+It packs only what a step wrote (patches.py), edits collections in place (edits.py), and selects messages by their
+fields (selections.py). States, fingerprints and the order of successors are those of tuned.py, whose text identifies
+the saved searches of 0.4.0.
+"""
+
+from __future__ import annotations
+
+from pyspec.lang import core
+from pyspec.lang.core.walk import variables_written
+from pyspec.model.instances.instance import Instance
+from pyspec.native.codegen.edits import EditingStatements
+from pyspec.native.codegen.patches import Patches
+from pyspec.native.codegen.statements import Run, Statements, splits_in_loop
+from pyspec.native.codegen.tuned import TunedModel
+
+
+class IncrementalModel(TunedModel):
+    """Writes the C of an instance without a view. The runtime must get `cur` by unpacking `cw`."""
+
+    def __init__(self, instance: Instance, symmetry: bool) -> None:
+        super().__init__(instance, symmetry)
+        self.em.is_incremental = True
+        self._patches = Patches(self.em, self.layout)
+
+    def members(self) -> str:
+        """The members of an unpacked state."""
+        starts = f"unsigned starts[{self._patches.streamed + 1}];" if self.layout.streams else ""
+        return f"{super().members()} {starts} char spare[7];"  # for positions_of() in runtime/base.h
+
+    def read_stream(self) -> list[str]:
+        """Statements that unpack the stream `g` into `s`."""
+        return self._patches.read_stream()
+
+    def open_action(self, action: core.Action, run: Run) -> Statements:
+        """Declares the masks of an action, and returns the writer of its statements."""
+        for sliced in self._patches.among(variables_written(action.body)):
+            self.em.line(f"U {sliced.mask} = 0;")
+        return EditingStatements(self.em, run, splits_in_loop(action.body), self._patches.sliced)
+
+    def report_successor(self, action: int, dirty: frozenset[str]) -> str:
+        """The statement that hands `n` to the search."""
+        masks = [sliced.mask for sliced in self._patches.among(dirty)]
+        if dirty not in self._successors:
+            self._successors[dirty] = f"pack_{len(self._successors)}"
+            parameters = ", ".join(["Cx *cx", "const S *n", "U *restrict w", *(f"U {mask}" for mask in masks)])
+            self.function(f"FN unsigned {self._successors[dirty]}({parameters})", self._pack_written(dirty))
+        arguments = ", ".join(["cx", "n", "cx->b[cx->bn].w", *masks])
+        return f"completed(cx, {action}, {self._successors[dirty]}({arguments}));"
+
+    def _pack_written(self, dirty: frozenset[str]) -> list[str]:
+        patches, words = self._patches, self.layout.words
+        lines = self.pack_words(set(dirty - patches.sliced.keys()), "n", True)
+        lines += [patches.patch(sliced) for sliced in patches.among(dirty) if sliced.first is None]
+        if not self.layout.streams:
+            return [*lines, *self.trim(words)]
+        streamed = patches.among(dirty & set(self.layout.streams))
+        if streamed:
+            lines.append(f"if ({' | '.join(sliced.mask for sliced in streamed)}) {{")
+            if not words:
+                lines.append("w[0] = 0;")  # a state has a word even if its stream has no bit
+            lines += [f"Put stream = {{w, {64 * words}}}, *p = &stream;", *patches.splice(streamed)]
+            lines += ["unsigned words = (stream.at + 63) / 64;", *self.trim_from("words"), "}"]
+        return [*lines, f"copy_words(w + {words}, cx->cw + {words}, cx->cn - {words});", "return cx->cn;"]

@@ -1,0 +1,131 @@
+"""Patched states, edits in place and selections give the interpreter's steps and errors."""
+
+import pytest
+
+from pyspec.check import search
+from pyspec.lang import load_text
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.codegen.incremental import IncrementalModel
+from pyspec.native.search import engine
+from tests.native.summaries import summary
+
+pytestmark = pytest.mark.compiler
+
+
+def compare(text: str, *shortcuts: str):
+    """Searches with both engines. `shortcuts` must occur in the C, or the comparison would say nothing of them."""
+    instance = instantiate(load_text(f"protocol p\n{text}"))
+    source = IncrementalModel(instance, False).write().source
+    assert [shortcut for shortcut in shortcuts if shortcut not in source] == []
+    result = engine.check(instance, fallback=False, draft=True, symmetry=False, recheck=True)
+    expected = search.check(instance, symmetry=False)
+    assert summary(result) == summary(expected)
+    if expected.error:
+        assert (result.error.code, result.error.span) == (expected.error.code, expected.error.span)
+    return result
+
+
+@pytest.mark.parametrize(
+    ("kind", "empty", "one", "shorter", "shortcut"),
+    [
+        ("seq[0..99, 3]", "[]", "[x]", "box[k][1:]", "patch"),
+        ("seq[0..10_000_000_000, 3]", "[]", "[x]", "box[k][1:]", "copy_bits"),
+        ("bag[0..10_000_000, 3]", "{}", "bag(x)", "box[k] - bag(x)", "copy_bits"),
+        ("set[0..10_000_000, 3]", "{}", "{x}", "box[k] - {x}", "copy_bits"),
+        ("set[0..99, 9]", "{}", "{x}", "box[k] - {x}", "wide_remove"),
+    ],
+)
+def test_collections_are_edited_and_restored_across_choices(kind, empty, one, shorter, shortcut):
+    text = f"""
+var box: map[1..3, {kind}] = {{k: {empty} for k in 1..3}}
+var turns: 0..2 = 0
+action move(k: 1..3, x in {{0, 99}}):
+    when turns < 2
+    turns += 1
+    box[k] += {one}
+    either:
+        any other in 1..3 where other != k
+        box[other] += {one}
+        when other > 1
+    or: box[k] = {shorter}
+    or: box = {{j: box[4 - j] for j in 1..3}}
+action drop(k: 1..3, x in {{0, 99}}): box[k] = {shorter}
+"""
+    assert compare(text, shortcut).distinct > 30
+
+
+@pytest.mark.parametrize(
+    ("kind", "empty", "one"), [("seq", "[]", "[x]"), ("bag", "{}", "bag(x)"), ("set", "{}", "{x}")]
+)
+def test_an_edit_reports_a_full_collection(kind, empty, one):
+    text = f"var box: {kind}[0..99, 8] = {empty}\nvar x: 0..99 = 0\naction add:\n    box += {one}\n    x += 1\n"
+    assert compare(text).error.code == "E0608"
+
+
+def test_the_cells_of_an_entry_may_lie_in_several_words():
+    text = """
+var grid: map[0..2, map[0..2, 0..999]] = {a: {b: 0 for b in 0..2} for a in 0..2}
+action flip(a, b: 0..2): grid[a][b] = 999 - grid[a][b]
+"""
+    assert compare(text, "patch").distinct == 2**9
+
+
+@pytest.mark.parametrize("highest", [3, 9])  # a mask of one word, and of two
+def test_each_comparison_selects_the_right_records(highest):
+    operators = ("==", "!=", "<", "<=", ">", ">=")
+    conditions = [f"m.term {op} x" for op in operators] + [f"x {op} m.size" for op in operators]
+    conditions += ["m.ok in {x > 1}", "m.ok in flags and m.term > x", "m.term == m.size and m.size < x"]
+    text = f"""
+record Note(term: 1..{highest}, ok: bool, size: -1..2)
+var pool: set[Note] = {{Note(1, true, -1), Note(2, false, 2), Note(2, true, 0), Note({highest}, true, 2)}}
+var x: -2..4 in -2..4
+var flags: set[bool] = {{true}}
+"""
+    for number, condition in enumerate(conditions):
+        text += f"action take_{number}(m in pool):\n    when {condition}\n    pool -= {{m}}\n"
+        text += f"action keep_{number}: pool = {{m in pool where {condition}}}\n"
+        text += f"action test_{number}: when all m in pool: {condition} implies m.ok\n"
+    assert compare(text, " & K").error is None
+
+
+@pytest.mark.parametrize(
+    ("condition", "fails"),
+    [
+        ("table[m.term] and m.term == x", True),
+        ("m.term == x and table[m.term]", False),
+        ("m.term == x and m.ok == table[x + 2]", False),
+    ],
+)
+def test_a_selection_neither_hides_nor_adds_an_error(condition, fails):
+    text = f"""
+record Note(term: 0..3, ok: bool)
+var pool: set[Note] = {{Note(3, true)}}
+var table: map[0..1, bool] = {{0: true, 1: true}}
+var x: 0..1 = 0
+action take(m in pool): when {condition}
+"""
+    assert (compare(text).error is not None) == fails
+
+
+def test_nodes_are_selected_by_their_place():
+    text = """
+role Node:
+    place: -1..254 = -1
+    action enter:
+        when place == -1 and count(n in Node where n.place == -1) > 7
+        place = 0
+    action go_on:
+        when place == 0
+        place = 127
+    action leave:
+        when place == 127
+        place = 254
+model ci: Node = 9
+"""
+    assert compare(text, "positions_of").distinct == 1 + 9 * 3 + 36 * 9
+
+
+@pytest.mark.parametrize(("item", "fails"), [("x + 1", False), ("1 // x", True)])
+def test_the_length_of_a_mapped_sequence_keeps_its_errors(item, fails):
+    text = f"var queue: seq[0..1, 2] = [1, 0]\ninvariant both: len([{item} for x in queue]) == 2\n"
+    assert (compare(text).error is not None) == fails
