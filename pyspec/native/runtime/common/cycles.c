@@ -199,6 +199,33 @@ static void live_marks(Live *l, int shape, U formula) {
     }
 }
 
+/* Whether a state has no step into part 1, and no violating run may stay in it for ever. */
+static int live_is_passed(const Live *l, N s, int must) {
+    int is_left = l->breaks != UNFAIR || (must && !(l->mark[s] & M_MUST));
+    for (U e = l->edge[s]; e < l->edge[s + 1]; e++) {
+        if (l->target[e] != BLOCKED && l->part[l->target[e]]) return 0;
+        if (!is_left) is_left = l->label[e] != UNFAIR && l->strong[l->label[e]] != BREAKS;
+    }
+    return is_left;
+}
+
+/* Removes such states from part 1 and from `reached`, whose order it keeps, and returns how many remain.
+ *
+ * Each is a component that live_examine() would discard. Most steps lead to a later state, so a sweep from the last state
+ * removes long chains. It reads the edges in order, where Tarjan's algorithm waits for memory at each state. That makes it
+ * so much cheaper that it is repeated while it removes a sixteenth of the states. */
+static N live_trim(Live *l, N *reached, N m, int must) {
+    N removed, kept = 0;
+    do {
+        removed = 0;
+        for (N s = l->n; s-- > 0;)
+            if (l->part[s] && live_is_passed(l, s, must)) { l->part[s] = 0; removed++; }
+    } while (removed > m / 16);
+    for (N i = 0; i < m; i++)
+        if (l->part[reached[i]]) reached[kept++] = reached[i];
+    return kept;
+}
+
 /* 1: some fair run violates a property (see the marks); 0: none does; or a fault. */
 static int live_decide(Live *l, int shape, U formula) {
     live_marks(l, shape, formula);
@@ -215,7 +242,8 @@ static int live_decide(Live *l, int shape, U formula) {
             N t = l->target[e];
             if (t != BLOCKED && !l->part[t] && (l->mark[t] & M_INSIDE)) { l->part[t] = 1; reached[m++] = t; }
         }
-    int found = live_fair(l, reached, m, shape == EVENTUALLY_ALWAYS);
+    int must = shape == EVENTUALLY_ALWAYS;
+    int found = live_fair(l, reached, live_trim(l, reached, m, must), must);
     free(reached);
     return found;
 }
