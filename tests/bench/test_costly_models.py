@@ -1,4 +1,4 @@
-"""`make bench`: the longest searches and `make check`, against release 0.3.0 on that release's specifications."""
+"""`make bench`: the longest searches and `make check`."""
 
 import json
 import statistics
@@ -17,16 +17,6 @@ COSTLIEST = (
     *("raft_membership deep", "raft_core deep", "raft_sessions deep", "raft_membership_core deep", "zab deep"),
     *("crdt_op deep", "two_phase_commit deep", "binlog three", "pbft deep", "raft_applied_config deep"),
 )
-#: The release left out forged messages that these can send (docs/upgrading.md), so it searched other states.
-CORRECTED = ("pbft_messages", "tendermint")
-
-
-@pytest.fixture
-def versions(tmp_path, monkeypatch):
-    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
-    (tmp_path / "specs").symlink_to(release / "specs")
-    monkeypatch.chdir(tmp_path)
-    return Version(release, tmp_path / "old"), Version(ROOT, tmp_path / "new")
 
 
 def run_check(version, *words):
@@ -35,34 +25,46 @@ def run_check(version, *words):
     return json.loads(output), cpu, wall
 
 
-def format_ratios(to_release, of_threads, of_processes):
-    return f"{to_release:8.2f}{of_threads:13.2f}{of_processes:15.2f}"
+def check_library(version, source):
+    return run_check(version, "--flaws", "--named-only", "-m", "ci*", *map(str, sorted(source.glob("specs/*.pspec"))))
 
 
-def test_searches(publish, versions):
-    old, new = versions
-    ratios = []
-    print(f"{'CPU seconds':28}{'states':>12}{'0.3.0':>8}{'now':>8}{'ratio':>8}{'two threads':>13}{'two processes':>15}")
+def format_gains(of_threads, of_processes):
+    return f"{of_threads:13.2f}{of_processes:15.2f}"
+
+
+def test_searches(publish, tmp_path):
+    version = Version(ROOT, tmp_path)
+    gains = []
+    print(f"{'':28}{'states':>12}{'CPU s':>8}{'two threads':>13}{'two processes':>15}")
     for row in COSTLIEST:
         name, model = row.split()
-        words = (f"specs/{name}.pspec", "-m", model, "--no-cache", "--threads")
-        runs = [run_check(version, *words, count) for version, count in zip((old, new, new, new), "1112")]
-        reports, cpu, wall = zip(*runs)
+        words = (str(ROOT / "specs" / f"{name}.pspec"), "-m", model, "--no-cache", "--threads")
+        reports, cpu, wall = zip(*(run_check(version, *words, threads) for threads in "112"))
         assert len({(report["distinct"], report["generated"], report["depth"]) for report in reports}) == 1
         with ThreadPoolExecutor() as pool:
-            pair = [pool.submit(run_check, new, *words, "1") for _ in range(2)]
-        ratios.append((cpu[1] / cpu[0], wall[2] / wall[3], sum(wall[2] / run.result()[2] for run in pair)))
-        print(f"{row:28}{reports[0]['distinct']:12,}{cpu[0]:8.1f}{cpu[1]:8.1f}{format_ratios(*ratios[-1])}")
-    print(f"{'geometric mean':56}{format_ratios(*map(statistics.geometric_mean, zip(*ratios)))}")
+            pair = [pool.submit(run_check, version, *words, "1") for _ in range(2)]
+        gains.append((wall[1] / wall[2], sum(wall[1] / run.result()[2] for run in pair)))
+        print(f"{row:28}{reports[0]['distinct']:12,}{cpu[0]:8.1f}{format_gains(*gains[-1])}")
+    print(f"{'geometric mean':48}{format_gains(*map(statistics.geometric_mean, zip(*gains)))}")
     publish("The costliest models")
 
 
-def test_library(publish, versions, tmp_path):
-    paths = [str(path) for path in sorted(tmp_path.glob("specs/*.pspec")) if path.stem not in CORRECTED]
-    seconds = []
-    for name, version in zip(("0.3.0", "now", "now, unchanged"), (*versions, versions[1])):
-        found, cpu, wall = run_check(version, "--flaws", "--named-only", "-m", "ci*", *paths)
-        seconds.append(cpu)
+def test_library(publish, tmp_path):
+    version = Version(ROOT, tmp_path)
+    for name in ("empty cache", "unchanged"):
+        found, cpu, wall = check_library(version, ROOT)
         counts = f"{len(found['results'])} models, {sum(len(group['flaws']) for group in found['flaws'])} flaws"
-        print(f"{name:16}{counts}: {wall:6.1f} s, {cpu:6.1f} CPU s, ratio {cpu / seconds[0]:.2f}")
+        print(f"{name:16}{counts}: {wall:6.1f} s, {cpu:6.1f} CPU s")
     publish("The library")
+
+
+def test_library_against_the_last_release(tmp_path, monkeypatch, capsys):
+    """Shows a slowdown before a release. The manual does not compare releases, so nothing is published."""
+    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
+    monkeypatch.chdir(tmp_path)
+    before, old, _ = check_library(Version(release, tmp_path / "old"), release)
+    now, new, _ = check_library(Version(ROOT, tmp_path / "new"), release)
+    assert len(before["results"]) == len(now["results"])
+    with capsys.disabled():
+        print(f"\nmake check: {new:.0f} CPU s, {new / old:.2f} of the last release's")

@@ -18,7 +18,6 @@ from pyspec.histories.linear import MODELS, check_history, read_history
 from pyspec.histories.linear.compiled import load_library
 from tests.bench.peers import HERE, ROOT, measured
 from tests.histories.simulated import Workload, simulate
-from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 TEXTS = ("get", "put", "append")
@@ -58,11 +57,11 @@ def time_check(path: Path, model: str) -> tuple[str, float]:
     return verdict.verdict, min(times)
 
 
-def measure_process(path: Path, model: str, source: Path = ROOT, trials: int = 3) -> tuple[float, int]:
+def measure_process(path: Path, model: str) -> tuple[float, int]:
     """Returns the least CPU seconds and peak bytes of a process that checks a file."""
-    compileall.compile_dir(source / "pyspec", quiet=2)
+    compileall.compile_dir(ROOT / "pyspec", quiet=2)
     call = f"import pyspec.run; pyspec.run.linearizable({str(path)!r}, model={model!r})"
-    runs = [measured([sys.executable, "-P", "-c", call], PYTHONPATH=str(source)) for _ in range(trials)]
+    runs = [measured([sys.executable, "-P", "-c", call]) for _ in range(3)]
     return min(cpu for _, cpu, _, _ in runs), min(peak for *_, peak in runs)
 
 
@@ -93,12 +92,4 @@ def test_linearizability(tmp_path: Path, publish) -> None:
             cells[5:] = f"{peer_process:.2f}", f"{process / peer_process:.1f}"
         cells.append(f"{peak / 1e6:.0f}")
         print(f"{name:28}" + "".join(f"{cell:>11}" for cell in cells))
-        if name == "the same, long":
-            release = checkout("3b0d4e04", tmp_path / "release", ("pyspec",))
-            old_process, old_peak = measure_process(path, model, release, trials=1)
-            against_release = (
-                f"{load.operations:,} operations with 0.3.0: {old_process:.2f} s and {old_peak / 1e6:.0f} MB; "
-                f"now {process / old_process:.2f} of that time and {peak / old_peak:.2f} of that memory"
-            )
-    print(f"\n{against_release}")
     publish("Linearizability")

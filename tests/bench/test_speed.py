@@ -112,19 +112,6 @@ def test_speed(tmp_path: Path, publish) -> None:
     publish("Exhaustive search")
 
 
-def test_all_properties(tmp_path: Path, publish) -> None:
-    managers = 9
-    sized = ["two_phase_commit", "-c", f"RM={managers}", "--engine", "native", "--no-symmetry", "--threads", "1"]
-    pyspec("compile", *sized)
-    rounds = [(c_baseline(tmp_path, managers), pyspec("pyspec, all properties", *sized)) for _ in range(TRIALS)]
-    baseline, ours = (min(runs, key=lambda run: run.cpu) for runs in zip(*rounds, strict=True))
-    assert (baseline.distinct, baseline.generated) == (ours.distinct, ours.generated)
-    print(f"{managers} managers, {ours.distinct:,} states; fastest of {TRIALS} runs")
-    for run in (baseline, ours):
-        print(f"{run.what:24}{run.cpu:6.2f} CPU s, ratio {run.cpu / baseline.cpu:.2f}")
-    publish("All properties")
-
-
 def memory(spec: str) -> str:
     """Measure peak memory per state above that of a small model, then repeat the search in a third of that memory."""
     sized = [spec, "--engine", "native", "--no-symmetry", "-c"]

@@ -1,4 +1,4 @@
-"""`make bench`: the README's two commands in fresh clones of this commit and of release 0.4.0, with empty caches."""
+"""`make bench`: the README's two commands in a fresh clone of this commit, with empty caches."""
 
 import os
 import subprocess
@@ -10,8 +10,6 @@ import pytest
 from tests.bench.peers import ROOT
 
 pytestmark = pytest.mark.bench
-
-RELEASE = "95d9c8b0"
 
 
 def run_make(clone: Path, target: str, **variables: str) -> list[tuple[float, str]]:
@@ -38,9 +36,6 @@ def measure(commit: str, clone: Path) -> dict[str, float]:
 
 
 def test_two_commands(tmp_path: Path, publish) -> None:
-    now = measure("HEAD", tmp_path / "now")
-    before = measure(RELEASE, tmp_path / "release")
-    print(f"{'seconds':28}{'0.4.0':>8}{'now':>8}{'ratio':>8}")
-    for name in now:
-        print(f"{name:28}{before[name]:8.0f}{now[name]:8.0f}{now[name] / before[name]:8.2f}")
+    for name, seconds in measure("HEAD", tmp_path / "clone").items():
+        print(f"{name:28}{seconds:8.0f} s")
     publish("The two commands")

@@ -1,4 +1,4 @@
-"""Runs the commands of a version of pyspec, to compare this one with the last release."""
+"""Runs the commands of a version of pyspec with a cache of their own."""
 
 import compileall
 import shlex
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.bench.peers import measured
 
-RELEASE = "3b0d4e04"
+RELEASE = "95d9c8b0"  # 0.4.0
 
 
 class Version:
@@ -19,7 +19,7 @@ class Version:
         self.environment = {"PYTHONPATH": str(source), "PYSPEC_CACHE": str(cache)}
         compileall.compile_dir(source / "pyspec", quiet=2)
         self.time_python("-c", "from pyspec.native.search.build import prepare; prepare()")
-        self.time_command("check specs/consensus.pspec")
+        self.time_python("-m", "pyspec", "check", str(source / "specs" / "consensus.pspec"))
 
     def time_python(self, *words: str) -> float:
         return measured([sys.executable, *words], **self.environment)[1]

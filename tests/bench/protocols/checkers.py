@@ -1,12 +1,13 @@
 """Takes a model from its source file to a verdict in each model checker, on one thread and without reductions.
 
 What does not depend on the model is built beforehand: the C runtime of pyspec, and the crates that stateright needs.
-The peers are told the number of states, so their tables need not grow; pyspec is not.
+SPIN and Rumur get tables that suit the number of states; the others start with small ones.
 """
 
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -16,9 +17,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.bench.peers import measured, number_before
+from tests.bench.peers import ROOT, measured, number_before
+from tests.bench.versions import Version
 
 MODELS = Path(__file__).parent / "models"
+SHALLOW = 1000
+#: pyspec asks for huge pages itself. This gives them to the peers.
+HUGE_PAGES = "GLIBC_TUNABLES=glibc.malloc.hugetlb=1"
 
 
 @dataclass(frozen=True)
@@ -28,7 +33,7 @@ class SizedModel:
     name: str
     sizes: dict[str, int]
     states: int
-    has_cycles: bool = False  # a depth-first search then gets very deep
+    depth: int = SHALLOW  # a bound for a depth-first search
 
     def source(self, suffix: str, constant: str) -> str:
         """The text for a peer. `constant` is the format of a size's declaration."""
@@ -55,48 +60,48 @@ def run_pyspec(model: SizedModel, folder: Path) -> SearchCost:
     options = ["--json", "--no-symmetry", "--threads=1"]
     command = [sys.executable, "-m", "pyspec", "check", str(MODELS / f"{model.name}.pspec"), *sizes, *options]
     with tempfile.TemporaryDirectory(dir=folder) as cache:
-        measured([sys.executable, "-c", "from pyspec.native.search.build import *; prepare()"], PYSPEC_CACHE=cache)
-        out, seconds, peak = _run(folder, shlex.join(command), PYSPEC_CACHE=cache)
+        out, seconds, peak = _run(folder, shlex.join(command), **Version(ROOT, Path(cache)).environment)
     return SearchCost(json.loads(out)["distinct"], seconds, peak)
 
 
-def run_spin(model: SizedModel, folder: Path, storage: str = "-DNOCOMP") -> SearchCost:
+def run_spin(model: SizedModel, folder: Path) -> SearchCost:
     shutil.copy(MODELS / "each.pml", folder)
     (folder / "model.pml").write_text(model.source("pml", "#define {} {}"))
-    flags = f"-O2 -march=native -w -DSAFETY -DNOREDUCE -DNOBOUNDCHECK -DNOFAIR {storage}"
+    # Hash compaction (-DHC4) would need a quarter of the memory, but it loses states.
+    flags = "-O2 -march=native -w -DSAFETY -DNOREDUCE -DNOBOUNDCHECK -DNOFAIR -DNOCOMP -DMURMUR"
     _, compiling, _ = _run(folder, f"spin -a model.pml && cc {flags} -o pan pan.c")
-    depth = model.states if model.has_cycles else 1000
-    out, seconds, peak = _run(folder, f"./pan -E -n -b -m{depth} -w{model.states.bit_length()}")
-    assert "errors: 0" in out, out
-    return SearchCost(number_before("states, stored", out), compiling + seconds, peak)
+    out, seconds, peak = _run(folder, f"{HUGE_PAGES} ./pan -E -n -b -m{model.depth} -w{model.states.bit_length()}")
+    stored = re.search(r"(\S+) states, stored", out)
+    assert stored and "errors: 0" in out, out
+    return SearchCost(int(stored[1]), compiling + seconds, peak)
 
 
 def run_stateright(model: SizedModel, folder: Path) -> SearchCost:
     for name in ("Cargo.toml", "checker.rs"):
         shutil.copy2(MODELS / name, folder)
-    # Depth first needs half the memory, but copies the path for each state.
-    main = f"use protocols::*;\nfn main() {{ check::<State, {str(not model.has_cycles).lower()}>() }}\n"
+    # Depth first needs less memory, but copies the path for each state.
+    main = f"use protocols::*;\nfn main() {{ check::<State, {str(model.depth <= SHALLOW).lower()}>() }}\n"
     (folder / "model.rs").write_text(model.source("rs", "const {}: usize = {};") + main)
     build = "RUSTFLAGS=-Ctarget-cpu=native cargo build --quiet --release --offline --jobs 1 --target-dir target"
     _run(folder, f"{build} --lib")
     _, compiling, _ = _run(folder, build)
-    out, seconds, peak = _run(folder, "target/release/model")
+    out, seconds, peak = _run(folder, f"{HUGE_PAGES} target/release/model")
     return SearchCost(number_before("states", out), compiling + seconds, peak)
 
 
-def run_rumur(model: SizedModel, folder: Path, more: str = "") -> SearchCost:
+def run_rumur(model: SizedModel, folder: Path) -> SearchCost:
     (folder / "model.m").write_text(model.source("m", "const {}: {};"))
     off = ("deadlock-detection", "symmetry-reduction", "scalarset-schedules", "counterexample-trace", "colour")
     options = " ".join(f"--{option} off" for option in off)
-    generate = f"rumur --quiet --threads 1 {options} {more} --set-capacity {64 * model.states} --output model.c model.m"
+    generate = f"rumur --quiet --threads 1 {options} --set-capacity {64 * model.states} --output model.c model.m"
     _, compiling, _ = _run(folder, f"{generate} && cc -O3 -march=native -fwhole-program -o model model.c -lpthread")
-    out, seconds, peak = _run(folder, "./model")
+    out, seconds, peak = _run(folder, f"{HUGE_PAGES} ./model")
     return SearchCost(number_before("states", out.strip().splitlines()[-1]), compiling + seconds, peak)
 
 
 PEERS: dict[str, Callable[[SizedModel, Path], SearchCost]] = {
-    "SPIN": run_spin,
     "stateright": run_stateright,
+    "SPIN": run_spin,
     "Rumur": run_rumur,
 }
 

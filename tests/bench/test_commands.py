@@ -1,6 +1,6 @@
-"""`make bench`: what users wait for, against release 0.3.0 on that release's specifications.
+"""`make bench`: what users wait for.
 
-Each figure is the least CPU time of the whole process, with its compiler. The two versions take turns.
+Each figure is the least CPU time of the whole process, with its compiler.
 """
 
 import itertools
@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.bench.peers import ROOT
-from tests.bench.versions import RELEASE, Version
-from tests.stored.releases import checkout
+from tests.bench.versions import Version
 
 pytestmark = pytest.mark.bench
 
@@ -32,18 +31,16 @@ Small == \\A i \\in 1..3 : n[i] < 5
 
 
 @pytest.fixture
-def compare(tmp_path, monkeypatch):
-    """A function that prints a row, given how to time one version."""
-    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
-    shutil.copytree(release / "specs", tmp_path / "specs")
+def show(tmp_path, monkeypatch):
+    """A function that prints a row, given how to time it."""
+    shutil.copytree(ROOT / "specs", tmp_path / "specs")
     monkeypatch.chdir(tmp_path)
-    versions = [Version(release, tmp_path / "old"), Version(ROOT, tmp_path / "new")]
+    version = Version(ROOT, tmp_path / "cache")
 
     def print_row(work, time, trials=TRIALS):
-        old, new = map(min, zip(*([time(version) for version in versions] for _ in range(trials))))
-        print(f"{work:44}{old:8.2f}{new:8.2f}{new / old:8.2f}")
+        print(f"{work:44}{min(time(version) for _ in range(trials)):8.2f}")
 
-    print(f"{'CPU seconds':44}{'0.3.0':>8}{'now':>8}{'ratio':>8}")
+    print(f"{'CPU seconds':>52}")
     return print_row
 
 
@@ -55,12 +52,16 @@ def repeated(command):
     return lambda version: min(version.time_command(command) for _ in range(3))
 
 
-def test_commands(publish, compare):
+def test_commands(publish, show):
     Path("Counter.tla").write_text(COUNTER)
     Path("Counter.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Small\n")
     raft = Path("specs/raft.pspec")
     text = raft.read_text()
     bounds = itertools.count(10)
+
+    def time_comment_edit(version):
+        raft.write_text(f"{text}\n# {next(bounds)}\n")
+        return version.time_command(f"check {raft}")
 
     def time_edit(version):
         raft.write_text(f"{text}\ninvariant added: all s in Server: s.term != {next(bounds)}\n")
@@ -74,24 +75,26 @@ def test_commands(publish, compare):
 
     commit = "specs/two_phase_commit.pspec"
     machine = f"diagram {raft} --machine -o out.svg"
-    compare("Python with click", lambda version: version.time_python("-c", "import click"), trials=9)
-    compare("list", repeated("list"))
-    compare("check raft, unchanged", repeated(f"check {raft}"))
-    compare("check raft, an edited invariant", time_edit)
-    compare("check raft, an edited action", time_action_edit)
-    compare("diagram raft --machine", uncached(machine))
-    compare("the same, unchanged", repeated(machine), trials=1)
-    compare("check two_phase_commit", uncached(f"check {commit}"))
-    compare("the same, -m six", uncached(f"check {commit} -m six"))
-    compare("diagram of that, --by", uncached(f"diagram {commit} -m six --by 'r in RM: phase[r], decision' -o out.svg"))
-    compare("check of a small TLA+ module", uncached("check Counter.tla"))
+    show("Python with click", lambda version: version.time_python("-c", "import click"), trials=9)
+    show("--help", repeated("--help"), trials=1)
+    show("list", repeated("list"))
+    show("check raft, unchanged", repeated(f"check {raft}"))
+    show("check raft, an edited comment", time_comment_edit)
+    show("check raft, an edited invariant", time_edit)
+    show("check raft, an edited action", time_action_edit)
+    show("diagram raft --machine", uncached(machine))
+    show("the same, unchanged", repeated(machine), trials=1)
+    show("check two_phase_commit", uncached(f"check {commit}"))
+    show("the same, -m six", uncached(f"check {commit} -m six"))
+    show("diagram of that, --by", uncached(f"diagram {commit} -m six --by 'r in RM: phase[r], decision' -o out.svg"))
+    show("check of a small TLA+ module", uncached("check Counter.tla"))
     publish("Commands")
 
 
-def test_proofs(publish, compare):
+def test_proofs(publish, show):
     def prove(names, options=""):
         return f"prove --no-search {options} " + " ".join(f"specs/{name}.pspec" for name in names.split())
 
-    compare("prove paxos", uncached(prove("paxos")))
-    compare("20 proofs of `make prove`", uncached(prove(PROVED), prove(PROVED_ALONE, "--no-refinement")), trials=1)
+    show("prove paxos", uncached(prove("paxos")))
+    show("20 proofs of `make prove`", uncached(prove(PROVED), prove(PROVED_ALONE, "--no-refinement")), trials=1)
     publish("Proofs")
