@@ -10,6 +10,7 @@ arrow is confirmed.
 
 from __future__ import annotations
 
+import math
 import time
 from contextlib import suppress
 from dataclasses import replace
@@ -18,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from pyspec.base.diagnostics import error
 from pyspec.check import driver
+from pyspec.check.canonical import affordable_sorts
 from pyspec.check.options import NativeUnavailable, SearchOptions
 from pyspec.draw.analysis import explored as graphs
 from pyspec.draw.analysis.explored import MOST_STATES, Explored, GraphBuilder
@@ -34,6 +36,8 @@ if TYPE_CHECKING:  # a small model, or a cached diagram, need not load the nativ
 
 #: Beyond this many states, optimizing the C takes less time than it saves.
 MOST_IN_DRAFT: Final = 400_000
+#: Those of three nodes and two values, as in most small models.
+FEW_PERMUTATIONS: Final = 12
 
 
 def explore_view(
@@ -45,8 +49,14 @@ def explore_view(
     and SpecError if the view has too many values.
     """
     search = _ViewSearch(max_states, time.monotonic() + max_seconds, by_member, is_partial)
-    found = search.interpret(instance.derive(partial(_allow_symmetry, by_member)), graphs.SMALL)
-    if found.stopped_by != "states" or max_states <= graphs.SMALL:
+    instance = instance.derive(partial(_allow_symmetry, by_member))
+    # The interpreter stores every permutation of a state, so it gets fewer states where these are many.
+    permutations = math.prod(
+        math.factorial(len(instance.sort(name).elements or ())) for name in affordable_sorts(instance)
+    )
+    small = graphs.SMALL * FEW_PERMUTATIONS // max(permutations, FEW_PERMUTATIONS)
+    found = search.interpret(instance, small)
+    if found.stopped_by != "states" or max_states <= small:
         return found
     try:
         return search.run_native(found.instance)
