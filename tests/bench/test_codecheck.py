@@ -10,6 +10,7 @@ import os
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 
@@ -29,7 +30,7 @@ from tests.stored.releases import checkout
 pytestmark = pytest.mark.bench
 
 RELEASE = "95d9c8b0"
-RUNS = int(os.environ.get("BENCH_RUNS", "60"))
+RUNS = int(os.environ.get("BENCH_RUNS", "40"))
 EXAMPLES = {
     "primary-backup": ("primary_backup/test_replica.py", "TestReplica"),
     "the HTTP store": ("http_store/test_store.py", "TestStore"),
@@ -37,6 +38,12 @@ EXAMPLES = {
     "ZooKeeper: the fenced leader": ("services/test_leader.py", "TestFencedLeader"),
     "MongoDB: the repaired increment": ("services/test_increment.py", "TestIncrementOnce"),
 }
+
+
+def side_by_side(measure, variants):
+    """The speed of a virtual machine changes from minute to minute, so both variants run at once."""
+    with ThreadPoolExecutor() as pool:
+        return list(pool.map(measure, variants))
 
 
 def test_checked_steps(publish, tmp_path, monkeypatch):
@@ -59,7 +66,7 @@ def test_checked_steps(publish, tmp_path, monkeypatch):
         compileall.compile_dir(source / "impl", quiet=2)
     print(f"{'steps per CPU second':24}{'0.4.0':>8}{'now':>8}{'ratio':>8}")
     for title, command in commands.items():
-        old, new = (measure_rate(source, command) for source in (release, ROOT))
+        old, new = side_by_side(partial(measure_rate, command=command), (release, ROOT))
         print(f"{title:24}{old:8,.0f}{new:8,.0f}{new / old:8.2f}")
     publish("Checking your code")
 
@@ -81,9 +88,7 @@ def time_run(file, name, forks, progress):
 def test_cost_of_forking(publish):
     print(f"{'CPU ms for a run':34}{'in one process':>16}{'forked':>8}{'ratio':>8}")
     for title, example in EXAMPLES.items():
-        shared, forked = (
-            with_fixed_hash(partial(time_run, *example, forks), print, temporary=parent_folder(), interactive=False)
-            for forks in (False, True)
-        )
+        in_new_process = partial(with_fixed_hash, progress=print, temporary=parent_folder(), interactive=False)
+        shared, forked = side_by_side(in_new_process, [partial(time_run, *example, forks) for forks in (False, True)])
         print(f"{title:34}{shared:16.0f}{forked:8.0f}{forked / shared:8.2f}")
     publish("A process for each run")
