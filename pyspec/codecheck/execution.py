@@ -118,8 +118,8 @@ class Run(RunRecord):
         self._instance = self._call("__init__", self.adapter.cls)
         if self.adapter.services and not hasattr(self._instance, "services"):
             self._call("__init__", partial(setattr, self._instance, "services", self.services.by_name))
-        if self.tracer is not None and self.adapter.isolation.has_own_interpreter:  # too slow for every run
-            self.shared = SharedVariables(self.adapter.cls)
+        watches_modules = self.tracer is not None and self.adapter.isolation.has_own_interpreter  # which is slow
+        if watches_modules:
             self.real_times = set(find_real_times(self._instance))
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
@@ -131,6 +131,8 @@ class Run(RunRecord):
                 self.sim,
                 self.tracer or nullcontext(),
             ):
+                if watches_modules:  # only now, since the simulator's patches change variables too
+                    self.shared = SharedVariables(self.adapter.cls)
                 for event in self.schedule.events:
                     self._enqueue(event)
                 if attach is not None:
