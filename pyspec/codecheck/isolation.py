@@ -120,4 +120,4 @@ def _end_with_parent(lifeline: int, read: Callable[[int, int], bytes], leave: Ca
 def _flush_output() -> None:
     for stream in (sys.stdout, sys.stderr, sys.__stdout__):
         with suppress(AttributeError, OSError, ValueError):  # the program may have closed or replaced it
-            stream.flush()  # type: ignore[union-attr]
+            stream.flush()  # type: ignore[union-attr]  # None raises AttributeError
