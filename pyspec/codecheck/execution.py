@@ -30,7 +30,7 @@ from pyspec.codecheck.shared_state import SharedVariables, find_real_times
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
-from pyspec.codecheck.unhandled import ExceptionJudge
+from pyspec.codecheck.unhandled import LOGGED, ExceptionJudge  # noqa: F401 - earlier releases had LOGGED here
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation

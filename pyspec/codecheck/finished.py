@@ -42,8 +42,13 @@ def execute_apart(run: Run, attach: Callable[[], None] | None = None) -> Finishe
     """Like `run.execute`, in a fork if the adapter has those. Raises SpecError or ChildDied."""
     adapter = run.adapter
     if not adapter.isolation.forks:
-        return FinishedRun(adapter, **_collect_parts(run.execute(attach)))
+        return measure_run(run.execute(attach))
     return _unpack(adapter, *adapter.isolation.call(lambda: _pack(run.execute(attach))))
+
+
+def measure_run(run: Run) -> FinishedRun:
+    """Returns the record of a run that has ended in this process."""
+    return FinishedRun(run.adapter, **_collect_parts(run))
 
 
 def _collect_parts(run: Run) -> dict[str, Any]:

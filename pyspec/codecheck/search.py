@@ -17,7 +17,7 @@ from pyspec.codecheck.coverage import Corpus, Features, actions_taken, covered_l
 from pyspec.codecheck.durability import Suspicions
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import LEASE_FAULTS
-from pyspec.codecheck.finished import FinishedRun, execute_apart
+from pyspec.codecheck.finished import FinishedRun, execute_apart, measure_run
 from pyspec.codecheck.handovers import LENGTH, Handovers
 from pyspec.codecheck.nemesis import Nemesis
 from pyspec.codecheck.rare_delays import RareDelays
@@ -77,8 +77,10 @@ class Trial:
     sightings: dict[Sought, float] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, run: FinishedRun) -> Trial:
+    def of(cls, run: FinishedRun | Run) -> Trial:
         """Summarizes a checked run."""
+        if isinstance(run, Run):  # as earlier releases took it
+            run = measure_run(run)
         reach = run.reach
         if run.outcome is not None:
             reach = replace(reach, leniencies=run.outcome.leniencies, guesses=run.outcome.guesses)

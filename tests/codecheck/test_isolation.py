@@ -8,6 +8,9 @@ from textwrap import dedent
 import pytest
 
 import pyspec.run
+from pyspec.codecheck.execution import Run
+from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.search import Trial, prepared
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.orders import orders
 
@@ -86,6 +89,11 @@ def test_the_death_of_a_run_is_an_error(refine, jobs):
 
 def test_a_search_finds_the_same_with_and_without_forks():
     assert checked(orders(), 12, forks=True) == checked(orders(), 12)
+
+
+def test_a_run_of_this_process_can_still_be_summarized():
+    run = Run(prepared(plain({})), Schedule(0, 1, 1)).execute()
+    assert Trial.of(run).reach.judged["check"] == len(run.steps) == 1
 
 
 def test_a_report_shows_values_whose_classes_only_the_run_had():
