@@ -27,6 +27,8 @@ MOVABLE = re.compile(
     r"^(?:(?:strongly |fair |ghost )*(?:action|invariant|lemma|step|def|var|assume|law)) .*\n(?:[ )\]}].*\n|\n(?= ))*",
     re.MULTILINE,
 )
+#: Most of them may also be names, as in `action add`.
+KEYWORDS = set(re.findall(r'"(\w+)"', (ROOT / "pyspec/lang/text/grammar.lark").read_text(encoding="utf-8")))
 DECLARED = re.compile(
     r"^ *(?:\w+ )*?(?:action|invariant|lemma|step|def|var|sort|const|bound|enum|record) (\w+)", re.MULTILINE
 )
@@ -43,7 +45,7 @@ def renamed(text, path, rng):
     imports = re.findall(r"^(?:import|refines|from|use)\b.*", text, re.MULTILINE)
     files = [one for one in ROOT.glob("specs/**/*.pspec") if one != path and any(one.stem in line for line in imports)]
     kept = set(re.findall(r"\w+", " ".join([*imports, path.stem, *(one.read_text() for one in files)])))
-    kept |= {"free", "restart"}  # also words of `deadlock free` and `restart action`
+    kept |= KEYWORDS
     names = [name for name in dict.fromkeys(DECLARED.findall(text)) if name not in kept]
     new = {
         name: f"{name[0]}{rng.choice('qxz') * rng.randint(1, 9)}{at}"

@@ -9,8 +9,9 @@ import math
 import random
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import Any, Literal
 
 import z3
@@ -53,6 +54,12 @@ class Hypotheses:
     def parsed(self) -> Sequence[Any]:
         """The formulas as z3 terms."""
         return self.formulas or list(z3.parse_smt2_string(self.text, ctx=z3.Context()))
+
+    @cached_property
+    def is_existential(self) -> Callable[[int], bool]:
+        """Whether the formula with an index has an existential quantifier. Many attempts ask."""
+        formulas = self.parsed
+        return cache(lambda at: promises(formulas[at], True))
 
     @cached_property
     def goal(self) -> frozenset[str]:
@@ -159,7 +166,7 @@ class Selection:
         lucky = toss.random() < self.share
         names = given.named[at]
         close = not self.closeness or len(names & given.goal) >= self.closeness * len(names)
-        return lucky and close and (self.promises or not promises(given.parsed[at], True))
+        return lucky and close and (self.promises or not given.is_existential(at))
 
     def _means(self, given: Hypotheses, label: str) -> bool:
         if is_costly(label):
