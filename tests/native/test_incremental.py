@@ -129,3 +129,46 @@ model ci: Node = 9
 def test_the_length_of_a_mapped_sequence_keeps_its_errors(item, fails):
     text = f"var queue: seq[0..1, 2] = [1, 0]\ninvariant both: len([{item} for x in queue]) == 2\n"
     assert (compare(text).error is not None) == fails
+
+
+@pytest.mark.parametrize(("highest", "capacity"), [(1, 2), (1, 9), (10**9, 3)])  # the last lies in the bit stream
+def test_only_filled_queues_are_received_from_and_emptied(highest, capacity):
+    text = f"""
+network fifo
+message Ask(n: 0..{highest}) from Client to Server
+message Answer from Server to Client
+var turns: 0..2 = 0
+role Client:
+    action ask(s: Server, n in {{0, {highest}}}):
+        when turns < 2
+        turns += 1
+        send Ask(n) to Server
+        either: disconnect s
+        or: when n > 0
+    on Answer: when true
+role Server:
+    on Ask(n):
+        if n > 0: reply Answer
+model ci: Client = 3, Server = 2, crashes <= 1, capacity network = {capacity}
+"""
+    assert compare(text, "c->filled_v1 >>", "c->filled_v1 |").distinct > 500
+
+
+@pytest.mark.parametrize(
+    ("body", "fails"),
+    [
+        ("box = {k: [] if 1 // k[0] == 1 else box[k] for k in Pair}", True),
+        ("box = {k: [] if len(box[1, 0]) > 0 else box[k] for k in Pair}", False),
+        ("any b in bool where len(links[b, x]) > 0", True),
+    ],
+)
+def test_empty_queues_are_not_skipped_where_that_would_show(body, fails):
+    text = f"""
+type Pair = (0..1, 0..1)
+type Link = (bool, 0..1)
+var box: map[Pair, seq[bool, 2]] = {{k: [true] if k[0] == 1 else [] for k in Pair}}
+var links: map[Link, seq[bool, 2]] = {{k: [] for k in Link}}
+action go(x: 0..2): {body}
+invariant alike: box[1, 0] == box[1, 1]
+"""
+    assert (compare(text).error is not None) == fails

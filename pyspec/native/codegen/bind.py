@@ -19,7 +19,14 @@ from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.convert import add_to_set, code_item, convert, each, empty_set, make_prod, set_size
 from pyspec.native.codegen.emitter import Em, V, captured, emit, truth
 from pyspec.native.codegen.guards import open_early_guards
-from pyspec.native.codegen.selections import LoopFilter, filter_of_generator, filter_of_quantifier, select, select_keys
+from pyspec.native.codegen.selections import (
+    LoopFilter,
+    filter_of_generator,
+    filter_of_quantifier,
+    select,
+    select_keys,
+    select_senders,
+)
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
 from pyspec.native.data.values import initializer, tight
@@ -55,6 +62,9 @@ class over:
         if isinstance(e, core.Domain):
             if self._only and (keys := select_keys(self.em, d.of_type(e.of), self._only)):
                 return self._each(keys)
+            if self._only and (senders := select_senders(self.em, d.of_type(e.of), self._only)):
+                multiples, stride = senders
+                return self.em.temp(d.of_type(e.of), f"(U){self._each(multiples).text} / {stride}")
             return self._type(e.of)
         if isinstance(e, core.Op) and e.op in ("range", "range.seq"):
             return self._range(e)

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from pyspec.lang import core
 from pyspec.native.codegen.bind import copy_of
-from pyspec.native.codegen.convert import convert, holds_all, set_size
+from pyspec.native.codegen.convert import code_item, convert, holds_all, set_size
 from pyspec.native.codegen.emitter import Em, V
+from pyspec.native.codegen.memos import reads
 from pyspec.native.codegen.patches import SlicedVar
+from pyspec.native.codegen.queues import filled_of, is_queue_map
 from pyspec.native.codegen.statements import Run, Statements
 from pyspec.native.data import domains as d
 
@@ -33,11 +35,37 @@ class EditingStatements(Statements):
 
     def assign(self, s: core.Assign, steps: list[V | str]) -> None:
         """Emits an assignment whose keys have been evaluated."""
+        if self._empty_queues(s):
+            return
         mark = self._mark(s.var, steps)
         target = self._find_edited(s, steps)
         if target is None or not self._edit(s, target, mark):
             super().assign(s, steps)
             self.em.line(mark)  # after the store, which has checked the key
+
+    def _empty_queues(self, s: core.Assign) -> bool:
+        """Emits what a crash or a disconnection does to a network. Returns False, and emits nothing, for other stores.
+
+        The condition is skipped for empty queues, so it must not fail. It must not read what the loop writes either.
+        """
+        em, var = self.em, self.em.vars[s.var]
+        condition = _find_emptying_condition(s)
+        if condition is None or not is_queue_map(var) or s.var in reads(em, condition):
+            return False
+        assert isinstance(s.value, core.MapComp) and isinstance(var.dom, d.DMap)
+        written, left, errors = self._sliced[s.var].mask, em.fresh("m"), em.errors
+        with em.capture() as lines:
+            em.line(f"for (register U {left} = c->{filled_of(var)} | {written}; {left}; {left} &= {left} - 1) {{")
+            key = em.fresh("i")
+            em.line(f"register U {key} = lowest({left});")
+            with em.bound(s.value.var, code_item(em, var.dom.key, key)):
+                is_emptied = self.expr(condition).text
+            em.line(f"if ({is_emptied}) {{ n->{var.member}.e[{key}].n = 0; {written} |= (U)1 << {key}; }} }}")
+        if em.errors != errors:
+            return False
+        em.out += lines
+        self.write({s.var})
+        return True
 
     def _mark(self, name: str, steps: list[V | str]) -> str:
         """The statement that marks what a store writes."""
@@ -131,6 +159,21 @@ class EditingStatements(Statements):
         at = em.temp(d.ANY_INT, f"{em.types.function('find', dom)}(&{many}, &{cell})").text
         differs = em.types.compare_cells(dom.item, f"{many}.e[{at}]", cell)
         em.line(f"if ({at} < {many}.n && !{differs}) {{ {_remove_at(target, at)} {mark} }}")
+
+
+def _find_emptying_condition(s: core.Assign) -> core.Expr | None:
+    """The p of `x = {k: [] if p else x[k] for k in K}`."""
+    match s.value:
+        case core.MapComp(
+            var=key,
+            body=core.IfExpr(
+                cond=condition,
+                then=core.SeqLit(items=()) | core.Lit(value=()),
+                other=core.Op(op="map.at", args=(core.StateVar(name=s.var), core.Local() as index)),
+            ),
+        ) if index.name == key and not s.path:
+            return condition
+    return None
 
 
 def _code_of(em: Em, dom: d.Dom, cell: str) -> str:

@@ -1,17 +1,21 @@
 """Generates the model of every new ordinary search: that of tuned.py, with less work for each successor.
 
-It packs only what a step wrote (patches.py), edits collections in place (edits.py), and selects messages by their
-fields (selections.py). States, fingerprints and the order of successors are those of tuned.py, whose text identifies
-the saved searches of 0.4.0.
+It packs only what a step wrote (patches.py), edits collections in place (edits.py), selects messages by their
+fields (selections.py), and skips empty queues (queues.py). States, fingerprints and the order of successors are those
+of tuned.py, whose text identifies the saved searches of 0.4.0.
 """
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core.walk import variables_written
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.edits import EditingStatements
+from pyspec.native.codegen.layout import unpack_cells
 from pyspec.native.codegen.patches import Patches
+from pyspec.native.codegen.queues import filled_of, is_queue_map, record_filled, unpack_filled
 from pyspec.native.codegen.statements import Run, Statements, splits_in_loop
 from pyspec.native.codegen.tuned import TunedModel
 
@@ -23,15 +27,27 @@ class IncrementalModel(TunedModel):
         super().__init__(instance, symmetry)
         self.em.is_incremental = True
         self._patches = Patches(self.em, self.layout)
+        self._queue_maps = [var for var in self.em.vars.values() if is_queue_map(var)]
 
     def members(self) -> str:
         """The members of an unpacked state."""
         starts = f"unsigned starts[{self._patches.streamed + 1}];" if self.layout.streams else ""
-        return f"{super().members()} {starts} char spare[7];"  # for positions_of() in runtime/base.h
+        masks = "".join(f"U {filled_of(var)}; " for var in self._queue_maps)
+        return f"{super().members()} {starts} {masks}char spare[7];"  # for positions_of() in runtime/base.h
+
+    def read_cells(self) -> list[str]:
+        """Statements that unpack the variables of fixed size from `w` into `s`."""
+        cells = dict(self.layout.cells)
+        lines = []
+        for var in self._queue_maps:
+            if var.name in cells:
+                lines += unpack_filled(self.em, var, cells.pop(var.name))
+        return [*unpack_cells(self.em, replace(self.layout, cells=cells), "s", "w"), *lines]
 
     def read_stream(self) -> list[str]:
         """Statements that unpack the stream `g` into `s`."""
-        return self._patches.read_stream()
+        masks = [record_filled(var) for var in self._queue_maps if var.name in self.layout.streams]
+        return [*self._patches.read_stream(), *masks]
 
     def open_action(self, action: core.Action, run: Run) -> Statements:
         """Declares the masks of an action, and returns the writer of its statements."""

@@ -176,12 +176,16 @@ class Model:
     def packing(self) -> None:
         """model_unpack and model_pack."""
         em, layout = self.em, self.layout
-        lines = list(unpack_cells(em, layout, "s", "w"))
+        lines = self.read_cells()
         if layout.streams:
             lines.append(f"Get stream = {{w, {64 * layout.words}}}, *g = &stream;")
             lines += self.read_stream()
         self.function("static void model_unpack(const U *w UNUSED, S *s UNUSED)", lines)
         self.function("static unsigned model_pack(const S *s UNUSED, U *w)", self.pack_lines(set(em.vars), "s", False))
+
+    def read_cells(self) -> list[str]:
+        """Statements that unpack the variables of fixed size from `w` into `s`."""
+        return list(unpack_cells(self.em, self.layout, "s", "w"))
 
     def read_stream(self) -> list[str]:
         """Statements that unpack the stream `g` into `s`."""

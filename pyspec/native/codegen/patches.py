@@ -112,16 +112,17 @@ class Patches:
             lowest = min(cell.shift for cell in group)
             mask = bits_of(group)[group[0].word] >> lowest
             code = " | ".join(f"{cell_code(self._em, cell, 'n')} << {cell.shift - lowest}" for cell in group)
-            word = self._look_up([word for word, _ in places])
-            shift = self._look_up([lowest + distance for _, distance in places])
+            word = look_up_kth(self._em, [word for word, _ in places])
+            shift = look_up_kth(self._em, [lowest + distance for _, distance in places])
             lines.append(f"w[{word}] = (w[{word}] & ~({mask}ULL << {shift})) | ({code}) << {shift};")
         return lines
 
-    def _look_up(self, numbers: list[int]) -> str:
-        """C text: the k-th of some numbers."""
-        step = numbers[1] - numbers[0]
-        if numbers == [numbers[0] + step * k for k in range(len(numbers))]:
-            return f"({numbers[0]} + {step} * k)"
-        table = self._em.fresh("K")
-        self._em.globals.append(f"static const uint16_t {table}[] = {{{', '.join(map(str, numbers))}}};")
-        return f"{table}[k]"
+
+def look_up_kth(em: Em, numbers: list[int]) -> str:
+    """C text: the k-th of some numbers."""
+    step = numbers[1] - numbers[0]
+    if numbers == [numbers[0] + step * k for k in range(len(numbers))]:
+        return f"({numbers[0]} + {step} * k)"
+    table = em.fresh("K")
+    em.globals.append(f"static const uint16_t {table}[] = {{{', '.join(map(str, numbers))}}};")
+    return f"{table}[k]"

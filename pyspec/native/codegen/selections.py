@@ -2,7 +2,7 @@
 
 A set of small records is a bit mask. For each value that a field is compared with, a table has the records that
 pass. So `m.to == self` or `m.term >= term` is decided for all messages at once, without a branch. Likewise, a loop
-over nodes visits only those that are at the right place of their process.
+over nodes visits only those that are at the right place of their process, or those from which a message is queued.
 
 The loop still evaluates its conditions, in the same order of elements. An element is left out only if a condition is
 false for it, and neither that one nor an earlier one can fail. So no result and no evaluation error is lost.
@@ -19,6 +19,7 @@ from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.native.codegen.convert import holds_all
 from pyspec.native.codegen.emitter import Em, V, captured, emit
 from pyspec.native.codegen.guards import list_conjuncts
+from pyspec.native.codegen.queues import filled_of, is_queue_map
 from pyspec.native.data import domains as d
 
 #: The most rows of a table.
@@ -93,6 +94,34 @@ def select_keys(em: Em, key: d.Dom, loop: LoopFilter) -> V | None:
                 if isinstance(item, d.DAtom | d.DInt) and item.card <= 256 and holds_all(item, value.dom):
                     found = f"positions_of({cells.text}.e, {key.card}, {em.types.code(item, value.text)})"
                     return V(found, d.DSet(key, key.card))
+    return None
+
+
+def select_senders(em: Em, sender: d.Dom, loop: LoopFilter) -> tuple[V, int] | None:
+    """For an action's loop over all senders, those that pass `len(queues[sender, receiver]) > 0`.
+
+    Returns a set with the code of each times a stride, and that stride. None if there is no such first condition.
+    """
+    if em.state != "c" or not isinstance(sender, d.DAtom):
+        return None
+    match next(_list_start(loop.body), None):
+        case None, core.Op(op="gt", args=(core.Op(op="seq.len", args=(queue,)), core.Lit(value=0))):
+            pass
+        case _:
+            return None
+    match queue:
+        case core.Op(
+            op="map.at",
+            args=(core.StateVar(name=name), core.TupleExpr(items=(core.Local(name=loop.var), core.Local() as second))),
+        ) if second.name != loop.var:
+            var, receiver = em.vars[name], emit(em, second)
+            assert isinstance(var.dom, d.DMap)
+            # With other domains the key might lie outside the map, which is an error.
+            if is_queue_map(var) and var.dom.key == d.DProd(None, (sender, receiver.dom)):
+                size, stride = var.dom.size, receiver.dom.card or 0
+                column = sum(1 << key for key in range(0, size, stride))
+                found = f"(c->{filled_of(var)} >> {em.types.code(receiver.dom, receiver.text)} & {column}ULL)"
+                return V(found, d.DSet(d.DInt(0, size - 1), sender.card)), stride
     return None
 
 
