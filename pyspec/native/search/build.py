@@ -40,7 +40,7 @@ NOT_IN_SEARCHES = ("steps.h", "classes.h")
 #: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
 #: only if fingerprints, representatives and the saved files stay as they are.
 SAME_SEARCHES = {
-    "e62f35d9a3edb40dcf3fb4b34c6ac291138c87d9a4171c7ff31c6b2da288e8db": (
+    "706e8e5fd94c779bce562bf6d78cbcff1877048b0c39cf4ce822d3eea740a6b8": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

@@ -45,7 +45,6 @@ API int search_start(Search *g) {
     int e = log_open(&g->log, g->o.checkpoint ? g->o.checkpoint : g->o.folder, g->o.checkpoint != NULL);
     if (e) return e;
     if (g->o.resume && (e = resume(g))) return e;
-    if (g->o.resume && !g->now.n && !g->next.n) { g->done = 1; return 0; }
     return search_go_on(g);
 }
 
