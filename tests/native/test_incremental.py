@@ -172,3 +172,71 @@ action go(x: 0..2): {body}
 invariant alike: box[1, 0] == box[1, 1]
 """
     assert (compare(text).error is not None) == fails
+
+
+@pytest.mark.parametrize(
+    ("item", "first", "second", "padding"),
+    [
+        ("bool", "false", "true", "0..2"),  # the record is a mixed-radix number
+        ("Small?", "none", "-1", "0..2"),  # bit fields
+        ("Small", "1", "-1", f"0..{2**56 - 1}"),  # a whole word
+        ("seq[bool, 2]", "[true]", "[false, true]", "0..2"),
+        ("Small", "1", "-1", f"0..{2**62}"),  # a struct
+    ],
+)
+def test_parts_of_a_record_are_read_and_replaced(item, first, second, padding):
+    text = f"""
+type Small = -1..1
+record Row(nothing: 0..0, level: Small, cells: map[1..3, {item}], padding: {padding})
+var row: Row = Row(0, 1, {{k: {first} for k in 1..3}}, 2)
+var marked: set[1..3] = {{}}
+action put: row.cells[1] = {second}
+action copy(k: 1..2): row.cells[k] = row.cells[k + 1]
+action move(n: Small): row = row.with(level = n, padding = n + 1, nothing = 0)
+action spread: row.cells[row.level + 2] = row.cells[1]
+action mark: marked = {{k in 1..3 where row.cells[k] == {second}}}
+invariant in_step: row.padding == row.level + 1
+"""
+    assert compare(text, "|= (U)!!").distinct > 100
+
+
+@pytest.mark.parametrize("body", ["when row.cells[k]", "row.level = k", "marked = {j in 0..k where row.cells[j]}"])
+def test_parts_of_a_record_keep_their_errors(body):
+    text = f"""
+record Row(level: 0..1, cells: map[0..1, bool])
+var row: Row = Row(0, {{0: true, 1: false}})
+var marked: set[0..2] = {{}}
+action go(k: 0..2): {body}
+"""
+    assert compare(text).error is not None
+
+
+@pytest.mark.parametrize("symmetry", [False, True])
+def test_filled_queues_with_symmetry_limits_and_liveness(symmetry):
+    text = """protocol p
+sort Node
+type Link = (Node, Node)
+var box: map[Link, seq[Node, 9]] = {k: [] for k in Link}
+var turns: 0..3 = 0
+action post(a, b: Node):
+    when turns < 3
+    turns += 1
+    box[a, b] += [a]
+    assert exists c in Node: len(box[c, b]) > 0
+    either: box = {k: [] if k[1] == a else box[k] for k in Link}
+    or: when a != b
+fair action take(b, a: Node):
+    when len(box[a, b]) > 0
+    box[a, b] = box[a, b][1:]
+invariant ready: (enabled(take)) == (exists k in Link: box[k] != [])
+step posted: all b in Node: (exists a in Node: len(box[a, b]) > 0)' implies turns' > 0
+liveness drained: eventually always all k in Link: box[k] == []
+model ci:
+    Node = 3
+    limit all k in Link: len(box[k]) < 3
+"""
+    instance = instantiate(load_text(text))
+    assert "c->filled_v0 >>" in IncrementalModel(instance, symmetry).write().source
+    result = engine.check(instance, fallback=False, draft=True, symmetry=symmetry, recheck=True)
+    assert summary(result) == summary(search.check(instance, symmetry=symmetry))
+    assert result.depth > 2 and result.error is None

@@ -125,15 +125,21 @@ def get_part(em: Em, value: V, index: int) -> V:
     item = dom.items[index]
     if dom.rep == "struct":
         return em.load(item, f"{value.text}.f{index}")
+    return code_item(em, item, code_of_part(value, index))
+
+
+def code_of_part(value: V, index: int) -> str:
+    """C text: the code of a component of a record or tuple that is a number."""
+    dom = value.dom
+    assert isinstance(dom, d.DProd)
+    item = dom.items[index]
     stride, size = dom.strides[index], item.card or 0
     text = f"({value.text} / {stride}ULL)" if stride > 1 else value.text
     if stride >= WORD:
         text = "((U)0)"
     if index > 0 or item.rep == "struct":  # the first component needs no mask
         text = f"({text} % {max(size, 1)}ULL)" if dom.dense else f"({text} & MASK({d.bits_for(size)}))"
-    if item.rep == "struct":
-        return em.temp(item, em.types.uncode(item, text))
-    return V(em.types.uncode(item, text), item)
+    return text
 
 
 def make_prod(em: Em, dom: d.DProd, parts: list[V]) -> V:

@@ -8,9 +8,21 @@ from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.native.codegen.bind import append, over, start_set
 from pyspec.native.codegen.common import Emit, args_of, equal
-from pyspec.native.codegen.convert import as_key, convert, copy_cells, each, is_some, make_some, some_item
+from pyspec.native.codegen.convert import (
+    as_key,
+    code_item,
+    code_of_part,
+    convert,
+    copy_cells,
+    each,
+    get_part,
+    is_some,
+    make_some,
+    some_item,
+)
 from pyspec.native.codegen.emitter import Em, V, captured, emit
 from pyspec.native.codegen.expressions import choose_branch
+from pyspec.native.codegen.structures import field_index
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
 
@@ -134,10 +146,26 @@ def equals_updated(em: Em, left: core.Expr, updated: core.Op) -> V:
 
 def map_at(em: Em, e: core.Op) -> V:
     """The value of a key."""
+    if em.is_incremental and isinstance(e.args[0], core.Field):
+        return _at_in_record(em, e.args[0], e)
     many, key = args_of(em, e)
     dom: Any = many.dom
     at = em.types.code(dom.key, as_key(em, key, dom.key, e.span).text)
     return em.load(dom.item, f"{many.text}.e[{at}]")
+
+
+def _at_in_record(em: Em, field: core.Field, e: core.Op) -> V:
+    """Reads `record.field[key]` without decoding the whole map, if the record is a number."""
+    record = em.named(emit(em, field.item))
+    assert isinstance(record.dom, d.DProd)
+    index = field_index(record.dom, field.name)
+    dom = record.dom.items[index]
+    assert isinstance(dom, d.DMap)
+    at = em.types.code(dom.key, as_key(em, em.named(emit(em, e.args[1])), dom.key, e.span).text)
+    if record.dom.rep == "struct":
+        return em.load(dom.item, f"{get_part(em, record, index).text}.e[{at}]")
+    shift = f"({dom.size - 1} - {at}) * {dom.item.bits}"
+    return code_item(em, dom.item, f"({code_of_part(record, index)} >> {shift} & MASK({dom.item.bits}))")
 
 
 def some(em: Em, e: core.Op) -> V:

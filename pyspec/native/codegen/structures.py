@@ -9,7 +9,17 @@ from pyspec.lang import core
 from pyspec.lang.core import types as t
 from pyspec.lang.core.map_keys import has_each_key_once
 from pyspec.native.codegen.cases import decided
-from pyspec.native.codegen.convert import as_key, convert, empty_set, get_part, make_none, make_prod, widen_for_shift
+from pyspec.native.codegen.convert import (
+    WORD,
+    as_key,
+    code_of_part,
+    convert,
+    empty_set,
+    get_part,
+    make_none,
+    make_prod,
+    widen_for_shift,
+)
 from pyspec.native.codegen.emitter import Em, V, emit
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import BOOL, Dom
@@ -100,6 +110,10 @@ def with_part(em: Em, value: V, index: int, part: V) -> V:
     """A record with one component replaced by a value of that component's domain."""
     dom = value.dom
     assert isinstance(dom, d.DProd)
+    if em.is_incremental and dom.rep != "struct" and dom.strides[index] < WORD:
+        # A code is a weighted sum of its components, so the others need not be decoded.
+        change = f"{em.types.code(part.dom, part.text)} - {code_of_part(value, index)}"
+        return em.temp(dom, f"{value.text} + ({change}) * {dom.strides[index]}ULL")
     parts = [part if i == index else get_part(em, value, i) for i in range(len(dom.items))]
     return make_prod(em, dom, parts)
 
