@@ -107,3 +107,21 @@ def test_the_time_limit_does_not_interrupt_freeing_a_search(monkeypatch: pytest.
     monkeypatch.setattr(Search, "__exit__", watch_freeing)
     engine.check(instance(), threads=1, draft=True, max_states=500, max_seconds=1000, only=("bounded",))
     assert pauses == [1]
+
+
+@pytest.mark.parametrize(
+    ("queued", "max_states", "rest"), [(0, None, 0), (100, None, 0.6), (1000, None, 2), (500, 1100, 0.1), (500, 900, 0)]
+)
+def test_the_queue_and_the_budget_say_how_much_is_left(queued: int, max_states: int | None, rest: float) -> None:
+    assert code.estimate_rest(1000, queued, max_states) == rest
+
+
+@pytest.mark.parametrize("flaws", [(), ("falls",)])
+def test_the_queue_does_not_count_if_a_violation_is_expected(
+    flaws: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked: list[float] = []
+    monkeypatch.setattr(engine, "estimate_rest", lambda *_: 1.25)
+    monkeypatch.setattr(code.Code, "lasts", lambda _, again: asked.append(again))
+    engine.check(instance(flaws=flaws), draft=True)
+    assert asked[0] == (0 if flaws else 1.25)

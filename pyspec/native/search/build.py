@@ -53,7 +53,7 @@ FLAGS = (
 #: With gcc this compiles faster than -O2 and runs about as fast. clang inlines too little below -O2.
 FAST = ("-O1", "-finline-small-functions", "-fpeel-loops")
 CAREFUL = ("-O2",)
-#: For a short search: compiles in a third of the time, and runs two or three times slower.
+#: For a short search: compiles in a third of the time, and runs at about half the speed.
 DRAFT = ("-O0",)
 #: Seconds for which a compiler may run whatever the time limit. A small model is then searched even under a short one.
 LEAST_COMPILING = 2.0

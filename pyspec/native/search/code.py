@@ -17,6 +17,10 @@ from pyspec.native.search.build import CannotBuild, Library, build, known
 PATIENCE, PER_CHARACTER = 0.05, 35e-6
 #: A model that expects this many states is optimized from the start.
 MANY = 500_000
+#: For each state in its queue, a search is expected to find so many more. That is too few while its levels grow.
+STATES_PER_QUEUED = 6
+#: The most that is expected, as a multiple of the work so far. A violation can end a search at any time.
+MOST_AHEAD = 2.0
 
 
 @dataclass
@@ -53,6 +57,14 @@ class Code:
                 self.library = build(text)
             except (CannotBuild, OSError, OutOfTime):
                 return
+
+
+def estimate_rest(distinct: int, queued: int, max_states: int | None) -> float:
+    """The work that a search has left if it finds no violation, as a multiple of what it has done."""
+    ahead = STATES_PER_QUEUED * queued
+    if max_states:
+        ahead = min(ahead, max(max_states - distinct, 0))
+    return min(ahead / max(distinct, 1), MOST_AHEAD)
 
 
 def code_of(text: str, instance: Instance, draft: bool | None) -> Code:

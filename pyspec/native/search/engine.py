@@ -31,7 +31,7 @@ from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search import liveness, ranks
 from pyspec.native.search.audit import audit_search
 from pyspec.native.search.build import CannotBuild, available
-from pyspec.native.search.code import Code
+from pyspec.native.search.code import Code, estimate_rest
 from pyspec.native.search.compiled import Compiled, c_options, compile_model, raise_failure
 from pyspec.native.search.kinds import ended_early, qualified, refuse_impossible
 from pyspec.native.search.library import S_INTERRUPT, S_TIME, Progress, Search, Unsaved
@@ -200,10 +200,11 @@ def _search(
             lively = liveness.wanted(instance, asked.only)
             budget = liveness.Budget(asked.memory, asked.max_seconds and began + asked.max_seconds)
             decide = partial(liveness.decide_part, instance, lively, search, budget)
+            may_end_early = bool(instance.flaws or variant or options.stop_when_decided or asked.max_seconds)
             with uninterrupted():  # the threads must have ended before the search is freed
                 code.begin()
                 search.start()
-                cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide)
+                cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide, may_end_early)
                 state = search.progress()
                 if not search.finding(len(made.properties) + 1):
                     record_counts(state.distinct, state.generated, state.depth)
@@ -230,7 +231,7 @@ def _search(
 
 
 def _watch(
-    search: Search, asked: SearchOptions, began: float, code: Code, pauses: Pauses, decide: Decide
+    search: Search, asked: SearchOptions, began: float, code: Code, pauses: Pauses, decide: Decide, may_end_early: bool
 ) -> Violations:
     """Waits for a search, switching to optimized code when that pays. Returns the violations that a pause found.
 
@@ -241,13 +242,15 @@ def _watch(
     reason = S_TIME  # of the request to stop
     while True:
         try:
-            if left is None and (code.lasts() or pauses.is_due(code.used())):
+            state = search.progress()
+            rest = 0.0 if may_end_early else estimate_rest(state.distinct, state.queue, asked.max_states)
+            if left is None and (code.lasts(rest) or pauses.is_due(code.used())):
                 search.pause()
             if search.wait(wait):
                 if not search.paused():
                     break
                 is_due = left is None and pauses.is_due(code.used())
-                if left is None and (code.lasts() or not is_due):
+                if left is None and (code.lasts(rest) or not is_due):
                     code.optimize()
                     search.lib = code.library.handle
                 if is_due and (cycles := pauses.examine(decide, search.progress().distinct)):
