@@ -13,12 +13,18 @@ SPECS      ?= specs
 PROTOCOL   := raft
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
-# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the seeds of tests/sweeps.py, and
-# SCALE multiplies their number; NIGHT= keeps the usual seeds.
+# For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the shard and the seeds of
+# tests/sweeps.py, and SCALE multiplies their number; NIGHT= keeps the usual seeds.
 SHARDED    := $(if $(SHARD),--shard $(SHARD))
-NIGHT      := $(shell date -u +%F)
+TODAY      := $(shell date -u +%F)
+NIGHT      := $(TODAY)
 SCALE      := 1
 SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
+# The shards take turns by the date. There are so many that each ends within two hours on two cores.
+NIGHTS     := 10
+TONIGHT     = $(shell $(PYTHON_BIN) -c 'from datetime import date; print(date.fromisoformat("$(or $(NIGHT),$(TODAY))").toordinal() % $(NIGHTS) + 1)')/$(NIGHTS)
+# Not empty in the one shard that runs the n-th of the jobs that cannot be divided. The long proofs are the first four.
+has_job     = $(shell echo '$(SHARD)' | awk -F / '!$$2 || ($(1) - 1) % $$2 + 1 == $$1 {print "yes"}')
 # The files in the rows of the table of proofs that meet a condition of awk.
 proofs      = $(shell awk '/^[a-z]/ && $(1) {print "specs/" $$1 ".pspec"}' specs/proofs/chain.txt)
 
@@ -68,11 +74,12 @@ fmt: setup       ## format Python and specifications
 bench: setup     ## measure the engines against baselines; writes docs/performance.md
 	@$(PYTEST) -m bench tests/bench
 
-nightly: setup   ## all flaws, proofs and tests, with the slow ones and new seeds, and the site; SHARD=2/8 runs the second of eight parts
+nightly: setup   ## tonight's tenth of all flaws, proofs and tests, with the slow ones and new seeds; SHARD=1/1 runs them all
 	@sh .ci/redis-tools
-	@$(MAKE) --no-print-directory --keep-going NIGHT=$(NIGHT) nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-newest nightly-tests nightly-mutants
+	@SHARD=$(or $(SHARD),$(TONIGHT)) NIGHT=$(NIGHT) bash .ci/nightly $(addprefix nightly-,docs flaws proofs installed newest tests mutants)
 
-nightly-docs: $(if $(filter-out 1/%,$(SHARD)),,docs)  # in the first shard
+nightly-docs: $(if $(call has_job,5),docs)
+	@:
 
 nightly-flaws: setup
 	@$(PYTHON_BIN) -m pyspec check --flaws -m 'ci*' $(SHARDED) $(SPECS)
@@ -82,16 +89,14 @@ nightly-flaws: setup
 nightly-proofs: setup
 	@$(PYTHON_BIN) -c 'import cvc5' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock cvc5
 	@$(MAKE) --no-print-directory prove PROVE_FLAGS=--recheck
-ifeq ($(filter-out 1/%,$(SHARD)),)
-	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 $(call proofs,$$2 == "nightly")
-endif
+	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 $(SHARDED) $(call proofs,$$2 == "nightly")
 
 nightly-installed: setup
 	@$(SWEEPS) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
 
-# The manual's commands and examples, and the usual stacks, with the newest dependencies, in the first shard.
+# The manual's commands and examples, and the usual stacks, with the newest dependencies.
 nightly-newest: setup
-ifeq ($(filter-out 1/%,$(SHARD)),)
+ifneq ($(call has_job,6),)
 	@sh .ci/installed --newest -n $(WORKERS) --dist worksteal -m "not slow and not bench$(REDIS)" tests/installed tests/conform/test_docs.py $(filter tests/docs/%,$(INSTALLED))
 	@sh .ci/installed --newest -n $(WORKERS) --dist worksteal -m slow --no-skips tests/codecheck/test_stacks.py
 endif
@@ -99,15 +104,16 @@ endif
 nightly-tests: setup
 	@$(SWEEPS) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
 
-# Each shard draws its own sample. Many survivors cannot change a verdict, so the floor only notices a collapse.
+# Three jobs, each with its own sample. Many survivors cannot change a verdict, so the floor only notices a collapse.
 nightly-mutants: setup
-	@$(PYTHON_BIN) -m tests.trusted --seed '$(NIGHT)$(SHARD)' --count $(if $(SHARD),100,300) --least 70
+	@for job in $(foreach job,8 9 10,$(if $(call has_job,$(job)),$(job))); do \
+	  $(PYTHON_BIN) -m tests.trusted --seed "$(NIGHT)/$$job" --count 100 --least 70 || exit 1; done
 
 prove: setup-commands ## prove what is claimed for any number of nodes (docs/decisions/proofs.md)
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(call proofs,$$2 == "prove" && $$3 != "searched")
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --no-refinement $(SHARDED) $(call proofs,$$2 == "prove" && $$3 == "searched")
-# Few specifications state laws, and a shard without one would be an error, so the first shard proves them all.
-ifeq ($(filter-out 1/%,$(SHARD)),)
+# Few specifications state laws, and a shard without one would be an error, so one shard proves them all.
+ifneq ($(call has_job,7),)
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --laws $(SPECS)
 endif
 

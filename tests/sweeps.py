@@ -23,7 +23,7 @@ class Sweep(NamedTuple):
 
 
 #: The comments give the CPU seconds of one seed, over all tests of the sweep, on Python 3.11. Each is the mean of as
-#: many new seeds as the sweep usually has. By these figures a night takes about one CPU hour.
+#: many new seeds as the sweep usually has. By these figures all shards take about one CPU hour.
 SWEEPS = {
     # the prover
     "encoding": Sweep(range(24), 1200),  # 0.28

@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
+from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
@@ -119,6 +120,35 @@ def test_shards_run_each_test_once_and_split_sweeps_evenly(tmp_path: Path) -> No
     passed = [test for shard in shards for test in shard]
     assert len(passed) == len(set(passed)) == 11
     assert [sum("test_sweep" in test for test in shard) for shard in shards] == [3, 3, 3]
+
+
+def plan_make(*words: str) -> str:
+    environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "SHARD", "NIGHT")}
+    return subprocess.check_output(["make", "--dry-run", *words], cwd=ROOT, env=environment, text=True)
+
+
+def test_ten_nights_in_a_row_run_every_shard() -> None:
+    nights = [date(2030, 12, 27) + timedelta(days) for days in range(10)]
+    shards = {re.search(r"SHARD=(\S+)", plan_make("nightly", f"NIGHT={night}"))[1] for night in nights}
+    assert shards == {f"{number}/10" for number in range(1, 11)}
+
+
+@pytest.mark.parametrize("count", [1, 3, 10, 16])
+def test_each_undivided_job_is_in_one_shard(count: int) -> None:
+    targets = [f"nightly-{part}" for part in ("docs", "proofs", "newest", "mutants")]
+    plans = "".join(plan_make(*targets, f"SHARD={number}/{count}") for number in range(1, count + 1))
+    assert [plans.count(job) for job in ("site/build.py", "--laws", "test_stacks.py")] == [1, 1, 1]
+    samples = " ".join(re.findall(r"for job in (.*); do", plans)).split()
+    assert len(samples) == len(set(samples)) == 3
+
+
+def test_a_night_goes_on_after_a_failure_and_fails(tmp_path: Path) -> None:
+    (tmp_path / "Makefile").write_text("bad:\n\tfalse\ngood:\n\ttest $(SHARD) = 2/3\n")
+    environment = {**os.environ, "SHARD": "2/3", "NIGHT": ""}
+    command = ["bash", ROOT / ".ci/nightly", "bad", "good"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert done.returncode == 1
+    assert re.findall(r"(\w+) +(passed|FAILED)", done.stdout) == [("bad", "FAILED"), ("good", "passed")]
 
 
 def test_a_shard_out_of_range_is_a_usage_error(tmp_path: Path) -> None:

@@ -53,7 +53,7 @@ def test_checked_steps(publish, tmp_path, monkeypatch):
     if shutil.which("go"):
         subprocess.run(["go", "build", "-o", "node", "."], cwd="etcd_raft", check=True)
         commands["etcd's Raft"] = f"etcd_raft/test_etcd_raft.py --runs {RUNS}"
-    commands |= {f"campaign {name}": f"campaign {name} --seconds {RUNS / 3}" for name in ("raft", "multi_paxos")}
+    commands |= {f"campaign {name}": f"campaign {name} --seconds {RUNS}" for name in ("raft", "multi_paxos")}
 
     def measure_rate(source, command):
         words = [sys.executable, "-m", "pyspec", "refine", *command.split(), "--jobs", "1", "--json"]
