@@ -14,8 +14,6 @@ from tests.prove.differential.cases import run
 
 pytestmark = pytest.mark.solver
 
-#: `make nightly` runs 2,000 seeds.
-
 
 @sweeps.run_in_batches("proofs", 25)
 def test_what_is_proved_holds(seeds: range, tmp_path):
