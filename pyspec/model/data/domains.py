@@ -7,7 +7,8 @@ import itertools
 import math
 from collections.abc import Callable
 
-from pyspec.base.diagnostics import Overflow
+from pyspec.base.diagnostics import Diagnostic, Overflow
+from pyspec.base.source import Span
 from pyspec.lang.core import types as ty
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, show, sort_key
@@ -151,16 +152,27 @@ _VALUES: dict[type, Callable[..., list[Value]]] = {
 }
 
 
+class TooManyValues(ValueError):
+    """The type that is its argument has more than `LISTABLE` values."""
+
+    def __str__(self) -> str:
+        return f"{describe(self.args[0])} has too many values to try them all"
+
+    def diagnose(self, span: Span) -> Diagnostic:
+        """The error for the expression that lists the type."""
+        hint = "give `int` a range in the model (`int in 0..9`), or range over a smaller set"
+        return Diagnostic("E0714", str(self), span, hint)
+
+
 def values_of(of: ty.Type) -> tuple[Value, ...]:
-    """Every value of a concrete type in canonical order. Too many (see `LISTABLE`) is a ValueError."""
+    """Every value of a concrete type in canonical order. Raises TooManyValues."""
     return _values_of(of)
 
 
 @functools.lru_cache(maxsize=1024)
 def _values_of(of: ty.Type) -> tuple[Value, ...]:
-    count = cardinality(of)
-    if count > LISTABLE:
-        raise ValueError(f"the type has {'too many' if count is math.inf else count} values to list them")
+    if cardinality(of) > LISTABLE:
+        raise TooManyValues(of)
     return tuple(_VALUES[type(of)](of))
 
 

@@ -15,12 +15,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import cast
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.model.data import operators
-from pyspec.model.data.domains import domain, fits, values_of
+from pyspec.model.data.domains import TooManyValues, domain, fits, values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.membership import is_range
 from pyspec.model.data.recursion import at_depth
@@ -54,13 +55,15 @@ class Scope:
 
 
 def evaluate(expr: core.Expr, scope: Scope) -> Value:
-    """Evaluate an expression of an instance. Raises EvaluationError with the innermost known span."""
+    """Evaluate an expression of an instance. Raises EvaluationError or SpecError, with the innermost known span."""
     try:
         return EXPRESSIONS[type(expr)](expr, scope)
     except EvaluationError as problem:
         if problem.span == NOWHERE:
             problem.span = expr.span
         raise
+    except TooManyValues as problem:
+        raise SpecError([problem.diagnose(expr.span)]) from None
 
 
 # ----------------------------------------------------------------------------------------- leaves and binders

@@ -16,7 +16,7 @@ from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.flaw_edits import explain_stale
 from pyspec.lang.core.walk import bodies, descendants, variables_written
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
-from pyspec.model.data.domains import LISTABLE, cardinality, describe
+from pyspec.model.data.domains import LISTABLE, TooManyValues, cardinality
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, FoldedParts, is_lit, spent_from_the_start
@@ -352,15 +352,8 @@ def _fold_refines(make: Concretizer, refines: core.Refines) -> core.Refines:
 
 def _check_domains(spec: core.Spec) -> None:
     """Every type whose values are to be listed must have few enough of them."""
-    problems = []
-    for root in bodies(spec):
-        for node in descendants(root):
-            of = node.of if isinstance(node, core.Domain) else None
-            if of is not None and cardinality(of) > LISTABLE:
-                assert isinstance(node, core.Domain)
-                message = f"{describe(of)} has too many values to try them all"
-                hint = "give `int` a range in the model (`int in 0..9`), or range over a smaller set"
-                problems.append(Diagnostic("E0714", message, node.span, hint))
+    listed = (node for root in bodies(spec) for node in descendants(root) if isinstance(node, core.Domain))
+    problems = [TooManyValues(node.of).diagnose(node.span) for node in listed if cardinality(node.of) > LISTABLE]
     if problems:
         raise SpecError(list(dict.fromkeys(problems)))
 
