@@ -20,11 +20,14 @@ TODAY      := $(shell date -u +%F)
 NIGHT      := $(TODAY)
 SCALE      := 1
 SWEEPS     := PYSPEC_NIGHT=$(NIGHT) PYSPEC_SWEEP_SCALE=$(SCALE)
-# The shards take turns by the date. There are so many that each ends within two hours on two cores.
+# The shards take turns by the date. Raise their number if one takes over two hours on two cores.
 NIGHTS     := 10
-TONIGHT     = $(shell $(PYTHON_BIN) -c 'from datetime import date; print(date.fromisoformat("$(or $(NIGHT),$(TODAY))").toordinal() % $(NIGHTS) + 1)')/$(NIGHTS)
+TURN        = $(shell $(PYTHON_BIN) -c 'from datetime import date; print(date.fromisoformat("$(or $(NIGHT),$(TODAY))").toordinal() % $(NIGHTS) + 1)' 2>/dev/null)
+TONIGHT     = $(or $(SHARD),$(or $(TURN),$(error NIGHT must be a date, such as 2027-01-31))/$(NIGHTS))
 # Not empty in the one shard that runs the n-th of the jobs that cannot be divided. The long proofs are the first four.
-has_job     = $(shell echo '$(SHARD)' | awk -F / '!$$2 || ($(1) - 1) % $$2 + 1 == $$1 {print "yes"}')
+has_job     = $(shell echo '$(or $(2),$(SHARD))' | awk -F / '!$$2 || ($(1) - 1) % $$2 + 1 == $$1 {print "yes"}')
+# The given part, if tonight's shard has one of its jobs. A part that runs nothing must not be reported as passed.
+if_tonight  = $(if $(strip $(foreach job,$(2),$(call has_job,$(job),$(TONIGHT)))),$(1))
 # The files in the rows of the table of proofs that meet a condition of awk.
 proofs      = $(shell awk '/^[a-z]/ && $(1) {print "specs/" $$1 ".pspec"}' specs/proofs/chain.txt)
 
@@ -76,7 +79,8 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 
 nightly: setup   ## tonight's tenth of all flaws, proofs and tests, with the slow ones and new seeds; SHARD=1/1 runs them all
 	@sh .ci/redis-tools
-	@SHARD=$(or $(SHARD),$(TONIGHT)) NIGHT=$(NIGHT) bash .ci/nightly $(addprefix nightly-,docs flaws proofs installed newest tests mutants)
+	@SHARD=$(TONIGHT) NIGHT=$(NIGHT) bash .ci/nightly $(addprefix nightly-,$(call if_tonight,docs,5) flaws proofs installed \
+	  $(call if_tonight,newest,6) tests $(call if_tonight,mutants,8 9 10))
 
 nightly-docs: $(if $(call has_job,5),docs)
 	@:

@@ -142,6 +142,22 @@ def test_each_undivided_job_is_in_one_shard(count: int) -> None:
     assert len(samples) == len(set(samples)) == 3
 
 
+def test_a_shard_reports_only_the_parts_that_it_runs() -> None:
+    def list_parts(shard: str) -> set[str]:
+        return set(re.findall(r"nightly-(\w+)", plan_make("nightly", f"SHARD={shard}")))
+
+    always = list_parts("1/10")
+    assert always == {"flaws", "proofs", "installed", "tests"}
+    assert [list_parts(f"{number}/10") - always for number in (5, 6, 9)] == [{"docs"}, {"newest"}, {"mutants"}]
+    assert list_parts("1/1") - always == {"docs", "newest", "mutants"}
+
+
+def test_a_night_must_be_a_date(capfd: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(subprocess.CalledProcessError):
+        plan_make("nightly", "NIGHT=tomorrow")
+    assert "NIGHT must be a date" in capfd.readouterr().err
+
+
 def test_a_night_goes_on_after_a_failure_and_fails(tmp_path: Path) -> None:
     (tmp_path / "Makefile").write_text("bad:\n\tfalse\ngood:\n\ttest $(SHARD) = 2/3\n")
     environment = {**os.environ, "SHARD": "2/3", "NIGHT": ""}
