@@ -17,6 +17,7 @@ COSTLIEST = (
     *("raft_membership deep", "raft_core deep", "raft_sessions deep", "raft_membership_core deep", "zab deep"),
     *("crdt_op deep", "two_phase_commit deep", "binlog three", "pbft deep", "raft_applied_config deep"),
 )
+WITH_LIVENESS = ("zab", "crdt_op", "binlog")
 
 
 def run_check(version, *words):
@@ -33,6 +34,15 @@ def format_gains(of_threads, of_processes):
     return f"{of_threads:13.2f}{of_processes:15.2f}"
 
 
+def measure_gains(version, words, expected):
+    """How many times as fast as one thread two threads are, and two independent processes."""
+    (_, _, alone), (report, _, shared) = (run_check(version, *words, threads) for threads in "12")
+    assert all(report[count] == expected[count] for count in ("distinct", "generated", "depth"))
+    with ThreadPoolExecutor() as pool:
+        pair = [pool.submit(run_check, version, *words, "1") for _ in range(2)]
+    return alone / shared, sum(alone / run.result()[2] for run in pair)
+
+
 def test_searches(publish, tmp_path):
     version = Version(ROOT, tmp_path)
     gains = []
@@ -40,12 +50,10 @@ def test_searches(publish, tmp_path):
     for row in COSTLIEST:
         name, model = row.split()
         words = (str(ROOT / "specs" / f"{name}.pspec"), "-m", model, "--no-cache", "--threads")
-        reports, cpu, wall = zip(*(run_check(version, *words, threads) for threads in "112"))
-        assert len({(report["distinct"], report["generated"], report["depth"]) for report in reports}) == 1
-        with ThreadPoolExecutor() as pool:
-            pair = [pool.submit(run_check, version, *words, "1") for _ in range(2)]
-        gains.append((wall[1] / wall[2], sum(wall[1] / run.result()[2] for run in pair)))
-        print(f"{row:28}{reports[0]['distinct']:12,}{cpu[0]:8.1f}{format_gains(*gains[-1])}")
+        report, cpu, _ = run_check(version, *words, "1")
+        trials = [measure_gains(version, words, report) for _ in range(3 if name in WITH_LIVENESS else 1)]
+        gains.append(tuple(map(statistics.median, zip(*trials))))
+        print(f"{row:28}{report['distinct']:12,}{cpu:8.1f}{format_gains(*gains[-1])}")
     print(f"{'geometric mean':48}{format_gains(*map(statistics.geometric_mean, zip(*gains)))}")
     publish("The costliest models")
 

@@ -19,8 +19,6 @@ from tests.native.random_liveness import random_text
 
 pytestmark = pytest.mark.compiler
 
-#: Specifications, with eight properties each; more where more random ones are asked for at all.
-
 
 def native_only(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_: object) -> None:
@@ -90,6 +88,27 @@ def test_a_run_that_stops_because_nothing_is_fair(check: Any) -> None:
     (found,) = check(instantiate(load_text(text.format("fair ", 4).replace("x: 0..3", "x: 0..4")))).properties
     assert len(found.trace) == 3
     assert "stuttering forever" in found.trace.text() and "`fair`" not in found.trace.text()
+
+
+def test_a_property_that_holds_hides_no_later_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A fair run ends in the cycle of 1 and 2, or stops in 4 or 5. Strong fairness keeps it from 3."""
+    native_only(monkeypatch)
+    text = """protocol p
+var x: 0..5 = 0
+fair action go(y: 0..5):
+    when (x, y) in {(0, 1), (0, 5), (1, 2), (2, 1), (2, 3), (3, 2)}
+    x = y
+strongly fair action leave:
+    when x == 3
+    x = 4
+liveness first: eventually always x != 0
+"""
+    for x in range(6):
+        text += f"liveness recurs_{x}: eventually always x != {x}\nliveness stays_{x}: always eventually x != {x}\n"
+    found = engine.check(instantiate(load_text(text)), draft=True)
+    not_holding = {p.name: p.verdict for p in found.properties if p.verdict != "holds"}
+    violated = ("recurs_1", "recurs_2", "recurs_4", "recurs_5", "stays_4", "stays_5")
+    assert not_holding == dict.fromkeys(violated, "violated")
 
 
 def test_no_time_is_left_for_the_graph(monkeypatch: pytest.MonkeyPatch) -> None:

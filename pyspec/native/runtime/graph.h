@@ -6,7 +6,7 @@
 #define BLOCKED 0xffffffffu
 #define LABEL_SLOTS ((U)1 << 18)
 #define LABEL_WORDS 1024
-enum { M_INITIAL = 1, M_INSIDE = 2, M_START = 4, M_FAIR = 8, M_MUST = 16, M_GOAL = 32 };
+enum { M_INITIAL = 1, M_INSIDE = 2, M_START = 4, M_FAIR = 8, M_MUST = 16, M_GOAL = 32, M_TRANSIENT = 64 };
 enum { EVENTUALLY, ALWAYS_EVENTUALLY, EVENTUALLY_ALWAYS, LEADS_TO, EVENTUALLY_ALWAYS_STEPS };
 enum { WEAK, STRONG, BREAKS }; /* a label: weakly fair, strongly fair, or of steps that break a formula */
 enum { L_MEMORY = -1, L_ERROR = -2, L_UNKNOWN_STATE = -3, L_LABELS = -4, L_SPILLED = -5, L_LOG = -6 };

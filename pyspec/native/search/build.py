@@ -40,7 +40,7 @@ NOT_IN_SEARCHES = ("steps.h", "classes.h")
 #: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
 #: only if fingerprints, representatives and the saved files stay as they are.
 SAME_SEARCHES = {
-    "706e8e5fd94c779bce562bf6d78cbcff1877048b0c39cf4ce822d3eea740a6b8": (
+    "36dee32b69a04c31606d151feff4ecabaad55640bdf0ee306508fbb813705c83": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

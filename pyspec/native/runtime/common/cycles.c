@@ -40,21 +40,19 @@ static void live_enabled(const Live *l, N s, U *enabled, U *taken) {
 }
 
 /* Classifies a component. `starved` receives the strongly fair steps that are enabled in it but not taken. */
-static int live_examine(const Live *l, const N *state, N m, int must, U *starved) {
+static int live_examine(const Live *l, const N *state, N m, U *starved) {
     U words = l->labels / 64 + 1;
     U always[LABEL_WORDS], sometimes[LABEL_WORDS], taken[LABEL_WORDS], here[LABEL_WORDS];
     memset(always, 255, words * sizeof(U));
     memset(sometimes, 0, words * sizeof(U));
     memset(taken, 0, words * sizeof(U));
-    int met = !must, starving = 0;
+    int starving = 0;
     for (N i = 0; i < m; i++) {
         memset(here, 0, words * sizeof(U));
         live_enabled(l, state[i], here, taken);
         for (U k = 0; k < words; k++) { always[k] &= here[k]; sometimes[k] |= here[k]; }
-        met |= (l->mark[state[i]] & M_MUST) != 0;
     }
-    if (l->breaks != UNFAIR) met = (taken[l->breaks >> 6] >> (l->breaks & 63)) & 1;
-    if (!met) return DISCARD;
+    if (l->breaks != UNFAIR && !(taken[l->breaks >> 6] >> (l->breaks & 63) & 1)) return DISCARD;
     if (l->reduced && m > 1) return FAIR_PART;
     memset(starved, 0, words * sizeof(U));
     for (N b = 0; b < l->labels; b++) {
@@ -91,12 +89,12 @@ static int live_split(Live *l, const N *state, N m, const U *starved, Pending *r
 }
 
 /* Handles a finished component: marks it if it is fair, or splits or discards it. Returns 0 or a fault. */
-static int live_component(Live *l, N *state, N m, int must, Pending *todo, U *todos, U most) {
+static int live_component(Live *l, N *state, N m, Pending *todo, U *todos, U most) {
     U starved[LABEL_WORDS];
     l->last++;
     for (N i = 0; i < m; i++) l->part[state[i]] = l->last;
     int what = l->accepts ? l->accepts(l, state, m) : FAIR_PART;
-    if (what == FAIR_PART) what = live_examine(l, state, m, must, starved);
+    if (what == FAIR_PART) what = live_examine(l, state, m, starved);
     else if (what == SPLIT) memset(starved, 0, (l->labels / 64 + 1) * sizeof(U));
     if (what == FAIR_PART) {
         for (N i = 0; i < m; i++) l->mark[state[i]] |= M_FAIR;
@@ -112,7 +110,7 @@ static int live_component(Live *l, N *state, N m, int must, Pending *todo, U *to
 }
 
 /* The components of the part that `root` is in, as far as they can be reached from it. 0, or a fault. */
-static int live_tarjan(Live *l, N root, int must, N *count, Pending *todo, U *todos, U most) {
+static int live_tarjan(Live *l, N root, N *count, Pending *todo, U *todos, U most) {
     N id = l->part[root], depth = 0, top = 0;
     l->frame[0] = root;
     l->next[0] = l->edge[root];
@@ -136,7 +134,7 @@ static int live_tarjan(Live *l, N root, int must, N *count, Pending *todo, U *to
         if (l->low[s] == l->num[s]) {
             N first = top;
             do first--; while (l->stack[first] != s);
-            int fault = live_component(l, l->stack + first, top - first, must, todo, todos, most);
+            int fault = live_component(l, l->stack + first, top - first, todo, todos, most);
             if (fault) return fault;
             top = first;
         }
@@ -150,8 +148,8 @@ FN int live_all(const Live *l, N s, int marks) { return (l->mark[s] & marks) == 
 
 #define MOST_PENDING ((U)1 << 20)
 
-/* Marks every fair component among the reached states (part 1). Returns 0 or a fault. */
-static int live_all_fair(Live *l, N *reached, N m, int must) {
+/* Marks every fair component among the reached states that are in part 1. Returns 0 or a fault. */
+static int live_all_fair(Live *l, N *reached, N m) {
     Pending *todo = calloc(MOST_PENDING, sizeof(Pending));
     if (!todo) return L_MEMORY;
     U todos = 1;
@@ -160,10 +158,10 @@ static int live_all_fair(Live *l, N *reached, N m, int must) {
     l->last = 1;
     while (todos && !fault) {
         Pending p = todo[--todos];
-        N id = p.n ? l->part[p.state[0]] : 0, count = 0;
+        N id = p.state != reached && p.n ? l->part[p.state[0]] : 1, count = 0;
         for (N i = 0; i < p.n && !fault; i++)
             if (l->part[p.state[i]] == id && !l->num[p.state[i]])
-                fault = live_tarjan(l, p.state[i], must, &count, todo, &todos, MOST_PENDING);
+                fault = live_tarjan(l, p.state[i], &count, todo, &todos, MOST_PENDING);
         if (p.state != reached) free(p.state);
     }
     while (todos) if (todo[--todos].state != reached) free(todo[todos].state);
@@ -171,16 +169,17 @@ static int live_all_fair(Live *l, N *reached, N m, int must) {
     return fault;
 }
 
-/* Marks the nearest fair component among the reached states (part 1). Returns 1, 0 if there is none, or a fault. */
-static int live_fair(Live *l, N *reached, N m, int must) {
-    int fault = live_all_fair(l, reached, m, must);
+/* The same, but only the nearest component that has a state with these marks stays marked. Returns 1, or a fault. If
+ * there is none, it returns 0 and all stay marked. */
+static int live_fair(Live *l, N *reached, N m, int marks) {
+    int fault = live_all_fair(l, reached, m);
     if (fault) return fault;
-    N i = 0;
-    while (i < m && !live_all(l, reached[i], M_FAIR | (must ? M_MUST : 0))) i++;
-    if (i == m) return 0;
-    N first = l->part[reached[i]];
-    for (i = 0; i < m; i++)
-        if (l->part[reached[i]] != first) l->mark[reached[i]] &= (uint8_t)~M_FAIR;
+    N nearest = 0;
+    while (nearest < m && !live_all(l, reached[nearest], M_FAIR | marks)) nearest++;
+    if (nearest == m) return 0;
+    N kept = l->part[reached[nearest]]; /* 0 for a single state from live_trim() */
+    for (N i = 0; i < m; i++)
+        if (kept ? l->part[reached[i]] != kept : i != nearest) l->mark[reached[i]] &= (uint8_t)~M_FAIR;
     return 1;
 }
 
@@ -194,57 +193,71 @@ static void live_marks(Live *l, int shape, U formula) {
         int first = live_holds(l, 0, formula, s), second = live_holds(l, 1, formula, s);
         int inside = shape == EVENTUALLY_ALWAYS || shape == EVENTUALLY_ALWAYS_STEPS || !(shape == LEADS_TO ? second : first);
         int start = inside && (shape != LEADS_TO || first) && (shape != EVENTUALLY || (l->mark[s] & M_INITIAL));
-        l->mark[s] = (uint8_t)((l->mark[s] & M_INITIAL) | (inside ? M_INSIDE : 0) | (start ? M_START : 0) |
+        l->mark[s] = (uint8_t)((l->mark[s] & (M_INITIAL | M_TRANSIENT)) | (inside ? M_INSIDE : 0) | (start ? M_START : 0) |
                                (shape == EVENTUALLY_ALWAYS && !first ? M_MUST : 0));
     }
 }
 
-/* Whether a state has no step into part 1, and no violating run may stay in it for ever. */
-static int live_is_passed(const Live *l, N s, int must) {
-    int is_left = l->breaks != UNFAIR || (must && !(l->mark[s] & M_MUST));
+/* Removes a state from part 1 if it has no step into it, and returns 1. The state is then a component of its own, and
+ * fair if no fair step is enabled. */
+static int live_remove_sink(Live *l, N s) {
+    int is_left = l->breaks != UNFAIR;
     for (U e = l->edge[s]; e < l->edge[s + 1]; e++) {
         if (l->target[e] != BLOCKED && l->part[l->target[e]]) return 0;
         if (!is_left) is_left = l->label[e] != UNFAIR && l->strong[l->label[e]] != BREAKS;
     }
-    return is_left;
+    l->part[s] = 0;
+    if (!is_left) l->mark[s] |= M_FAIR;
+    return 1;
 }
 
-/* Removes such states from part 1 and from `reached`, whose order it keeps, and returns how many remain.
+/* Removes sinks from part 1, which has m states.
  *
- * Each is a component that live_examine() would discard. Most steps lead to a later state, so a sweep from the last state
- * removes long chains. It reads the edges in order, where Tarjan's algorithm waits for memory at each state. That makes it
- * so much cheaper that it is repeated while it removes a sixteenth of the states. */
-static N live_trim(Live *l, N *reached, N m, int must) {
-    N removed, kept = 0;
+ * Most steps lead to a later state, so a sweep from the last state removes long chains. It reads the edges in order, where
+ * Tarjan's algorithm waits for memory at each state. That makes it so much cheaper that it is repeated while it removes a
+ * sixteenth of the states. */
+static void live_trim(Live *l, N m) {
+    N removed;
     do {
         removed = 0;
-        for (N s = l->n; s-- > 0;)
-            if (l->part[s] && live_is_passed(l, s, must)) { l->part[s] = 0; removed++; }
+        for (N s = l->n; s-- > 0;) removed += l->part[s] && live_remove_sink(l, s);
     } while (removed > m / 16);
-    for (N i = 0; i < m; i++)
-        if (l->part[reached[i]]) reached[kept++] = reached[i];
-    return kept;
 }
 
-/* 1: some fair run violates a property (see the marks); 0: none does; or a fault. */
+/* Whether a fair run may visit a state with these marks infinitely often, as far as is known. */
+static int live_may_recur(const Live *l, int marks) {
+    for (N s = 0; s < l->n; s++)
+        if ((l->mark[s] & (marks | M_TRANSIENT)) == marks) return 1;
+    return 0;
+}
+
+/* 1: some fair run violates a property (see the marks); 0: none does; or a fault.
+ *
+ * An "eventually always" that holds has found the fair components of the whole graph. All other states are TRANSIENT,
+ * whatever the property, and that often decides the later ones without a search. */
 static int live_decide(Live *l, int shape, U formula) {
+    int recurring = shape == EVENTUALLY_ALWAYS ? M_MUST : M_INSIDE;
     live_marks(l, shape, formula);
     l->breaks = shape == EVENTUALLY_ALWAYS_STEPS ? live_breaking(l, formula) : UNFAIR;
     if (l->fault) return l->fault;
+    if (!live_may_recur(l, recurring)) return 0;
     memset(l->part, 0, l->n * sizeof(N));
     memset(l->num, 0, l->n * sizeof(N));
     N m = 0, *reached = malloc(((size_t)l->n + 1) * sizeof(N));
     if (!reached) return L_MEMORY;
     for (N s = 0; s < l->n; s++)
         if (l->mark[s] & M_START) { l->part[s] = 1; reached[m++] = s; }
-    for (N i = 0; i < m; i++)
+    for (N i = 0; i < m && m < l->n; i++)
         for (U e = l->edge[reached[i]]; e < l->edge[reached[i] + 1]; e++) {
             N t = l->target[e];
             if (t != BLOCKED && !l->part[t] && (l->mark[t] & M_INSIDE)) { l->part[t] = 1; reached[m++] = t; }
         }
-    int must = shape == EVENTUALLY_ALWAYS;
-    int found = live_fair(l, reached, live_trim(l, reached, m, must), must);
+    live_trim(l, m);
+    int found = live_fair(l, reached, m, recurring);
     free(reached);
+    if (!found && shape == EVENTUALLY_ALWAYS)
+        for (N s = 0; s < l->n; s++)
+            if (!(l->mark[s] & M_FAIR)) l->mark[s] |= M_TRANSIENT;
     return found;
 }
 

@@ -279,7 +279,7 @@ API I product_survey(Product *p, uint8_t *states) {
             for (U e = l->edge[i]; e < l->edge[i + 1]; e++)
                 if (l->target[e] != BLOCKED) from[--first[l->target[e]]] = i;
         for (N i = 0; i < l->n; i++) l->part[all[i] = i] = 1;
-        fault = live_all_fair(l, all, l->n, 0);
+        fault = live_all_fair(l, all, l->n);
     }
     if (!fault) {
         for (N i = 0; i < l->n; i++) {
