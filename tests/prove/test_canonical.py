@@ -3,6 +3,7 @@
 import random
 import re
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,8 @@ from pyspec.lang import load_spec, load_text
 from pyspec.prove import engine
 from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.faults import without_crashes
-from pyspec.prove.conditions.hypotheses import Hypotheses
+from pyspec.prove.conditions.hypotheses import Hypotheses, promises
+from pyspec.prove.conditions.smtlib import split_script
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, SELECTIVE
 from tests.docs.proof_chain import read_proofs
 
@@ -58,9 +60,23 @@ def solver_input(spec):
     """For each obligation, the text of all its formulas, and those that each attempt selects."""
     proof = engine._Proof(without_crashes(spec), (), engine.Options(), None, None)
     proof.problem.leave_out_unsupported()
+    known = {}
+
+    class Remembering(Hypotheses):
+        """Obligations share most hypotheses, and looking for their quantifiers would take most of the test's time."""
+
+        @cached_property
+        def assertions(self):
+            return split_script(self.text)[1]
+
+        def is_existential(self, at):
+            if self.assertions[at] not in known:
+                known[self.assertions[at]] = promises(self.parsed[at], True)
+            return known[self.assertions[at]]
+
     for one in [*proof.problem.all(), *proof.problem.following()]:
         task = proof._task(one, ())
-        given = Hypotheses(task.labels, (), task.near, task.text, task.optional)
+        given = Remembering(task.labels, (), task.near, task.text, task.optional)
         yield given.anonymous(range(len(task.labels))), [selection.choose(given) for selection in SELECTIONS]
 
 
