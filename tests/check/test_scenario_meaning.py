@@ -170,6 +170,7 @@ def test_a_choice_that_a_step_may_make_twice_cannot_be_named():
         (CHOOSING, "when ON", "the condition is always false"),
         (CHOOSING, "off", "it depends on ON"),
         (CHOOSING, "rush", "it depends on eager"),
+        (CHOOSING + "action late: when x > 0 and eager\n", "late", "it depends on eager"),
         (CHOOSING + "init where x > 0\n", "put", "no initial state"),
         (TIMED, "a.crash", "no budget for it: add `crashes <= 1`"),
         (TIMED.replace("= true\nclocks", "= false\nclocks"), "tick", "clocks do not tick"),

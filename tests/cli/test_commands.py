@@ -225,6 +225,25 @@ def test_actions_that_never_fire_are_named(call: Any, tmp_path: Path) -> None:
     assert call("check lights.pspec --strict").code == exits.FAILED
 
 
+def test_an_action_of_a_flaw_that_is_off_need_not_fire(call: Any, tmp_path: Path) -> None:
+    actions = """
+flaw forgets violates safe
+    declare:
+        action declared: changes = 0
+action guarded:
+    when changes > 0 and forgets
+    changes = 0
+action idle:
+    when false
+action also_idle:
+    when changes > 3 or forgets
+"""
+    (tmp_path / "lights.pspec").write_text(LIGHTS + actions)
+    (tmp_path / "user.pspec").write_text("protocol user\nimport lights\ninvariant lights.safe\nmodel ci: Light = 2\n")
+    for name in ("lights", "user"):
+        assert call(f"check {name}.pspec --json").json["idle_actions"] == ["idle", "also_idle"]
+
+
 def test_show(call: Any) -> None:
     assert "impatient violates safe" in call("show lights.pspec").out
     assert "action switch_on(l in Light):" in call("show --core lights.pspec").out

@@ -64,14 +64,14 @@ class _VacuityFinder:
     def _describe_switch(self, action: core.Action) -> str:
         """Says which constants make the model leave an action out."""
         folded = (statement for statement in self._concrete.block(action.body) if isinstance(statement, core.When))
-        purpose = next(guard.purpose for guard in folded if is_lit(guard.cond, False))
+        purpose = next((guard.purpose for guard in folded if is_lit(guard.cond, False)), None)
         if purpose in ("budget given", "budget left"):
             return f"the model has no budget for it: add `{next(_list_budgets(action))} <= 1`"
         if purpose == "ticking":
             return "clocks do not tick in this model"
         guards = tuple(statement for statement in action.body if isinstance(statement, core.When))
         constants = dict.fromkeys(node.name for node in descendants(guards) if isinstance(node, core.Const))
-        return f"the model switches the action off (it depends on {', '.join(constants)})"
+        return f"the model switches the action off (it depends on {', '.join(constants) or 'an imported flaw'})"
 
     def _explain_argument(self, argument: StepArgument) -> str | None:
         try:

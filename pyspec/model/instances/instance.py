@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.source import Source, Span
+from pyspec.base.source import NOWHERE, Source, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
@@ -51,7 +51,7 @@ class Instance:
     notes: tuple[str, ...] = ()
     files: tuple[str, ...] = ()
     capped: bool = True  # if false, collections may lack a capacity, and the native engine cannot hold them
-    #: The actions that the model disables, and that are kept because they may fail before their false guard.
+    #: The actions that the model disables, and that are kept, since an error before the false guard must be seen.
     switched_off: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
     #: The sorts that would be `symmetric` if the view did not identify states.
     permutable: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
@@ -254,17 +254,20 @@ def _gather(problems: list[Diagnostic], work: object) -> None:
 
 
 def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset[str]]:
-    """The actions of the instance, and the names of those among them that are disabled but may still fail."""
+    """The actions of the instance, and the names of those among them that are disabled."""
     spec = make.spec
     flaws = frozenset(flaw.name for flaw in spec.flaws)
     variables = tuple(dataclasses.replace(var, type=make.var_type(var)) for var in spec.vars)
     failures = Failures(dataclasses.replace(spec, vars=variables, functions=tuple(make.functions().values())))
+    flaws_off = frozenset(name for name in flaws if not make.const(name))
     actions = []
     switched_off = set()
     for written in spec.actions:
         action = make.node(written)
         if not _is_off(action, written, flaws):
             actions.append(action)
+            if any(isinstance(one, core.When) and _needs_flaw(one.cond, flaws_off) for one in written.body):
+                switched_off.add(action.name)
             continue
         # No run passes the false guard, so the action has no step. Only an error before that guard can be seen.
         guard = next(at for at, statement in enumerate(action.body) if _is_false_guard(statement))
@@ -327,6 +330,16 @@ def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) ->
     guards = (statement for statement in written.body if isinstance(statement, core.When))
     consts = [node for guard in guards for node in descendants(guard) if isinstance(node, core.Const)]
     return any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
+
+
+def _needs_flaw(guard: core.Expr, flaws_off: frozenset[str]) -> bool:
+    """Whether a conjunct of a guard is a flaw that is off, here or in an imported protocol."""
+    if isinstance(guard, core.Op) and guard.op == "and":
+        return any(_needs_flaw(part, flaws_off) for part in guard.args)
+    if isinstance(guard, core.Const):
+        return guard.name in flaws_off
+    # An import replaces the flaws that it leaves out by a `false` that is in no file.
+    return is_lit(guard, False) and guard.span == NOWHERE
 
 
 def _has_false_guard(action: core.Action) -> bool:
