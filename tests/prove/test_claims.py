@@ -41,19 +41,8 @@ SLOW = {
     "raft_core": {"election_safety", "log_matching", "leader_completeness", "state_machine_safety"},
     "pbft_core": {"agreement", "one_certificate_a_view"},
     "proofs/binlog_durability": {"durability", "no_phantom_read", "answers_stay_visible", "applied_once"},
-    "proofs/multi_paxos_safety": {"agreement", "replicas_are_alike", "refines_multi_voting"},
-    "proofs/replica_set_safety": {"never_roll_back_committed", "leader_completeness", "commit_points_are_real"},
     "proofs/causal_crdt_consistency": {"causal_reads", "no_local_overdraft", "refines_causal_crdt_core"},
     "proofs/pbft_agreement": {"agreement", "validity", "one_certificate_a_view", "one_request_a_number"},
-    "proofs/raft_safety": {
-        "election_safety",
-        "leader_append_only",
-        "log_matching",
-        "leader_completeness",
-        "state_machine_safety",
-        "quorum_log",
-        "committed_is_durable",
-    },
     "raft_membership_core": {"agreement", "election_safety", "leader_completeness"},
     "zab_core": {"primary_uniqueness", "primary_integrity", "agreement", "primary_order", "integrity"},
     "galera": {"same_verdicts", "equal_at_equal_seqno", "no_lost_update", "durability"},
@@ -76,6 +65,21 @@ SLOW = {
     },
     "multi_value_register": {"nothing_is_lost", "only_current", "strong_convergence"},
     "replica_set": {"never_roll_back_committed", "never_roll_back_before_commit_point", "leader_completeness"},
+}
+#: These take minutes each, and `make nightly-proofs` proves all that they state.
+LONG = {
+    "proofs/multi_paxos_safety": {"agreement", "replicas_are_alike", "refines_multi_voting"},
+    "proofs/replica_set_safety": {"never_roll_back_committed", "leader_completeness", "commit_points_are_real"},
+    "proofs/raft_safety": {
+        "election_safety",
+        "leader_append_only",
+        "log_matching",
+        "leader_completeness",
+        "state_machine_safety",
+        "quorum_log",
+        "committed_is_durable",
+    },
+    "proofs/zab_agreement": {"agreement"},
 }
 
 
@@ -100,6 +104,13 @@ def test_it_is_proved(name: str) -> None:
 @pytest.mark.parametrize("name", SLOW)
 def test_it_is_proved_in_time(name: str) -> None:
     _check(name, SLOW[name])
+
+
+@pytest.mark.parametrize("name", LONG)
+def test_the_nightly_run_is_asked_to_prove_it(name: str) -> None:
+    rows = (line.split()[:2] for line in (SPECS / "proofs/chain.txt").read_text("utf-8").splitlines())
+    assert [name, "nightly"] in rows
+    assert LONG[name] <= {prop.name for prop in _spec(name, refinement=True).properties}
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,5 @@
 """Proofs about fifo queues, with named premises, in a file of their own: what the agreement of Zab needs."""
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.base.diagnostics import SpecError
@@ -11,7 +9,6 @@ from pyspec.prove.engine import Options, prove
 
 pytestmark = pytest.mark.solver
 
-ZAB = Path(__file__).parents[2] / "specs/proofs/zab_agreement.pspec"
 NUMBERS = """protocol numbers
 const MAX: int = 3
 assume some: MAX > 0
@@ -100,11 +97,6 @@ def test_premises_keep_their_meaning_under_an_alias(spec):
 def test_errors_are_reported(spec, right, wrong, said):
     with pytest.raises(SpecError, match=said):
         spec(PROOF.replace(right, wrong))
-
-
-@pytest.mark.slow
-def test_the_agreement_of_zab_is_proved_for_any_size():
-    assert prove(load_spec(ZAB)).verdict == "proved"
 
 
 def test_connections_break_where_a_flaw_asks_for_it(spec):
