@@ -92,14 +92,17 @@ class Pinned:
             self.seen["error"] += 1
             return
         for run in runs:
-            others = [neg(self.is_state(run.state, t)) for t in dict.fromkeys(after)]
-            assert not self.satisfiable(*facts, given, *run.conds, *others), f"{where}: a successor too many"
+            with self.u.collecting() as later:  # a choice in a comprehension is encoded only when it is read
+                others = [neg(self.is_state(run.state, t)) for t in dict.fromkeys(after)]
+            assert not self.satisfiable(*facts, *later, given, *run.conds, *others), f"{where}: a successor too many"
         for t in dict.fromkeys(after):
             assert any(self.leads(facts, given, run, t) for run in runs), f"{where}: {t!r} is missed"
             self.seen["step"] += 1
 
     def leads(self, facts: list[Truth], given: Truth, run: Run, after: State) -> bool:
-        return self.satisfiable(*facts, given, *run.conds, self.is_state(run.state, after))
+        with self.u.collecting() as later:
+            arrives = self.is_state(run.state, after)
+        return self.satisfiable(*facts, *later, given, *run.conds, arrives)
 
 
 def walk(machine: Machine, rng: random.Random, steps: int) -> Iterator[State]:
