@@ -199,3 +199,13 @@ def test_a_strengthening_is_found_and_the_text_with_it_is_proved(name: str) -> N
     print(f"\n{lemma_table.HEAD}\n{one.text()}", *one.lines, sep="\n")
     assert one.found.status == "inductive", one.found.reason
     assert one.proved
+
+
+@pytest.mark.parametrize(
+    ("types", "domain"), [("", "Ballot"), ("type Slot = 0..LAST", "0..LAST"), ("enum Kind: Ballot, Vote", "0..LAST")]
+)
+def test_a_range_is_printed_by_its_only_name(types: str, domain: str) -> None:
+    lemma = "lemma low: all b in {0}: exists c in {0}: b <= c"
+    head = "protocol p\nconst LAST: int\ntype Ballot = 0..LAST\nvar x: Ballot = 0\n"
+    spec = load_text(head + lemma.format("Ballot") + "\n")
+    assert lemma_line(load_text(f"{head}{types}\n"), spec.properties[0]) == lemma.format(domain)

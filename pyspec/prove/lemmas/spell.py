@@ -9,7 +9,7 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.walk import rewritten
+from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.prove.lemmas.formulas import imply
 from pyspec.prove.lemmas.orders import fold_orders
@@ -25,6 +25,7 @@ def lemma_line(spec: core.Spec, prop: core.Property) -> str:
 def spelled(spec: core.Spec, body: core.Expr) -> str:
     """Formats a core expression in surface notation, such as `node.field` and `M(...) in network`."""
     bound, body = [], _from_correct_nodes(spec, _with_members(spec, fold_orders(body)))
+    body = _with_named_ranges(spec, body)
     while isinstance(body, core.Quant) and body.kind == "all":
         bound.append(f"{body.var} in {expr_text(body.domain)}")
         body = body.body
@@ -36,6 +37,23 @@ def spelled(spec: core.Spec, body: core.Expr) -> str:
         if any((var.kind, var.role) == ("up", role.name) for var in spec.vars):
             text = re.sub(rf"\b{role.name}\.up\[([\w.]+)\]", r"up(\1)", text)
     return _MESSAGE.sub(lambda match: (f"{match[1]}({match[2]})" if match[2] else match[1]) + " in network", text)
+
+
+def _with_named_ranges(spec: core.Spec, body: core.Expr) -> core.Expr:
+    """Writes `Ballot` for `0..LAST`, if that is its only name. The result can only be printed.
+
+    A name is read back as the same expression, so the pasted lemma gives the solver the input that it has proved.
+    """
+    hidden = {part.var for part in descendants(body) if isinstance(part, core.Quant)}
+    hidden.update(member for of in spec.types.values() if isinstance(of, ty.Enum) for member in of.members)
+
+    def respell(expr: core.Expr) -> core.Expr | None:
+        if isinstance(expr, core.Domain) and isinstance(expr.of, ty.Range):
+            names = [name for name, of in spec.types.items() if of == expr.of and name not in hidden]
+            return core.Local(expr.type, names[0]) if len(names) == 1 else None
+        return None
+
+    return rewritten(body, respell)
 
 
 def _with_members(spec: core.Spec, body: core.Expr) -> core.Expr:
