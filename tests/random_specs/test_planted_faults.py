@@ -10,7 +10,7 @@ import pytest
 
 from tests.random_specs.whole_language import compare
 
-pytestmark = [pytest.mark.mutants, pytest.mark.slow]
+pytestmark = pytest.mark.mutants
 
 #: For each fault: the function, a part of its text, what replaces that, and a seed that shows it.
 FAULTS = {
@@ -31,7 +31,7 @@ FAULTS = {
         49,
     ),
     "call_by_name": (
-        "lang.typing.statements:_inline",
+        "lang.typing.statements:_bind_arguments",
         "c.Local(value_type(type_), fresh, span=call.span)",
         "value",
         39,
@@ -63,6 +63,13 @@ def plant(monkeypatch: pytest.MonkeyPatch, name: str, right: str, wrong: str) ->
     monkeypatch.setattr(function, "__code__", defined[function.__name__].__code__)
 
 
+def test_every_fault_fits_the_source(monkeypatch: pytest.MonkeyPatch) -> None:
+    for *change, _ in FAULTS.values():
+        plant(monkeypatch, *change)
+        monkeypatch.undo()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_planted_fault_is_noticed(fault: str, monkeypatch: pytest.MonkeyPatch) -> None:
     *change, seed = FAULTS[fault]
