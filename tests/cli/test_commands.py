@@ -233,7 +233,17 @@ flaw forgets violates safe
 action guarded:
     when changes > 0 and forgets
     changes = 0
+flaw skips violates safe
+def is_flawed(): forgets or skips
+action by_function:
+    when changes > 0 and is_flawed()
+    changes = 0
+action by_choice:
+    any fewer in 0..1 where skips
+    changes = fewer
+def is_huge(n: 0..2) -> bool: n > 0 and is_huge(n - 1)
 action idle:
+    when is_huge(2)
     when false
 action also_idle:
     when changes > 3 or forgets

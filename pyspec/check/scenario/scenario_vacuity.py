@@ -71,7 +71,7 @@ class _VacuityFinder:
             return "clocks do not tick in this model"
         guards = tuple(statement for statement in action.body if isinstance(statement, core.When))
         constants = dict.fromkeys(node.name for node in descendants(guards) if isinstance(node, core.Const))
-        return f"the model switches the action off (it depends on {', '.join(constants) or 'an imported flaw'})"
+        return f"the model switches the action off (it depends on {', '.join(constants) or 'a flaw that is off'})"
 
     def _explain_argument(self, argument: StepArgument) -> str | None:
         try:

@@ -266,7 +266,7 @@ def _fold_actions(make: Concretizer) -> tuple[tuple[core.Action, ...], frozenset
         action = make.node(written)
         if not _is_off(action, written, flaws):
             actions.append(action)
-            if any(isinstance(one, core.When) and _needs_flaw(one.cond, flaws_off) for one in written.body):
+            if _needs_flaw(written, spec, flaws_off):
                 switched_off.add(action.name)
             continue
         # No run passes the false guard, so the action has no step. Only an error before that guard can be seen.
@@ -332,14 +332,25 @@ def _is_off(action: core.Action, written: core.Action, flaws: frozenset[str]) ->
     return any(c.name in flaws or c.name.startswith("budget.") or isinstance(c.type, ty.Bool) for c in consts)
 
 
-def _needs_flaw(guard: core.Expr, flaws_off: frozenset[str]) -> bool:
-    """Whether a conjunct of a guard is a flaw that is off, here or in an imported protocol."""
-    if isinstance(guard, core.Op) and guard.op == "and":
-        return any(_needs_flaw(part, flaws_off) for part in guard.args)
-    if isinstance(guard, core.Const):
-        return guard.name in flaws_off
-    # An import replaces the flaws that it leaves out by a `false` that is in no file.
-    return is_lit(guard, False) and guard.span == NOWHERE
+def _needs_flaw(action: core.Action, spec: core.Spec, flaws_off: frozenset[str]) -> bool:
+    """Whether a guard is false because flaws are off, here or in an imported protocol."""
+    bodies = {function.name: function.body for function in spec.functions}
+    calls: dict[str, bool] = {}
+
+    def is_false(cond: core.Expr) -> bool:
+        if isinstance(cond, core.Op) and cond.op in ("and", "or"):
+            return (any if cond.op == "and" else all)(map(is_false, cond.args))
+        if isinstance(cond, core.Call):
+            if cond.name not in calls:
+                calls[cond.name] = False  # for a recursive call
+                calls[cond.name] = is_false(bodies[cond.name])
+            return calls[cond.name]
+        if isinstance(cond, core.Const):
+            return cond.name in flaws_off
+        # An import replaces the flaws that it leaves out by a `false` that is in no file.
+        return is_lit(cond, False) and cond.span == NOWHERE
+
+    return any(isinstance(one, core.When | core.Any) and one.cond and is_false(one.cond) for one in action.body)
 
 
 def _has_false_guard(action: core.Action) -> bool:
