@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from pyspec import run
+from pyspec.check import driver
+from pyspec.check.sizing.coverage import SmallerModelTrials
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
@@ -285,3 +289,16 @@ def test_a_tla_model_gets_a_constraint_and_a_view(tmp_path: Path, kind: str, set
     line = f"{setting} {advice['line'].split()[0]}"
     assert line in advice["why"]
     assert check_module(advice["line"], line)["verdict"] == "holds"
+
+
+def test_slow_trials_end_also_after_a_search_without_a_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    search, limits = driver.search, []
+
+    def search_slowly(instance, options, engines):
+        limits.append(options.max_seconds)
+        return SimpleNamespace(result=replace(search(instance, options, engines).result, seconds=20))
+
+    monkeypatch.setattr(driver, "search", search_slowly)
+    trials, smaller = SmallerModelTrials(driver.INTERPRETER, None), instantiate(load_text(NODES))
+    assert [trials.exercises_properties(smaller) for _ in range(3)] == [True, True, False]
+    assert limits == [30, 10]

@@ -18,6 +18,8 @@ PYTHON_STATES = 3_000
 #: After a search with a time limit, all trials together get this share of it, and at least enough for a compilation.
 SHARE = 0.05
 LEAST_SECONDS = 3.0
+#: After any other search. Only costly states need this long, so most advice does not depend on the machine's speed.
+DEFAULT_SECONDS = 30.0
 MAX_TRIALS = 10
 
 
@@ -27,7 +29,7 @@ class SmallerModelTrials:
     def __init__(self, engines: driver.EngineChoice, max_seconds: float | None) -> None:
         self._engines = engines
         self._trials_left = MAX_TRIALS
-        self._seconds_left = None if max_seconds is None else max(LEAST_SECONDS, SHARE * max_seconds)
+        self._seconds_left = DEFAULT_SECONDS if max_seconds is None else max(LEAST_SECONDS, SHARE * max_seconds)
 
     def exercises_properties(self, smaller: Instance) -> bool:
         """Whether a short search fires every action, and reaches every goal and the premise of every invariant."""
@@ -40,8 +42,7 @@ class SmallerModelTrials:
         options = SearchOptions(only=goals, whole=True, max_states=states, max_seconds=self._seconds_left)
         # In a new context, since the time limit of the search that is being explained may be over.
         result = Context().run(driver.search, probe, options, self._engines).result
-        if self._seconds_left is not None:
-            self._seconds_left = max(0, self._seconds_left - result.seconds)
+        self._seconds_left = max(0, self._seconds_left - result.seconds)
         all_fire = all(action.fired for action in result.actions)
         return all_fire and all(goal.verdict == "holds" for goal in result.properties)
 
