@@ -151,6 +151,7 @@ def try_extras(venv: Path, folder: Path) -> None:
     assert "holds" in checked
     assert ".svg" in run(venv, folder, "pyspec", "diagram", "two_phase_commit", "--map", PATH="")
     tests = (*SENSITIVE.values(), "-k", "not asyncio_with_pubsub")  # that test itself calls `aclose`, of redis 5.0.1
+    tests += ("-W", "ignore:invalid escape sequence:DeprecationWarning")  # in a docstring of the oldest python-sat
     assert "skipped" not in run(venv, ROOT, "pytest", "-p", "no:cacheprovider", "-m", "not slow", *tests)
     run(venv, folder, "pyspec", "mcp")  # it ends cleanly with its input
     assert "holds" in asyncio.run(check_through_mcp(venv, folder))
