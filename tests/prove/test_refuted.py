@@ -7,6 +7,7 @@ Every case also runs alone: `pytest tests/prove/test_refuted.py -k "paxos and an
 
 from __future__ import annotations
 
+import math
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -17,7 +18,7 @@ from pyspec.lang import core, load_spec
 from pyspec.model.instances.instance import choose_model, instantiate
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.engine import Options, prove, prove_instance
-from pyspec.prove.needed import needs
+from pyspec.prove.needed import _without
 from pyspec.prove.result import ProofResult
 from pyspec.run.search.runner import bounds
 from pyspec.run.verbs.prove.proving import Asked, prove_file
@@ -99,9 +100,13 @@ def _case(name: str, *rest: object) -> object:
     return pytest.param(name, *rest, id="-".join(map(str, (name, *rest))), marks=marks)
 
 
+def _list_declared(keyword: str) -> list[tuple[str, str]]:
+    texts = ((name, _path(name).read_text(encoding="utf-8")) for name in PROVED)
+    return [(name, one) for name, text in texts for one in re.findall(rf"(?m)^{keyword} (\w+)", text)]
+
+
 def _flaws() -> list[object]:
-    declared = ((name, _path(name).read_text(encoding="utf-8")) for name in PROVED)
-    return [_case(name, flaw) for name, text in declared for flaw in re.findall(r"^flaw (\w+)", text, re.MULTILINE)]
+    return [_case(name, flaw) for name, flaw in _list_declared("flaw")]
 
 
 @pytest.mark.parametrize(("name", "flaw"), _flaws())
@@ -151,9 +156,17 @@ def test_a_flaw_is_not_inductive_in_the_model_that_shows_it(name: str, flaw: str
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", PROVED)
-def test_no_lemma_is_there_for_nothing(name: str) -> None:
-    spec = _spec(name)
+def test_every_lemma_has_a_case() -> None:
+    lemmas = {(name, prop.name) for name in PROVED for prop in _spec(name).properties if prop.kind == "lemma"}
+    assert set(_list_declared("lemma")) == lemmas
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "lemma"), [(name, one) for name, one in _list_declared("lemma") if one not in REDUNDANT.get(name, ())]
+)
+def test_no_lemma_is_there_for_nothing(name: str, lemma: str) -> None:
+    """A lemma can take four CPU minutes, so each is a case, and the shards share them."""
 
     def small(less: core.Spec, options: Options) -> ProofResult:
         return prove_instance(instantiate(without_crashes(less)), options)
@@ -161,5 +174,4 @@ def test_no_lemma_is_there_for_nothing(name: str) -> None:
     def proved(less: core.Spec, options: Options) -> ProofResult:
         return prove(less, (), options)
 
-    found = needs(spec, proved, Options(max_seconds=3600), lambda _: None, small)
-    assert {one.lemma for one in found if one.needed is False} <= REDUNDANT.get(name, set())
+    assert _without(lemma, _spec(name), proved, small, Options(), until=math.inf).needed is not False
