@@ -71,8 +71,10 @@ def test_library_against_the_last_release(tmp_path, monkeypatch, capsys):
     """Shows a slowdown before a release. The manual does not compare releases, so nothing is published."""
     release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
     monkeypatch.chdir(tmp_path)
-    before, old, _ = check_library(Version(release, tmp_path / "old"), release)
-    now, new, _ = check_library(Version(ROOT, tmp_path / "new"), release)
+    versions = Version(release, tmp_path / "old"), Version(ROOT, tmp_path / "new")
+    # Both at once, because the speed of a virtual machine drifts by more than the versions differ.
+    with ThreadPoolExecutor() as pool:
+        (before, old, _), (now, new, _) = pool.map(lambda version: check_library(version, release), versions)
     assert len(before["results"]) == len(now["results"])
     with capsys.disabled():
         print(f"\nmake check: {new:.0f} CPU s, {new / old:.2f} of the last release's")
