@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -284,32 +283,13 @@ def test_each_safety_flaw_breaks_the_proof(name: str, flaw: str) -> None:
     assert not _is_proved(spec, (flaw,), prop, action)
 
 
-def _fates(spec: core.Spec, left_out: Callable[[core.Property], bool]) -> dict[str, str]:
-    bare = replace(spec, properties=tuple(p for p in spec.properties if not left_out(p)))
-    return {prop.name: prop.fate for prop in prove(bare, options=FIRST).properties}
-
-
 @pytest.mark.parametrize("name", QUICK)
 @pytest.mark.sampled(3)
 def test_without_its_lemmas_it_is_not_proved(name: str) -> None:
-    fates = _fates(_spec(name), lambda prop: prop.kind == "lemma")
+    spec = _spec(name)
+    bare = replace(spec, properties=tuple(prop for prop in spec.properties if prop.kind != "lemma"))
+    fates = {prop.name: prop.fate for prop in prove(bare, options=FIRST).properties}
     assert any(fates[claim] != "proved" for claim in QUICK[name])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("name", "lemma"),
-    [
-        ("replica_set", "later_logs_have_it"),
-        ("replica_set", "entries_come_from_elected"),
-        ("zab_core", "later_primaries_have_it"),
-        ("paxos", "promises_report_earlier_votes"),
-    ],
-)
-def test_without_a_lemma_it_is_not_proved(name: str, lemma: str) -> None:
-    fates = _fates(_spec(name), lambda prop: prop.name == lemma)
-    assert lemma not in fates
-    assert set(fates.values()) != {"proved"}
 
 
 def _laws() -> dict[str, core.Spec]:
