@@ -27,7 +27,7 @@ class Sweep(NamedTuple):
 SWEEPS = {
     # the prover
     "encoding": Sweep(range(24), 1200),  # 0.28
-    "encoding_any_size": Sweep(range(24), 2400),  # 0.13
+    "encoding_any_size": Sweep(range(24), 480),  # 1.1
     "bounded_search": Sweep(range(16), 400),  # 0.35
     "proofs": Sweep(range(50), 600),  # 0.3
     "counting": Sweep(range(30), 600),  # 0.1
