@@ -40,7 +40,7 @@ PROVED = (
 QUICK = ("fenced_lock", "two_phase_commit")
 #: Lemmas that can each be left out, one at a time. They stay because a release declared their names.
 REDUNDANT = {
-    "raft_core": {"no_second_election", "acks_of_this_term_hold", "later_entries_are_dead"},
+    "raft_core": {"no_second_election", "acks_of_this_term_hold"},
     "zab_core": {
         "epochs_grow_in_broadcasts",
         "overtaken_epochs_are_dead",
