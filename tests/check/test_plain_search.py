@@ -84,6 +84,14 @@ def test_the_result_says_how_far_the_search_got(monkeypatch, most, extent):
     assert [claim.extent for claim in result.checked if claim.claim == recheck.PLAIN_SEARCH] == [extent]
 
 
+@pytest.mark.parametrize("budget", [{}, {"max_states": 10_000}, {"max_seconds": 3600}])
+def test_the_search_has_a_time_limit_unless_the_check_has_a_budget(monkeypatch, budget):
+    monkeypatch.setattr(recheck, "PLAIN_SECONDS", 1e-9)
+    result = check(f"{COUNTER.replace('99', '4999')}invariant natural: x >= 0", recheck=True, **budget)
+    assert result.verdict == "holds"
+    assert ("the time budget ran out" in str(result.skipped)) == (not budget)
+
+
 @pytest.mark.parametrize("claim", ["invariant low: x < 50", "action audit: assert x < 50"])
 def test_what_a_view_hides_is_no_pass_and_no_internal_error(claim):
     text = f"{COUNTER}{claim}\nmodel ci: view min(x, 3)"

@@ -39,6 +39,8 @@ from pyspec.model.traces.result import CheckResult, PropertyResult
 
 #: The states of each search, unless the check has a budget: seconds for a short specification, a minute for a long one.
 PLAIN_STATES = 20_000
+#: Its time, likewise. States alone do not bound it: a single one may allow a million forged certificates.
+PLAIN_SECONDS = 120.0
 PLAIN_SEARCH = "the search without shortcuts"
 HIDDEN_BY_VIEW = "a search without the model's view has another verdict"
 
@@ -120,7 +122,7 @@ class _PlainComparison:
             whole=self._checked.idle_actions is not None,
             keep_going=True,
             max_states=asked.max_states or PLAIN_STATES,
-            max_seconds=self._ledger.seconds_left,
+            max_seconds=self._ledger.seconds_left if asked.max_states or asked.max_seconds else PLAIN_SECONDS,
             progress=asked.progress,
         )
         return self._ledger.charge(self._interpret(plain, options).result)
