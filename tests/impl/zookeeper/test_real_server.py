@@ -91,8 +91,9 @@ def test_busy_and_idle_clients_keep_their_locks_for_minutes(hosts: str) -> None:
 
 
 @pytest.mark.slow
-def test_curators_recipes_work(hosts: str) -> None:
+def test_curators_recipes_work(hosts: str, tmp_path: Path) -> None:
     source = Path(__file__).with_name("Recipes.java")
-    command = [*real_servers.JAVA, "-cp", real_servers.jars("curator"), str(source), hosts, AUTH[0][1]]
+    (tmp_path / "logback.xml").write_text(real_servers.QUIET)
+    command = [*real_servers.JAVA, "-cp", f"{tmp_path}:{real_servers.jars('curator')}", str(source), hosts, AUTH[0][1]]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=1200)
     assert (done.returncode, done.stdout) == (0, "all recipes work\n"), done.stderr

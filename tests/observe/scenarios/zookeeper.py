@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
+import re
 import signal
 import threading
 import time
@@ -33,6 +34,13 @@ def installations() -> dict[str, Path]:
     return found | ({version().split()[-1]: JAR} if JAR.exists() else {})
 
 
+def faults_of(installation: Path) -> list[str]:
+    """The faults that a server can run with. ZooKeeper 3.9.4 refuses to start with a gap in its transaction logs."""
+    release = next(name for name, path in installations().items() if path == installation)
+    refuses_gaps = [int(number) for number in re.findall(r"\d+", release)] >= [3, 9, 4]
+    return [name for name in FAULTS if name != "log_deleted" or not refuses_gaps]
+
+
 def scenario(random: Random, faulty: bool, installation: Path, cluster: Cluster) -> Iterator[Case]:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     with contextlib.ExitStack() as stack:
@@ -43,7 +51,7 @@ def scenario(random: Random, faulty: bool, installation: Path, cluster: Cluster)
                 run.past.append(step)
                 getattr(run, step)()
                 run.write()
-            yield from run.fault(random.choice(FAULTS)) if faulty else run.healthy()
+            yield from run.fault(random.choice(faults_of(installation))) if faulty else run.healthy()
         except (KazooException, KazooTimeoutError) as problem:
             raise DemoError(f"a client failed after {run.past}: {problem!r}") from None
 
