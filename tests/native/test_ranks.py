@@ -16,10 +16,11 @@ from pyspec.check import search
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, ranks
-from pyspec.native.search.levels import Levels
+from pyspec.native.search.levels import Levels, _digest
 from tests import sweeps
 from tests.native.random_specs import make
 from tests.native.summaries import summary
+from tests.native.warned import WARNED
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
@@ -119,10 +120,23 @@ def test_a_search_in_bits_finds_violations_and_proves_nothing():
     assert engine.check(instantiate(load_spec(RING), flaws=("hasty",)), **options).verdict == "violated"
 
 
-def test_a_resumed_search_calls_no_claim_vacuous_that_earlier_states_tested(tmp_path, monkeypatch):
+@pytest.mark.parametrize("case", WARNED)
+def test_a_resumed_search_has_the_warnings_of_one_search(case, tmp_path, monkeypatch):
     monkeypatch.setattr(ranks, "SAVE_SECONDS", 0)
-    text = "protocol p\nvar x, y: 0..40 = 0\naction up:\n    when x < 40\n    x += 1\n    y += 1\n"
-    instance = instantiate(load_text(text + "invariant early: all i in x..1: i >= y\n"))
+    text, codes = WARNED[case]
+    instance = instantiate(load_text(text))
     assert shared(instance, 2, checkpoint=str(tmp_path), max_states=10).verdict == "incomplete"
     result = shared(instance, 2, resume=str(tmp_path))
-    assert (result.verdict, result.warnings) == ("holds", ())
+    assert (result.verdict, [warning.code for warning in result.warnings]) == ("holds", codes)
+
+
+def test_version_1_resumes_and_calls_no_claim_vacuous_that_earlier_states_tested(tmp_path, monkeypatch):
+    monkeypatch.setattr(ranks, "SAVE_SECONDS", 0)
+    instance = instantiate(load_text(WARNED["tested early"][0]))
+    shared(instance, 2, checkpoint=str(tmp_path), max_states=10)
+    for rank in range(2):
+        (path,) = tmp_path.glob(f"rank-{rank}/level-*.json")
+        saved = json.loads(path.read_text())["saved"][:4]
+        path.write_text(json.dumps({"form": 1, "saved": saved, "sum": _digest(saved)}))
+    result = shared(instance, 2, resume=str(tmp_path))
+    assert (result.verdict, result.distinct, result.warnings) == ("holds", 41, ())

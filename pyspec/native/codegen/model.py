@@ -122,6 +122,7 @@ class Model:
         self.functions += write_probes(em, probes, props)
         macros = [f"#define MODEL_KEY 0x{key:016x}ULL", *define_probes(self.spec, probes)]
         source = "\n".join([*macros, self._assemble(members)])
+        source = f"#define PROBES_KEY 0x{key_of(source):016x}ULL\n{source}"
         deadlock = next(iter(self.by_kind["deadlock_free"]), None)
         return Generated(source, em, self.layout, tuple(em.spans), (*em.cover, *probes),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,

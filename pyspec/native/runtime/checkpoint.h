@@ -30,6 +30,9 @@ typedef struct {
     U undecided, log_end, log_summed, log_sum, now, next, verified, entries, runs, table_log2, expanded;
 } Header;
 
+/* Follows the table's entries, from version 4 on. The model's key leaves out the probes, so they have their own. */
+typedef struct { U key; uint8_t met[N_PROBES + 1]; } SavedProbes;
+
 typedef struct { int fd, error; off_t at; U sum; } Stream;
 
 static void stream_write(Stream *s, const void *p, size_t bytes) {
@@ -89,6 +92,14 @@ static void write_entries(Search *g, Stream *s) {
     stream_write(s, buffer, n * sizeof(U));
 }
 
+static void write_probes(Search *g, Stream *s) {
+    SavedProbes saved;
+    memset(&saved, 0, sizeof saved);
+    saved.key = PROBES_KEY;
+    memcpy(saved.met, g->met, sizeof g->met);
+    stream_write(s, &saved, sizeof saved);
+}
+
 void checkpoint(Search *g) {
     char path[1100], part[1100];
     snprintf(path, sizeof path, "%s/checkpoint", g->o.checkpoint);
@@ -102,6 +113,7 @@ void checkpoint(Search *g) {
     stream_write(&s, g->now.item + (g->now.n - h->now), h->now * sizeof(Chunk));
     stream_write(&s, g->next.item, h->next * sizeof(Chunk));
     write_entries(g, &s);
+    write_probes(g, &s);
     stream_write(&s, (U[]){s.sum}, sizeof(U));
     for (U i = 0; i < g->runs; i++) if (!s.error && fsync(g->run[i].fd)) s.error = errno;
     if (!s.error && (fsync(g->log.fd) || fsync(s.fd))) s.error = errno;
@@ -157,11 +169,17 @@ static void read_header(Search *g, const Header *h) {
     g->undecided = h->undecided; g->verified_chunks = h->verified;
     memcpy(g->fired, h->fired, sizeof g->fired);
     memcpy(g->cover, h->cover, sizeof g->cover);
-    for (int i = 0; i < N_PROBES; i++) g->met[i] = 1; /* they are not saved, and each may have been true */
     memcpy(g->found, h->found, sizeof g->found);
     g->cx[0].generated = h->round_generated;
     g->cx[0].expanded = h->expanded;
     memcpy(g->cx[0].fired, h->round_fired, sizeof h->round_fired);
+}
+
+static void read_probes(Search *g, Stream *s) {
+    SavedProbes saved = {0};
+    if (file_holds(s->fd, ((U)s->at + sizeof saved) / sizeof(U) + 1)) stream_read(s, &saved, sizeof saved);
+    if (saved.key == PROBES_KEY) memcpy(g->met, saved.met, sizeof g->met);
+    else memset(g->met, 1, N_PROBES); /* another version saved the search, and each may have been true */
 }
 
 enum { NOT_SAVED = -1, OTHER_MODEL = -2, DAMAGED = -3 };
@@ -200,6 +218,7 @@ int resume(Search *g) {
     if (!s.error && ftruncate(g->log.fd, (off_t)(h->log_end * sizeof(U)))) s.error = errno;
     g->log.end = h->log_end;
     read_header(g, h);
+    read_probes(g, &s);
     close(s.fd);
     free(h);
     return s.error == EIO ? DAMAGED : s.error;

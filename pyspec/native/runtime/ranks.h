@@ -125,6 +125,11 @@ API char *rank_counters(Search *g, U *bytes) {
     return (char *)&g->level;
 }
 
+API uint8_t *rank_probes(Search *g, U *bytes) {
+    *bytes = sizeof g->met;
+    return g->met;
+}
+
 /* Makes the log durable. to: where the level begins in it, its end, its sum. 0, or an errno. */
 API int rank_save(Search *g, U *to) {
     int e = sum_file(g->log.fd, g->log_summed, g->log.end, &g->log_sum);
@@ -139,7 +144,7 @@ API int rank_resume(Search *g, U level, U end, U sum) {
     Cx *cx = g->cx;
     if (sum_file(g->log.fd, 0, end, &g->log_sum) || g->log_sum != sum) return 0;
     g->log.end = g->log_summed = end;
-    for (int i = 0; i < N_PROBES; i++) g->met[i] = 1; /* as in read_header() */
+    memset(g->met, 1, N_PROBES); /* as in read_probes(), unless search/levels.py then restores them */
     for (U at = 0, i; at < end && !g->stop; at += i) {
         U left = (at < level ? level : end) - at, n = left < OUT_WORDS ? left : OUT_WORDS;
         if (log_read(&g->log, cx->in, at, n)) return 0;

@@ -38,9 +38,9 @@ RUNTIME = Path(__file__).parents[1] / "runtime"
 #: No search includes these files, so a change in them restarts no saved one.
 NOT_IN_SEARCHES = ("steps.h", "classes.h")
 #: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
-#: only if fingerprints, representatives and the saved files stay as they are.
+#: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "36dee32b69a04c31606d151feff4ecabaad55640bdf0ee306508fbb813705c83": (
+    "d703a5ba59a974d4b7b95ded14ac1d33b191d922033f39824f88a18709d96798": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

@@ -21,7 +21,7 @@ from pyspec.native.codegen.model import Generated
 from pyspec.native.search.build import runtime_digest
 from pyspec.native.search.library import U64, Search
 
-FORM = 1
+FORM = 2  # version 1 had no probes
 
 
 class Levels:
@@ -31,6 +31,7 @@ class Levels:
         self.asked, self.ranks, self.folder = asked, ranks, Path(asked.checkpoint or "", f"rank-{ranks.rank}")
         source = made.source_without_probes
         self.key = _digest((source, runtime_digest(), ranks.size, asked.only, asked.keep_going, asked.whole))
+        self.probes_key = _digest(made.source)
         if len(set(ranks.allgather(self.key))) > 1:
             raise error("E0911", "the ranks have different specifications, options, or versions of pyspec")
 
@@ -55,11 +56,11 @@ class Levels:
 
     def save(self, search: Search) -> None:
         """Saves the next level, and removes earlier ones once all ranks have saved it."""
-        log, size, level = (U64 * 3)(), U64(), search.progress().depth
+        log, level = (U64 * 3)(), search.progress().depth
         if failed := search.lib.rank_save(search.handle, log):
             raise OSError(failed, os.strerror(failed))
-        counters = search.lib.rank_counters(search.handle, c.byref(size))
-        saved = [self.key, level, list(log), c.string_at(counters, size.value).hex()]
+        probes = {self.probes_key: _view(search, "rank_probes").raw.hex()}
+        saved = [self.key, level, list(log), _view(search, "rank_counters").raw.hex(), probes]
         with (self.folder / "part").open("w", encoding="utf-8") as file:
             json.dump({"form": FORM, "saved": saved, "sum": _digest(saved)}, file)
             file.flush()
@@ -79,16 +80,19 @@ class Levels:
         for path in self._files():
             with suppress(ValueError, LookupError, TypeError):
                 record = json.loads(path.read_bytes())
-                if (record["form"], record["sum"], record["saved"][0]) == (FORM, _digest(record["saved"]), self.key):
-                    mine[record["saved"][1]] = record["saved"][2:]
+                form, saved = record["form"], record["saved"]
+                if form in (1, FORM) and (record["sum"], saved[0]) == (_digest(saved), self.key):
+                    mine[saved[1]] = saved[2:] if form == FORM else [*saved[2:], {}]
         level = max(set(mine).intersection(*self.ranks.allgather(set(mine))), default=None)
         if level is None:
             raise self._nothing("it is damaged, or was saved for another model, number of ranks or version of pyspec")
-        log, counters = mine[level]
-        c.memmove(search.lib.rank_counters(search.handle, c.byref(U64())), bytes.fromhex(counters), len(counters) // 2)
+        log, counters, probes = mine[level]
+        _view(search, "rank_counters").raw = bytes.fromhex(counters)
         whole = self.ranks.allgather(search.lib.rank_resume(search.handle, *map(U64, log)))
         if not all(whole):
             raise self._nothing(f"the states of rank {whole.index(0)} are damaged")
+        if self.probes_key in probes:
+            _view(search, "rank_probes").raw = bytes.fromhex(probes[self.probes_key])
         self._keep(level)
 
     def discard(self) -> None:
@@ -108,6 +112,13 @@ class Levels:
 
     def _nothing(self, why: str) -> SpecError:
         return error("E0908", f"nothing to resume in {self.asked.checkpoint}: {why}")
+
+
+def _view(search: Search, function: str) -> c.Array[c.c_char]:
+    """The part of a search's memory that a function of runtime/ranks.h locates."""
+    size = U64()
+    address = getattr(search.lib, function)(search.handle, c.byref(size))
+    return (c.c_char * size.value).from_address(address)
 
 
 def _digest(value: object) -> str:

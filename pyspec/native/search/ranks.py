@@ -33,7 +33,7 @@ class Shared(Search):
     def __init__(self, handle: c.CDLL, made: Generated, options: Options, ranks: Ranks) -> None:
         super().__init__(handle, made, options)
         self.ranks = ranks
-        handle.rank_take.restype = handle.rank_counters.restype = P
+        handle.rank_take.restype = handle.rank_counters.restype = handle.rank_probes.restype = P
         if failed := handle.rank_open(self.handle, U64(ranks.rank), U64(ranks.size)):
             raise OSError(failed, os.strerror(failed))
 

@@ -34,7 +34,7 @@ from pyspec.native.codegen.model import Generated
 from pyspec.native.search.build import runtime_digest
 
 FIRST = 1.0  # seconds until the first checkpoint
-FORM = 3  # version 1 had no seal, and version 2 no question
+FORM = 4  # version 1 had no seal, version 2 no question, and version 3 no probes
 SEAL = "seal.json"
 KEPT = "its files are unchanged; start again with --checkpoint and another folder"
 OTHER_QUESTION = "the saved search checked other properties, or differs in --keep-going"
@@ -161,7 +161,7 @@ def restart_reason(path: Path, keys: Container[int] = (), question: Question | N
         return OTHER_MACHINE
     if seal.get("form") == 2:
         return "it was saved by a version of pyspec that did not record which properties it checked"
-    if seal.get("form") != FORM or seal.get("runtime") != runtime_digest():
+    if seal.get("form") not in (3, FORM) or seal.get("runtime") != runtime_digest():
         return OTHER_ENGINE
     if _model_key(path) in keys:
         return None if seal.get("question") == question else OTHER_QUESTION
