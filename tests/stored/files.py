@@ -1,9 +1,10 @@
 """What released versions have stored, unpacked for a test."""
 
 import json
-import tarfile
 from pathlib import Path
 from typing import Any
+
+from tests.archives import unpack
 
 V1 = Path(__file__).parent / "v1"
 V2 = Path(__file__).parent / "v2"
@@ -11,8 +12,7 @@ V2 = Path(__file__).parent / "v2"
 
 def unpacked(name: str, to: Path, release: Path = V1) -> Path:
     """A stored folder, as it was."""
-    with tarfile.open(release / f"{name}.tar.xz") as archive:
-        archive.extractall(to / name, filter="data")
+    unpack(release / f"{name}.tar.xz", to / name)
     return to / name
 
 

@@ -3,14 +3,13 @@
 import os
 import subprocess
 import sys
-import tarfile
 from collections.abc import Sequence
-from io import BytesIO
 from pathlib import Path
 
 import pytest
 
 from pyspec.runtime.processes import cluster
+from tests.archives import unpack
 from tests.impl.live import Live
 
 FIRST, SECOND = "419b15f", "f3dd30c"
@@ -23,8 +22,7 @@ def checkout(release: str, folder: Path, parts: Sequence[str] = ("impl", "pyspec
     done = subprocess.run(["git", "archive", release, *parts], cwd=ROOT, capture_output=True, check=False)
     if done.returncode:
         pytest.skip(f"the history with {release} is not here: {done.stderr.decode().strip()}")
-    with tarfile.open(fileobj=BytesIO(done.stdout)) as archive:
-        archive.extractall(folder, filter="data")
+    unpack(done.stdout, folder)
     return folder
 
 

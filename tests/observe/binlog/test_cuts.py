@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import struct
-import tarfile
 from dataclasses import dataclass, field
 from itertools import pairwise, permutations
 from pathlib import Path
 
 import pytest
 
+from tests.archives import unpack
 from tests.observe.cutting import Recording, check_cuts, remove_newest, remove_oldest, remove_one, truncate_newest
 from tests.observe.scenarios import harness
 
@@ -91,8 +91,7 @@ def could_be_healthy(copy: Path) -> bool:
 @pytest.fixture(scope="module")
 def recordings(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("operators")
-    with tarfile.open(ARCHIVE) as archive:
-        archive.extractall(folder, filter="data")
+    unpack(ARCHIVE, folder)
     return folder
 
 

@@ -6,7 +6,6 @@ import os
 import re
 import shutil
 import subprocess
-import tarfile
 from collections import Counter
 from pathlib import Path
 
@@ -19,6 +18,7 @@ from pyspec.observe.binlog.compare import compare_logs
 from pyspec.observe.binlog.log import read_log
 from pyspec.observe.progress import Progress
 from pyspec.observe.systems import system
+from tests.archives import unpack
 from tests.observe.binlog.synthetic import cluster
 from tests.observe.scenarios import harness
 
@@ -32,8 +32,7 @@ def runs(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
             __import__("compression.zstd")
         except ImportError:
             pytest.importorskip("backports.zstd")
-    with tarfile.open(RECORDED / f"{request.param}.tar.xz") as archive:
-        archive.extractall(tmp_path / request.param, filter="data")
+    unpack(RECORDED / f"{request.param}.tar.xz", tmp_path / request.param)
     return tmp_path / request.param
 
 

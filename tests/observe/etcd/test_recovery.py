@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import tarfile
 from pathlib import Path
 from random import Random
 
@@ -11,6 +10,7 @@ import pytest
 
 from pyspec import run
 from pyspec.observe.cluster import Cluster, until
+from tests.archives import unpack
 from tests.observe.cutting import Recording, check_cuts, remove_all, remove_one, truncate_newest
 from tests.observe.etcd.files import Log, compared, proto, put, save_database, saved, three
 from tests.observe.scenarios.etcd import Run
@@ -28,8 +28,7 @@ CUTS = [remove_one("*/member/snap/db"), remove_all("*/member/snap/*"), truncate_
 @pytest.fixture(scope="module")
 def stories(tmp_path_factory):
     folder = tmp_path_factory.mktemp("etcd")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "etcd_recovery.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "etcd_recovery.tar.xz", folder)
     return folder
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import tarfile
 from pathlib import Path
 from random import Random
 
@@ -15,6 +14,7 @@ from pyspec import run
 from pyspec.observe.inventory import Inventory
 from pyspec.observe.mongodb.documents import batches, decode
 from pyspec.observe.mongodb.members import find_members
+from tests.archives import unpack
 from tests.observe.cutting import Recording, check_cuts, remove_all, remove_one, truncate_newest
 from tests.observe.mongodb.files import (
     COMMON,
@@ -143,8 +143,7 @@ def could_be_healthy(copy: Path) -> bool:
 def recordings(tmp_path_factory) -> Path:
     """The recordings, with every dump as plain BSON."""
     folder = tmp_path_factory.mktemp("mongodb")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "mongodb.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "mongodb.tar.xz", folder)
     for recording in folder.iterdir():
         known = {}  # JSON loses some types, so an entry is written in one form for all members
         for member in find_members([recording], Inventory()):

@@ -3,20 +3,19 @@ lines. The expected keys are those that the client wrote and could not read afte
 
 from __future__ import annotations
 
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from pyspec import run
+from tests.archives import unpack
 from tests.observe.mongodb.files import compared
 
 
 @pytest.fixture(scope="module")
 def recordings(tmp_path_factory) -> Path:
     folder = tmp_path_factory.mktemp("mongodb")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "mongodb.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "mongodb.tar.xz", folder)
     return folder
 
 

@@ -10,7 +10,6 @@ import gzip
 import json
 import shutil
 import struct
-import tarfile
 from pathlib import Path
 from random import Random
 
@@ -20,6 +19,7 @@ from pyspec import run
 from pyspec.observe.postgresql.timelines import read_server
 from pyspec.observe.postgresql.wal import Reader, lsn_text
 from pyspec.observe.progress import Progress
+from tests.archives import unpack
 from tests.observe.postgresql.writing import PAGE, SEGMENT, Log
 
 FIRST = f"{1:08X}{1:016X}"
@@ -33,8 +33,7 @@ def _in_a_folder(tmp_path, monkeypatch):
 
 @pytest.fixture(params=["15", "18"])
 def recorded(request):
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "postgresql.tar.xz") as archive:
-        archive.extractall(filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "postgresql.tar.xz", Path.cwd())
     Path(request.param, "a", "postgresql.conf").touch()
     return Path(request.param)
 

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import json
 import struct
-import tarfile
 from pathlib import Path
 
 import google_crc32c
 import pytest
 
 from pyspec import run
+from tests.archives import unpack
 from tests.observe.cutting import Recording, check_cuts, remove_newest, remove_oldest, remove_one, truncate_newest
 from tests.observe.postgresql.writing import Log
 
@@ -55,8 +55,7 @@ CUTS = [
 @pytest.fixture(scope="module")
 def stories(tmp_path_factory):
     folder = tmp_path_factory.mktemp("postgresql")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "postgresql_recovery.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "postgresql_recovery.tar.xz", folder)
     return folder
 
 

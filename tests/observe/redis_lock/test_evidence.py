@@ -7,13 +7,13 @@ theft of a lock, and the releases of both holders.
 from __future__ import annotations
 
 import re
-import tarfile
 from pathlib import Path
 from random import Random
 
 import pytest
 
 from pyspec import run
+from tests.archives import unpack
 from tests.observe import cutting
 
 SEEDS = [*range(16), 26, 32]
@@ -22,8 +22,7 @@ SEEDS = [*range(16), 26, 32]
 @pytest.fixture(scope="module")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
     home = tmp_path_factory.mktemp("operators")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "redis_lock_operators.tar.xz") as archive:
-        archive.extractall(home, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "redis_lock_operators.tar.xz", home)
     return home
 
 

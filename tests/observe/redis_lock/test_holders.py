@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import tarfile
 from pathlib import Path
 from random import Random
 
@@ -15,6 +14,7 @@ from pyspec.observe.comparison import worst
 from pyspec.observe.progress import Progress
 from pyspec.observe.redis_lock import replay
 from pyspec.observe.redis_lock.observe import compare, observe
+from tests.archives import unpack
 
 EPOCH = 1_800_000_000
 
@@ -155,8 +155,7 @@ def test_two_holders_are_found(name: str, tmp_path: Path) -> None:
 def libraries(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Recordings of published lock libraries. In all but `healthy` the library gave the lock to two clients."""
     folder = tmp_path_factory.mktemp("libraries")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "redis_lock_libraries.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "redis_lock_libraries.tar.xz", folder)
     return folder
 
 

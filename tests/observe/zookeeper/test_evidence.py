@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import json
 import shutil
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from pyspec import run
+from tests.archives import unpack
 from tests.observe import cutting
 from tests.observe.zookeeper.files import compared, create, creates, folder, record, session, snapshot, text, tree, z
 
@@ -43,8 +43,7 @@ CUTS = [
 @pytest.fixture(scope="module")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
     home = tmp_path_factory.mktemp("operators")
-    with tarfile.open(Path(__file__).parents[1] / "recorded" / "zookeeper_operators.tar.xz") as archive:
-        archive.extractall(home, filter="data")
+    unpack(Path(__file__).parents[1] / "recorded" / "zookeeper_operators.tar.xz", home)
     return home
 
 

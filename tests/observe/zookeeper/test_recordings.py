@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-import tarfile
 from collections.abc import Callable
 from pathlib import Path
 from random import Random
@@ -21,6 +20,7 @@ from pyspec.observe.progress import Progress
 from pyspec.observe.zookeeper import txnlog
 from pyspec.observe.zookeeper.drive import JAR
 from pyspec.observe.zookeeper.snapshot import Tree
+from tests.archives import unpack
 from tests.observe.scenarios.zookeeper_servers import class_path
 from tests.observe.zookeeper.files import compared
 
@@ -32,8 +32,7 @@ FORMS = {"data": ("*/data", "*/txlog"), "text": ("*/logs/*",), "both": ("*",)}
 @pytest.fixture(scope="module")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("zookeeper")
-    with tarfile.open(Path(__file__).parent.parent / "recorded" / "zookeeper.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(Path(__file__).parent.parent / "recorded" / "zookeeper.tar.xz", folder)
     return folder
 
 
