@@ -3,6 +3,7 @@
 import ast
 import importlib
 import io
+import pkgutil
 import subprocess
 import sys
 import tarfile
@@ -13,7 +14,7 @@ from types import SimpleNamespace as Stub
 
 import pytest
 
-from pyspec.base.moved import moved
+from pyspec.base.moved import moved, renamed
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -28,6 +29,27 @@ def test_every_old_name_gives_the_module_that_is_there_now() -> None:
         else:
             assert module is now
     assert len(moved()) > 200
+
+
+def test_every_name_that_left_its_module_is_still_there() -> None:
+    for old, new in renamed().items():
+        module, name = old.split(":")
+        imported = {}
+        if module in moved():
+            imported[name] = pkgutil.resolve_name(old)
+        else:
+            exec(f"from {module} import *", imported)
+            assert not hasattr(sys.modules[module], "no_such_name")
+        assert imported[name] is pkgutil.resolve_name(new), old
+
+
+@pytest.mark.processes
+def test_released_code_is_loaded_on_first_use() -> None:
+    code = """import sys, pyspec.run.search.runner as runner
+assert not hasattr(runner, "other") and "pyspec._released" not in sys.modules
+assert runner.execute_on.__module__ == "pyspec._released.searches"
+"""
+    subprocess.run([sys.executable, "-c", code], check=True)
 
 
 def test_no_old_name_hides_a_function() -> None:

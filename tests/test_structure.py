@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from pyspec.base.garbage import collector_paused
+from pyspec.base.moved import moved, renamed
 from tests.layers import LAYERS
 from tests.repository import (
     ROOT,
@@ -60,6 +61,8 @@ def test_pyspec_imports_run_one_way() -> None:
         layer = name.split("/")[1]
         if layer.endswith(".py"):
             allowed = set(LAYERS) - ({"cli"} if layer != "__main__.py" else set())
+        elif layer == "_released":
+            allowed = set(LAYERS)
         else:
             assert layer in LAYERS, f"pyspec/{layer} is not in the table of layers"
             allowed = LAYERS[layer] | {layer}
@@ -70,6 +73,17 @@ def test_pyspec_imports_run_one_way() -> None:
                 parts[0] == "pyspec" and len(parts) > 1 and parts[1] in LAYERS and parts[1] not in allowed
             ):
                 wrong.append(f"{name}:{line} imports {module}")
+    assert not wrong
+
+
+def test_only_old_names_reach_the_released_code() -> None:
+    old_names = {*moved(), *(name.replace(":", ".") for name in renamed())}
+    wrong = []
+    for name, tree in sources("pyspec", "impl", "refinement"):
+        if not name.startswith("pyspec/_released/"):
+            for module, line in imported(tree, "pyspec"):
+                if module.startswith("pyspec._released") or {module, module.rpartition(".")[0]} & old_names:
+                    wrong.append(f"{name}:{line} imports {module}")
     assert not wrong
 
 
@@ -194,7 +208,7 @@ def test_python_imports_no_printing_outside_cli() -> None:
     """pyspec/cli is the only part of the toolchain that prints."""
     wrong = []
     for name, tree in sources("pyspec"):
-        if name.startswith("pyspec/cli/"):
+        if name.startswith(("pyspec/cli/", "pyspec/_released/commands.py")):
             continue
         for node in nodes(tree):
             if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "print":

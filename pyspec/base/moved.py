@@ -3,6 +3,7 @@
 A module is left out where its old package has a function of that name, as `pyspec.draw.protocol_map`.
 `install` is called when `pyspec` is imported. The old name of a module gives the module itself, not a copy of it.
 The old name of a package gives a stand-in that forwards to the new one.
+Code that only old names reach is in `pyspec._released`.
 
 `impl` and `refinement` can also be imported as `pyspec.bundled.impl` and `pyspec.bundled.refinement` in a checkout,
 and by their short names from a wheel unless the user has a module of that name.
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.machinery import ModuleSpec
     from types import CodeType, ModuleType
+    from typing import Any
 
 
 def _rows() -> dict[str, str]:
@@ -37,7 +39,7 @@ def moved() -> dict[str, str]:
 
 
 def renamed() -> dict[str, str]:
-    """`old.module:name` -> `module:name`, for what a moved module no longer has under that name."""
+    """`old.module:name` -> `module:name`, for what a module no longer has under that name."""
     return {old: new for old, new in _rows().items() if ":" in old}
 
 
@@ -101,13 +103,11 @@ class Same:
         return self.module
 
     def exec_module(self, module: ModuleType) -> None:
-        from pyspec.base import implementations
-
         module.__spec__ = self.spec
         for old, new in renamed().items():
-            (old_module, old_name), (new_module, new_name) = old.split(":"), new.split(":")
+            old_module, old_name = old.split(":")
             if old_module == self.old:
-                setattr(module, old_name, getattr(implementations.load(new_module), new_name))
+                setattr(module, old_name, _load_name(new))
 
     def get_code(self, name: str) -> CodeType:
         """What `python -m OLD_NAME` runs."""
@@ -134,6 +134,36 @@ class Forwarding:
         if name == "__all__" and not hasattr(self.package, name):  # for `import *`
             return [one for one in vars(self.package) if not one.startswith("_")]
         return getattr(self.package, name)
+
+
+def supply_released_names(namespace: dict[str, Any]) -> None:
+    """Lets a module load, on first use, the names that the tables say it had. Call it last, with `globals()`.
+
+    A plain `__getattr__` in the module would make the type checker accept any name from it.
+    """
+    prefix = f"{namespace['__name__']}:"
+    exported = namespace.pop("__all__", None)
+
+    def list_released() -> dict[str, str]:
+        return {old.removeprefix(prefix): new for old, new in renamed().items() if old.startswith(prefix)}
+
+    def find_attribute(name: str) -> object:
+        if name == "__all__":  # for `import *`
+            return [*(exported or (own for own in namespace if not own.startswith("_"))), *list_released()]
+        # Every `from ... import` asks for `__path__`, which must not cost a reading of the tables.
+        if not name.startswith("_") and (target := list_released().get(name)):
+            namespace[name] = _load_name(target)
+            return namespace[name]
+        raise AttributeError(f"module {namespace['__name__']!r} has no attribute {name!r}")
+
+    namespace["__getattr__"] = find_attribute
+
+
+def _load_name(target: str) -> object:
+    from pyspec.base import implementations
+
+    module, name = target.split(":")
+    return getattr(implementations.load(module), name)
 
 
 def install() -> None:

@@ -8,12 +8,12 @@ from collections.abc import Callable
 
 from lsprotocol import types as lsp
 
+from pyspec.base.moved import supply_released_names
 from pyspec.lsp import commands, documents, names
 from pyspec.lsp.runs import SUFFIX
-from pyspec.lsp.state import LONG, PAUSE, SECONDS, Server, Settings, T, Wishes
+from pyspec.lsp.state import SECONDS, Server, Settings
 
-# Earlier releases defined the imported names here.
-__all__ = ["LONG", "PAUSE", "SECONDS", "Server", "T", "Wishes", "features", "start", "texts"]
+__all__ = ["features", "start", "texts"]
 
 
 def start() -> None:
@@ -63,3 +63,6 @@ def texts(server: Server) -> None:
         if (task := ls.analyses.pop(path, None)) is not None:
             task.cancel()
         ls.text_document_publish_diagnostics(lsp.PublishDiagnosticsParams(params.text_document.uri, []))
+
+
+supply_released_names(globals())

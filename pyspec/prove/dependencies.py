@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from pyspec.base.moved import supply_released_names
 from pyspec.prove.result import ObligationResult, PropertyProof
 
 #: `ObligationResult.by` of an obligation that is open only because its proof is circular.
@@ -81,6 +82,4 @@ def property_name(label: str) -> str:
     return head if dot and number.isdigit() else label
 
 
-def is_part(label: str) -> bool:
-    """The guess of 0.3.0 at whether a hypothesis is an invariant or lemma. `ObligationResult.rests_on` knows."""
-    return " " not in label
+supply_released_names(globals())

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
+from pyspec.base.moved import supply_released_names
 from pyspec.check.plan.ledger import Ledger, SearchLedger
 from pyspec.lang import core
 from pyspec.lang.core.walk import descendants
@@ -133,20 +134,4 @@ def undecided(instance: Instance, result: CheckResult) -> list[tuple[str, ...]]:
     return [names for names in groups if names]
 
 
-# Names from earlier releases.
-
-
-def go_on(instance: Instance, result: CheckResult, again: Again, most: int | None = None) -> CheckResult:
-    """`search_beyond` a violation that is not expected."""
-    ledger = Ledger(result)
-    _look_for_worse(ledger, instance, lambda *asked: ledger.charge(again(*asked)), most)
-    return ledger.result
-
-
-def finish_after_expected(
-    result: CheckResult, expected: Collection[str], again: Again, most: int | None = None, asserts: bool = False
-) -> CheckResult:
-    """`search_beyond` an expected violation."""
-    ledger = Ledger(result)
-    _decide_the_rest(ledger, expected, lambda *asked: ledger.charge(again(*asked)), most, asserts)
-    return ledger.result
+supply_released_names(globals())

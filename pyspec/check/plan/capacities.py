@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 
+from pyspec.base.moved import supply_released_names
 from pyspec.check.options import SearchOptions
-from pyspec.check.plan.rounds import SearchRounds
 from pyspec.check.widening import MAX_CAPACITY, Widening
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import CheckResult
 
 FILE = "capacities.json"
 FORM = 1
@@ -43,20 +41,6 @@ class SavedCapacities:
         _forget(self._record)
 
 
-def search_widening(
-    widening: Widening, request: SearchOptions, folder: str | None, search: Callable[..., CheckResult]
-) -> CheckResult:
-    """The form that `driver.repeat` had in 0.3.0, for a search that is saved in `folder`."""
-    if request.ranks is not None:
-        return search(request, widening.instance)
-    saved = SavedCapacities(replace(request, checkpoint=folder))
-    rounds = SearchRounds(widening, saved.restore(widening.instance), request)
-    while not rounds.is_over:
-        with saved.recording(rounds.instance):
-            rounds.record(search(rounds.options, rounds.instance))
-    return rounds.conclude().result
-
-
 def _forget(record: Path | None) -> None:
     """Removes the record unless a search is saved beside it."""
     if record and not record.with_name("checkpoint").exists():
@@ -71,3 +55,6 @@ def _read(record: Path) -> dict[str, int]:
         if saved["form"] == FORM:
             return {kind: min(int(size), MAX_CAPACITY[kind]) for kind, size in saved["capacities"].items()}
     return {}
+
+
+supply_released_names(globals())

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from pyspec.base.moved import supply_released_names
 from pyspec.check.plan.ledger import Ledger, SearchLedger
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
@@ -23,8 +24,6 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.safety import is_fairness, safety_part
 from pyspec.model.traces.result import CheckResult
 
-#: Searches an instance for the named properties, given the seconds already spent.
-Again = Callable[[Instance, tuple[str, ...], float], CheckResult]
 _NO_CONTINUATION = (
     "a prefix violates it, but no behaviour within the limit that satisfies the assumptions has that prefix"
 )
@@ -104,19 +103,4 @@ def _with_states_beyond(instance: Instance, properties: tuple[core.Property, ...
     return replace(instance, spec=replace(spec, fairness=()) if isinstance(spec, FairSpec) else spec, limits=())
 
 
-# Names from earlier releases.
-
-
-def with_liveness(instance: Instance, names: tuple[str, ...], result: CheckResult, again: Again) -> CheckResult:
-    """`settle_liveness` for a view."""
-    ledger = Ledger(result)
-    unviewed = replace(instance, view=None)
-    _search_without_view(ledger, unviewed, names, lambda whole, only: ledger.charge(again(whole, only, result.seconds)))
-    return ledger.result
-
-
-def with_prefixes(instance: Instance, result: CheckResult, again: Again) -> CheckResult:
-    """`settle_liveness` for a limit."""
-    ledger = Ledger(result)
-    _search_prefixes(ledger, instance, lambda whole, only: ledger.charge(again(whole, only, result.seconds)))
-    return ledger.result
+supply_released_names(globals())

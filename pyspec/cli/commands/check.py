@@ -2,62 +2,22 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from pyspec import run
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.running import options, shards
 from pyspec.cli.running.calling import call, usage_errors
 from pyspec.cli.running.reporting import ReportingCommand, Reports
-from pyspec.run.reports import outcomes
-from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.reports.summary import (
-    COLUMNS,
-    in_short,
-    summary_row,
-    summary_rows,
-)
-from pyspec.run.reports.summary import (
-    write as tell,
-)
-from pyspec.run.reports.summary import (
-    write_drift as tell_drift,
-)
-from pyspec.run.search.files import check_flaws, check_flaws_first, check_models, misread, searched
-from pyspec.run.search.request import Request
+from pyspec.run.search.files import misread
 from pyspec.run.verbs.arguments import spec_files
-from pyspec.run.verbs.check import gathered, known_properties, one_search, snapshot_drift, to_json
+from pyspec.run.verbs.check import one_search
 
-if TYPE_CHECKING:
-    from pyspec.run.reports.schema import FlawGroup, ModelReport
-
-# Earlier releases defined the imported names here.
-__all__ = [
-    "COLUMNS",
-    "check_flaws",
-    "check_flaws_first",
-    "check_models",
-    "check_one",
-    "checked",
-    "command",
-    "gathered",
-    "in_short",
-    "known_properties",
-    "misread",
-    "one_search",
-    "print_json",
-    "searched",
-    "snapshot_drift",
-    "spec_files",
-    "summary_row",
-    "summary_rows",
-    "tell",
-    "tell_drift",
-]
+__all__ = ["checked", "command"]
 
 
 @click.command("check", cls=ReportingCommand)
@@ -130,20 +90,4 @@ def checked(
     return result.exit_code, not misread(result.reports)
 
 
-def check_one(path: str, base: Request, quiet: bool, budgets: dict[str, float]) -> ModelReport:
-    """Returns the report for one model of one file. Kept for earlier releases."""
-    return check_models(path, base, budgets, quiet)[0]
-
-
-def print_json(
-    reports: Sequence[ModelReport],
-    flawed: Sequence[FlawGroup],
-    code: int,
-    strict: bool,
-    *,
-    single: bool,
-    **more: object,
-) -> None:
-    """Prints the object of `--json` for a run with the exit code `code`. Kept for earlier releases."""
-    result = RunResult(tuple(outcomes.of_check(reports, flawed, strict=strict))).at_least(code, "the run")
-    print(json.dumps({**to_json(reports, flawed, result, strict, single=single), **more}))
+supply_released_names(globals())

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.reports import exits
-
-if TYPE_CHECKING:
-    from pyspec.run.verbs.diagrams import Wanted
 
 FORMS = ("svg", "png", "pdf", "tikz", "dot", "mermaid", "plantuml")
 
@@ -94,11 +91,7 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
     return drawn.exit_code
 
 
-def suffix_form(path: str) -> str | None:
-    """Returns the format that a file's suffix selects."""
-    from pyspec.draw.output import diagram
-
-    return diagram.form_of(Path(path))
+__all__ = ["command"]
 
 
-__all__ = ["Wanted", "command", "suffix_form"]
+supply_released_names(globals())

@@ -2,24 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 import click
 
 from pyspec import run
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.running import options, shards
-from pyspec.cli.running.calling import call, terminal
+from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
-from pyspec.run.reports.outcomes import flaw_note as note
-from pyspec.run.reports.schema import FlawGroup
-from pyspec.run.reports.summary import flaw_rows as summary_rows
-from pyspec.run.reports.summary import show_flaws
-from pyspec.run.reports.text import Transcript
-from pyspec.run.search.flaws import Campaign, run_flaws, verdict
 
-# Earlier releases defined the imported names here.
-__all__ = ["Campaign", "command", "note", "run_flaws", "show", "summary_rows", "verdict"]
+__all__ = ["command"]
 
 
 @click.command("flaws", cls=ReportingCommand)
@@ -42,6 +35,4 @@ def command(specs: tuple[str, ...], as_json: bool, **given: Any) -> int:
     return call(run.flaws, specs, as_json=as_json, progress=not as_json, **given).exit_code
 
 
-def show(groups: Sequence[FlawGroup], trace: bool = False) -> None:
-    """Prints one table of the flaws of several specifications."""
-    show_flaws(Transcript(terminal()), groups, trace)
+supply_released_names(globals())

@@ -7,47 +7,12 @@ from typing import Any
 import click
 
 from pyspec import run
-from pyspec.check.mutation.survivors import EXPLAINED
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.running import options, shards
 from pyspec.cli.running.calling import call
-from pyspec.cli.running.reporting import ReportingCommand, Reports
-from pyspec.run.search.mutation import (
-    FATES,
-    FEW,
-    GROWTH,
-    LEAST,
-    PATIENCE,
-    SHORT,
-    STEPS,
-    TOGETHER,
-    WALKS,
-    WORKERS,
-    MutantResult,
-    Plain,
-)
-from pyspec.run.verbs.mutate import score_mutants
+from pyspec.cli.running.reporting import ReportingCommand
 
-Fate = MutantResult  # its name in 0.2.0
-
-# Earlier releases defined the imported names here.
-__all__ = [
-    "EXPLAINED",
-    "FATES",
-    "FEW",
-    "Fate",
-    "MutantResult",
-    "GROWTH",
-    "LEAST",
-    "PATIENCE",
-    "Plain",
-    "SHORT",
-    "STEPS",
-    "TOGETHER",
-    "WALKS",
-    "WORKERS",
-    "command",
-    "conclude",
-]
+__all__ = ["command"]
 
 
 @click.command("mutate", cls=ReportingCommand)
@@ -84,6 +49,4 @@ def command(spec: str, as_json: bool, **given: Any) -> int:
     return call(run.mutate, spec, as_json=as_json, score_shard=not as_json, **given).exit_code
 
 
-def conclude(spec: str, fates: list[MutantResult], threshold: float, as_json: bool, ci: Reports | None = None) -> int:
-    """Prints the score of some mutants, and returns the exit code."""
-    return call(score_mutants, spec, fates, threshold, as_json=as_json, ci=ci).exit_code
+supply_released_names(globals())

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 import click
 
 from pyspec import run
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.running import options, shards
-from pyspec.cli.running.calling import call, terminal
+from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
-from pyspec.run.reports.text import Transcript
-from pyspec.run.verbs.prove import COLUMNS, Make, Progress, show_merged
-from pyspec.run.verbs.prove.schema import FileReport
 
-# Earlier releases defined the imported names here.
-__all__ = ["COLUMNS", "Make", "Progress", "command", "show"]
+__all__ = ["command"]
 
 
 @click.command("prove", cls=ReportingCommand)
@@ -81,6 +77,4 @@ def command(specs: tuple[str, ...], any_size: bool, as_json: bool, **given: Any)
     return call(run.prove, specs, as_json=as_json, progress=not as_json, **given).exit_code
 
 
-def show(reports: Sequence[FileReport]) -> None:
-    """Prints the reports of several shards."""
-    show_merged(Transcript(terminal()), reports)
+supply_released_names(globals())

@@ -7,16 +7,15 @@ from typing import Any
 import click
 
 from pyspec import run
+from pyspec.base.moved import supply_released_names
 from pyspec.cli.commands.histories import linearizable
 from pyspec.cli.commands.transactions import transactions
 from pyspec.cli.output.help import MANUAL, UncutGroup
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
-from pyspec.run.verbs.validate import report, story
 
-# Earlier releases defined the imported names here.
-__all__ = ["command", "report", "story", "validate"]
+__all__ = ["command", "validate"]
 
 
 @click.group("trace", cls=UncutGroup)
@@ -58,3 +57,6 @@ def validate(spec: str, traces: tuple[str, ...], **given: Any) -> int:
 
 command.add_command(linearizable)
 command.add_command(transactions)
+
+
+supply_released_names(globals())

@@ -14,6 +14,7 @@ from dataclasses import replace
 from functools import cache, partial
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.moved import supply_released_names
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
@@ -527,3 +528,5 @@ __all__ = [
     "EVALUATION", "INDUCTIVE", "NAMED", "STEP", "STEPS", "Given", "Obligation", "Obligations", "Part", "conjuncts",
     "neg", "parts_of",
 ]  # fmt: skip
+
+supply_released_names(globals())

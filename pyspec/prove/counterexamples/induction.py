@@ -14,6 +14,7 @@ import z3
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.lazy import cached_property
+from pyspec.base.moved import supply_released_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
@@ -393,9 +394,7 @@ def problem_term(problem: Obligations, formula: Truth) -> Any:
     return problem.encoder.u.term(formula)
 
 
-def merge_targets(obligations: Sequence[Obligation]) -> list[Target]:
-    """The distinct targets of several obligations."""
-    return list(dict.fromkeys(map(Target.of, obligations)))
+__all__ = ["Cti", "Env", "Target", "Place", "Places", "at_place", "conj", "find", "first_of"]
 
 
-__all__ = ["Cti", "Env", "Target", "Place", "Places", "at_place", "conj", "find", "first_of", "merge_targets"]
+supply_released_names(globals())

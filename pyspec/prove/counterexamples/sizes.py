@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.moved import supply_released_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import bodies, expressions
@@ -243,14 +244,4 @@ def larger(sizes: Sizes, spec: core.Spec, flaws: tuple[str, ...]) -> list[Sizes]
     return [step for step in dict.fromkeys((ints, fitted(spec, both, ints, flaws))) if step != sizes]
 
 
-def roomy(sizes: Sizes, spec: core.Spec) -> list[Sizes]:
-    """These sizes with three elements per sort and each constant 1 raised to 2, as far as the assumptions allow; none
-    if that changes nothing. Thresholds and the number of nodes can often only grow together."""
-    grown = sizes
-    for name, value in sizes.values:
-        is_one = name not in (*spec.sorts, *_FAULTS) and type(value) is int and value == 1
-        if is_one and instance(spec, grown.but(name, 2), ()) is not None:
-            grown = grown.but(name, 2)
-    wanted = replace(grown, values=tuple((n, max(3, v) if n in spec.sorts else v) for n, v in grown.values))
-    grown = fitted(spec, wanted, grown, ())
-    return [grown] if grown != sizes else []
+supply_released_names(globals())

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from pyspec.base.moved import supply_released_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import list_bound, renew_binders
@@ -172,28 +173,6 @@ def projections(spec: core.Spec) -> list[Predicate]:
         for count in range(1, len(one.params))
         for hidden in itertools.combinations(one.params, count)
     ])  # fmt: skip
-
-
-def pending(spec: core.Spec) -> list[Predicate]:
-    """Predicates such as "a message has not been received yet".
-
-    For an action that takes a row of a wide relation unless another relation has it, each predicate says that such a
-    row exists with given values in two columns, in that relation or another of its type.
-    """
-    found = []
-    for action in spec.actions:
-        conditions = list(_conditions(spec, action))
-        for there, absent in itertools.permutations(conditions, 2):
-            match there, absent:
-                case core.Op(op="set.in", args=(taken, pool)), core.Op(op="not", args=(core.Op(op="set.in"),)):
-                    columns = _free(taken)
-                case _:
-                    continue
-            if len(columns) >= MOST_PARAMETERS and locals_in(absent) < locals_in(taken):
-                for var in (core.StateVar(v.type, v.name) for v in spec.vars if v.type == pool.type):
-                    both = core.Op(BOOL, "and", (core.Op(BOOL, "set.in", (taken, var)), absent))
-                    found += [_exists(hidden, both) for hidden in itertools.combinations(columns, len(columns) - 2)]
-    return normalized(found)
 
 
 def joins(spec: core.Spec) -> list[Predicate]:
@@ -438,3 +417,6 @@ def _exists(hidden: tuple[core.Local, ...], body: core.Expr) -> core.Expr:
 
 def _is_simple(of: ty.Type) -> bool:
     return isinstance(of, ty.Sort | ty.Enum | ty.Range | ty.Int)
+
+
+supply_released_names(globals())

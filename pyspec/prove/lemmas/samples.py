@@ -9,6 +9,7 @@ from random import Random
 
 import z3
 
+from pyspec.base.moved import supply_released_names
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality, values_of
@@ -52,16 +53,6 @@ def has_many_starts(spec: core.Spec) -> bool:
     return (
         made is not None and math.prod(cardinality(made.var(name).type) for name in unconstrained(spec)) > MOST_STARTS
     )
-
-
-def sample(spec: core.Spec, sizes: Sizes, seconds: float, most: int) -> list[Values]:
-    """Sampled states in random order. Free constants are included as variables."""
-    others = choose_constants(spec, sizes) if sizes.free else []
-    found = reached(spec, sizes, {}, seconds, most // 2)
-    for chosen in others:
-        found += reached(spec, sizes, chosen, seconds / len(others), most // 2 // len(others))
-    Random(0).shuffle(found)
-    return found
 
 
 def reached(spec: core.Spec, sizes: Sizes, chosen: Values, seconds: float, most: int) -> list[Values]:
@@ -120,3 +111,6 @@ def _preferences(u: Universe, of: ty.Type, value: Val, random: Random) -> Iterat
             yield inside if random.random() < 0.5 else neg(inside)
     elif cardinality(of) <= MANY:
         yield equal(u, value, lift(u, of, random.choice(values_of(of))))
+
+
+supply_released_names(globals())

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from pyspec.base.moved import supply_released_names
+
 #: Limits: literals per separator, separators per row, and search steps.
 MOST_LITERALS, MOST_FOUND, MOST_STEPS = 5, 30, 3_000
 
@@ -108,11 +110,6 @@ def _add_needed(bits: int, optional: Sequence[tuple[int, int]], agreeing: Sequen
     return bits
 
 
-def price(bits: int, cost: Sequence[int]) -> int:
-    """The cost of a set of literals."""
-    return sum(10 * cost[at] for at in list_bits(bits))
-
-
 def list_bits(row: int) -> Iterator[int]:
     """The positions of the bits that are set."""
     while row:
@@ -127,3 +124,6 @@ def _agree(bits: int, agreeing: Sequence[int]) -> int:
     for at in list_bits(bits):
         left &= agreeing[at]
     return left
+
+
+supply_released_names(globals())

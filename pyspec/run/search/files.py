@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.moved import supply_released_names
 from pyspec.base.resources import processors
 from pyspec.base.source import Span
 from pyspec.run.reports.progress import progress_line
@@ -45,12 +46,6 @@ def searched(
 def misread(reports: Sequence[ModelReport]) -> bool:
     """Whether a specification could not be searched because of an error."""
     return any(report["verdict"] == "error" for report in reports)
-
-
-def check_flaws_first(path: str, base: Request, budgets: dict[str, float]) -> list[FlawGroup | ModelReport]:
-    """The report on the flaws of one file, then the reports of its models. Kept for earlier releases."""
-    reports, group = _check_with_flaws(path, base, budgets)
-    return [group, *reports]
 
 
 def _check_file(
@@ -116,3 +111,6 @@ def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] 
     from pyspec.run.search.flaws import run_flaws
 
     return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]
+
+
+supply_released_names(globals())

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.moved import supply_released_names
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
 from pyspec.run.reports.diagnostics import to_json
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
-    from pyspec.native.search.engine import Compiled
     from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
     from pyspec.run.search.together import Together
 
@@ -508,38 +508,4 @@ def execute(
 search = search_and_report
 
 
-def checkpoint_folder(request: Request) -> str | None:
-    """`request.folder`."""
-    return request.folder
-
-
-def execute_on(
-    request: Request,
-    instance: Instance,
-    progress: ProgressLine | None,
-    together: Together | None = None,
-    done: CheckResult | None = None,
-    expects: Sequence[core.Expect] = (),
-) -> CheckResult:
-    """`execute`, and then the search beyond a violation."""
-    from pyspec.check.plan.beyond import list_expected, search_beyond
-    from pyspec.check.plan.ledger import SearchLedger
-
-    ledger = SearchLedger(instance, request, choose_engines(request).search)
-    ledger.make_main(ledger.charge(done or execute(request, instance, progress, together)))
-    search_beyond(ledger, list_expected(expects))
-    return ledger.result
-
-
-def execute_native(
-    request: Request, instance: Instance, progress: Progress | None, shared: tuple[Compiled, int] | None = None
-) -> CheckResult:
-    """One round of the native engine."""
-    from pyspec.native.search.engine import check
-
-    return check(instance, request, progress=progress, fallback=False, shared=shared)
-
-
-def execute_python(request: Request, instance: Instance, progress: Progress | None) -> CheckResult:
-    """`execute` with the Python engine."""
-    return execute(replace(request, engine="python"), instance, progress)
+supply_released_names(globals())

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from pyspec.base.deadline import phase
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.folders import files_in
+from pyspec.base.moved import supply_released_names
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from pyspec.tla.loading import Imported
     from pyspec.tla.model import Fit, TlaModel
 
-T = TypeVar("T")
 SUFFIXES = (".tla", ".cfg")
 _CONFIGURATION = re.compile(rb"\b(SPECIFICATION|INIT|CONSTANTS?)\b")  # other programs use the suffix too
 
@@ -89,17 +89,6 @@ def load(path: ForeignPath) -> core.Spec:
         return imported(path).spec(cast("TlaModel", path).fit)
 
 
-def until_it_fits(path: str, work: Callable[[], T]) -> T:
-    """The form that `driver.explore` had in 0.3.0, for work that loads a TLA+ model and raises SpecError."""
-    while True:
-        try:
-            return work()
-        except SpecError as wrong:
-            overflow = wrong.diagnostics[0].code.startswith("E06")
-            if not (overflow and isinstance(path, ForeignPath) and imported(path).widen(wrong.diagnostics[0])):
-                raise
-
-
 def omissions(path: str) -> tuple[Diagnostic, ...]:
     """The properties and settings of a TLA+ model that are not translated. Raises SpecError."""
     return path.source().origin.omissions if isinstance(path, ForeignPath) else ()
@@ -130,3 +119,6 @@ def report_omissions(out: Printer, path: str) -> tuple[Outcome, ...]:
     found = omissions(path)
     diagnostics.show(out, (*found, *path.source().origin.warnings) if isinstance(path, ForeignPath) else ())
     return tuple(outcomes.of_omissions({"file": path, "warnings": list(map(diagnostics.to_json, found))}))
+
+
+supply_released_names(globals())

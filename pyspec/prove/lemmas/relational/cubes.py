@@ -11,11 +11,10 @@ from typing import NamedTuple
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.prove.lemmas.candidates import lemma_body
 from pyspec.prove.lemmas.relational import patterns
 from pyspec.prove.lemmas.relational.predicates import Predicate, sort_of
 from pyspec.prove.lemmas.relational.system import Atom
-from pyspec.prove.lemmas.vocabulary import BOOL, named, op, quantified, substituted
+from pyspec.prove.lemmas.vocabulary import BOOL, lemma_body, named, op, quantified, substituted
 
 #: The maximum number of variables of a cube, and of occurrences of a variable that is split in two.
 MOST_VARIABLES, MOST_OCCURRENCES = 9, 4

@@ -1,7 +1,7 @@
 """Candidate lemmas: sets of literals that no known state satisfies for any values of their variables.
 
-The known rows (see `rows`, `separate`) come from sampled states, and from states that no lemma in the vocabulary can
-exclude. The latter are added by `teach`, and are forgotten when more templates are added.
+The known rows (see `lemma_rows`, `separate`) come from sampled states, and from states that no lemma in the vocabulary
+can exclude. The latter are added by `teach`, and are forgotten when more templates are added.
 
 `prove --suggest` does not use these templates: see `subjects`. They remain for programs that import `Knowledge`.
 """
@@ -13,6 +13,9 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from pyspec._released import lemma_rows as rows
+from pyspec._released.lemma_rows import price, sample
+from pyspec._released.lemma_templates import Depth, Template, kind_of, templates
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.state import State
@@ -22,11 +25,10 @@ from pyspec.prove.conditions import free
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.sizes import Sizes, instance
-from pyspec.prove.lemmas import rows
-from pyspec.prove.lemmas.samples import reached, sample
-from pyspec.prove.lemmas.separate import MOST_LITERALS, Known, price
+from pyspec.prove.lemmas.samples import reached
+from pyspec.prove.lemmas.separate import MOST_LITERALS, Known
 from pyspec.prove.lemmas.stable import steady
-from pyspec.prove.lemmas.vocabulary import Depth, Template, kind_of, op, quantified, templates
+from pyspec.prove.lemmas.vocabulary import lemma_body, quantified
 
 #: The maximum number of states sampled per instance, and the seconds for sampling and evaluating them.
 MOST_STATES, SAMPLE_SECONDS = 2_500, 3.0
@@ -232,23 +234,6 @@ def encodable(spec: core.Spec, found: Sequence[Template]) -> list[Template]:
         if chosen:
             kept.append(replace(template, atoms=chosen, cost=tuple(template.cost[at] for at in good)))
     return kept
-
-
-def lemma_body(variables: Sequence[tuple[str, ty.Type]], literals: Sequence[tuple[core.Expr, bool]]) -> core.Expr:
-    """The lemma that the literals never all hold: the positive atoms imply one of the negative ones."""
-    true = [atom for atom, truth in literals if truth]
-    false = [atom for atom, truth in literals if not truth]
-    if not true:
-        body = _all("or", false)
-    elif not false:
-        body = op("not", _all("and", true))
-    else:
-        body = op("implies", _all("and", true), _all("or", false))
-    return quantified(variables, body)
-
-
-def _all(name: str, items: Sequence[core.Expr]) -> core.Expr:
-    return items[0] if len(items) == 1 else op(name, *items)
 
 
 __all__ = ["Candidate", "Knowledge", "Table", "lemma_body"]
