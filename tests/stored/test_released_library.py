@@ -56,7 +56,7 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_every_release_is_recorded() -> None:
     sizes = {release: len(record["protocols"]) for release, record in RELEASES.items()}
-    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79, "95d9c8b0": 83}
+    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79, "95d9c8b0": 83, "09614407": 87}
     reports = [protocol["report"] for record in RELEASES.values() for protocol in record["protocols"].values()]
     assert {report["properties"][0]["verdict"] for report in reports} == {"violated"}
 
