@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
+from pyspec.prove.lemmas.candidates import Knowledge
 
 from pyspec.lang import load_text
 from pyspec.prove import engine
 from pyspec.prove.counterexamples.sizes import Sizes
-from pyspec.prove.lemmas.candidates import Knowledge
 from pyspec.prove.lemmas.spell import lemma_line
 
 pytestmark = [pytest.mark.compiler, pytest.mark.solver]

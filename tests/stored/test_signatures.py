@@ -1,10 +1,8 @@
 """A call that fitted what a release offered (`signatures.py`) still fits, and each argument means the same."""
 
 import json
+import lzma
 import pkgutil
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
@@ -13,7 +11,7 @@ from pyspec.lang.core import Action
 from pyspec.model.traces.result import CheckResult
 from pyspec.run import PropertyVerdict
 from tests.stored import signatures
-from tests.stored.releases import RELEASES, checkout
+from tests.stored.releases import RELEASES
 
 #: These tell their released forms apart by the arguments. `ProcessNode` is tested with the processes, the rest below.
 TWO_FORMS = {"Action", "CheckResult", "ProcessNode", "PropertyVerdict.of"}
@@ -29,6 +27,24 @@ CHANGED = {
         *(f"Driving.{name}" for name in ("liars", "believed", "walks", "worlds")),
     },
 }
+#: Parts of the engines that a plain module's `__all__` listed, and that had changed before 09614407. Add none.
+LOST = {
+    *("Names", "Lock", "flaw_note", "RulePlan", "Induction"),
+    *(f"RulePlan.{name}" for name in ("after", "applies", "values", "fits")),
+    *(f"Induction.{name}" for name in ("add", "counterexamples", "inductive", "needed")),
+}
+#: A record has the module that defined a name. Where that is gone, this is the one that exports the name.
+EXPORTED_BY = {
+    "pyspec.prove.lemma_search": "pyspec.prove.suggest",
+    "pyspec.prove.reading": "pyspec.prove.obligations",
+    "pyspec.prove.encoding.reading": "pyspec.prove.conditions.obligations",
+    **signatures.HIDDEN_BY_A_FUNCTION,
+}
+
+
+def find_today(recorded: str) -> object:
+    module, name = recorded.split(":")
+    return pkgutil.resolve_name(f"{EXPORTED_BY.get(module, module)}:{name}")
 
 
 def accepts_calls(old: list, new: list) -> bool:
@@ -45,20 +61,20 @@ def accepts_calls(old: list, new: list) -> bool:
     )
 
 
-@pytest.mark.processes
 @pytest.mark.parametrize("release", RELEASES)
-def test_what_a_release_offered_takes_the_same_calls(release: str, tmp_path: Path) -> None:
-    source = checkout(release, tmp_path, [*signatures.PACKAGES, "specs", "docs", "README.md"])
-    released = json.loads(subprocess.check_output([sys.executable, signatures.__file__], cwd=source))
+def test_what_a_release_offered_takes_the_same_calls(release: str) -> None:
+    released = json.loads(lzma.decompress((signatures.RECORDS / f"{release}.json.xz").read_bytes()))
     assert len(released) > 200
     changed = set()
     for name, parameters in released.items():
         try:
-            fits = accepts_calls(parameters, signatures.list_parameters(pkgutil.resolve_name(name)))
-        except AttributeError:
+            fits = accepts_calls(parameters, signatures.list_parameters(find_today(name)))
+        except (AttributeError, TypeError):
             fits = False
         if not fits:
             changed.add(name.partition(":")[2])
+    if RELEASES.index(release) < RELEASES.index("09614407"):
+        changed -= LOST
     assert changed - TWO_FORMS == CHANGED.get(release, set())
 
 
