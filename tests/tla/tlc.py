@@ -5,18 +5,11 @@ from __future__ import annotations
 import os
 import re
 import resource
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-
-import pytest
-
-needs_tlc = pytest.mark.skipif(
-    not os.environ.get("TLA2TOOLS") or not shutil.which("java"), reason="needs Java, and TLC's jar in TLA2TOOLS"
-)
 
 #: With `-tool`, TLC prints each message between these markers, with its code (tlc2.output.EC) and severity.
 MESSAGE = re.compile(r"@!@!@STARTMSG (\d+):(\d) @!@!@\n(.*?)\n?@!@!@ENDMSG \1 @!@!@", re.DOTALL)
@@ -52,6 +45,7 @@ class TlcResult:
     cpu_seconds: float
     output: str
     exit_code: int | None = None
+    first_error: str | None = None  # the code of that message
 
 
 def run_tlc(
@@ -72,11 +66,11 @@ def run_tlc(
         tlc = ["tlc2.TLC", "-tool", "-workers", "1", "-noGenerateSpecTE", "-metadir", f"{home}/states", *options]
         files = ["-config", str((config or module.with_suffix(".cfg")).resolve()), str(module)]
         before = _children_seconds()
-        output, code = _output([*java, "-cp", jars, *tlc, *files], home, seconds)
+        output, code = _output([*java, "-cp", jars, *tlc, *files], module.parent, seconds)
         return replace(read_output(output, code is not None, _children_seconds() - before), exit_code=code)
 
 
-def _output(command: list[str], folder: str, seconds: float) -> tuple[str, int | None]:
+def _output(command: list[str], folder: Path, seconds: float) -> tuple[str, int | None]:
     try:
         done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=seconds)
     except subprocess.TimeoutExpired as late:
@@ -107,8 +101,9 @@ def read_output(output: str, finished: bool = True, cpu_seconds: float = 0.0) ->
         verdict = "error" if "Computing initial states" in output or "2105" in errors else "invalid"
     generated, distinct = _numbers(texts.get(COUNTS), 2)
     (depth,) = _numbers(texts.get(DEPTH), 1)
+    first_error = errors[0] if errors else None
     plain = re.sub(r"@!@!@\w+ [\d:]+ @!@!@\n", "", output)
-    return TlcResult(verdict, kind, violated, distinct, generated, depth, cpu_seconds, plain)
+    return TlcResult(verdict, kind, violated, distinct, generated, depth, cpu_seconds, plain, None, first_error)
 
 
 def _numbers(text: str | None, count: int) -> Sequence[int | None]:

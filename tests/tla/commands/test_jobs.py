@@ -1,7 +1,5 @@
 """What jobs expect of TLC: invalid modules, input, output, goals and liveness in a simulation."""
 
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -9,7 +7,7 @@ import pytest
 from pyspec import run
 from pyspec.base.deadline import OutOfTime
 from pyspec.run.verbs.tlc import searches
-from tests.tla.tlc import needs_tlc
+from tests.tla.tlc_record import ask_tlc
 
 LIFT = """---- MODULE Lift ----
 EXTENDS Integers, TLC{modules}
@@ -119,16 +117,12 @@ def test_the_exit_code(write, text, modules, config, options, code):
     assert code != 150 or "Lift.tla:9:" in result.text
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize(("text", "modules", "config", "options", "code"), CASES)
 def test_tlc_has_that_exit_code(write, text, modules, config, options, code):
     write(text, modules, config)
-    Path(".tlaplus").mkdir()
-    Path(".tlaplus/esc.txt").write_text("NO_STATISTICS\n")
-    java = ["java", "-XX:TieredStopAtLevel=1", f"-Duser.home={Path.cwd()}", "-cp", os.environ["TLA2TOOLS"], "tlc2.TLC"]
-    assert subprocess.run([*java, *options, "Lift"], check=False).returncode == code
+    assert ask_tlc(Path("Lift.tla"), options=options).exit_code == code
 
 
 @pytest.mark.parametrize(("text", "code", "said"), [(AMBIGUOUS[0], 2, "E0032"), (INVALID[0], 0, "W0725")])

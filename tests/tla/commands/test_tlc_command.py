@@ -1,8 +1,6 @@
 """`pyspec tlc`: TLC's options, messages and exit codes. The slow test confirms the table with TLC itself."""
 
 import json
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -13,7 +11,8 @@ from pyspec.check.driver import INTERPRETER
 from pyspec.run.search import runner
 from pyspec.tla import values
 from tests.tla.commands.conftest import write
-from tests.tla.tlc import MESSAGE, needs_tlc, read_output
+from tests.tla.tlc import MESSAGE, read_output
+from tests.tla.tlc_record import ask_tlc
 
 MODULE = r"""EXTENDS Naturals, TLC
 CONSTANT N
@@ -84,16 +83,13 @@ def test_the_exit_code_and_the_message_are_those_of_tlc(config, options, code, m
     check_outcome(result.exit_code, result.text, code, message)
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize(("config", "options", "code", "message"), CASES)
-def test_tlc_agrees_with_the_table(config, options, code, message, tmp_path):
+def test_tlc_agrees_with_the_table(config, options, code, message):
     write_model(config)
-    Path(".tlaplus").mkdir()
-    Path(".tlaplus/esc.txt").write_text("NO_STATISTICS\n")  # or TLC looks up a host to send statistics to
-    java = ["java", f"-Duser.home={tmp_path}", "-XX:TieredStopAtLevel=1", "-cp", os.environ["TLA2TOOLS"], "tlc2.TLC"]
-    done = subprocess.run([*java, "-tool", "-noTE", *options.split(), "M"], capture_output=True, text=True, check=False)
-    check_outcome(done.returncode, done.stdout, code, message)
+    result = ask_tlc(Path("M.tla"), options=options.split())
+    assert result.exit_code == code, result.output
+    assert message in (..., result.first_error)
 
 
 def test_a_reader_of_tlc_finds_the_verdict_and_the_counts():

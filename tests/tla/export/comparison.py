@@ -13,7 +13,8 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.tla.export import Export, folder, to_tla
 from pyspec.tla.export.names import identifier
-from tests.tla.tlc import TlcResult, run_tlc
+from tests.tla.tlc import TlcResult
+from tests.tla.tlc_record import ask_tlc
 
 
 @dataclass(frozen=True)
@@ -66,8 +67,8 @@ def compare(
     folder.write(export, into)
     name, quick = export.module, ours.generated < 20_000
     main = into / (f"{name}_goals.tla" if f"{name}_goals.tla" in export.files else f"{name}.tla")
-    theirs = run_tlc(main, seconds=seconds, quick=quick)
+    theirs = ask_tlc(main, seconds=seconds, quick=quick)
     if f"{name}_liveness.cfg" in export.files and (theirs.verdict == "holds" or theirs.kind == "postcondition"):
-        second = run_tlc(into / f"{name}.tla", into / f"{name}_liveness.cfg", seconds=seconds, quick=quick)
+        second = ask_tlc(into / f"{name}.tla", into / f"{name}_liveness.cfg", seconds=seconds, quick=quick)
         theirs = theirs if second.verdict == "holds" else second
     return Comparison(ours, theirs, export)

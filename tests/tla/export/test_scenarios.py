@@ -9,7 +9,7 @@ import pytest
 
 from pyspec import run
 from tests.repository import ROOT
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 
 COUNTER = """protocol counter
 var x: 0..4 = 0
@@ -95,12 +95,11 @@ def test_the_import_of_a_scenario_has_its_verdict(name: str, tmp_path: Path) -> 
         assert (again.exit_code, violated) == ((1, [claim["invariant"]]) if claim["possible"] else (0, [])), again.text
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SPECS)
 def test_tlc_gives_a_scenario_its_verdict(name: str, tmp_path: Path) -> None:
     for claim in export_true_claims(name, tmp_path):
-        result = run_tlc(tmp_path / "out" / f"{claim['module']}.tla")
+        result = ask_tlc(tmp_path / "out" / f"{claim['module']}.tla")
         expected = ("violated", claim["invariant"]) if claim["possible"] else ("holds", None)
         assert (result.verdict, result.violated) == expected, result.output[-3000:]
 

@@ -1,6 +1,6 @@
-"""TLC gives the verdicts and counts of pyspec on exported specifications. These tests run where TLA2TOOLS is set.
+"""TLC gives the verdicts and counts of pyspec on exported specifications.
 
-With -s they print the counts. PYSPEC_TLC_FULL=1 runs every library model at its own size, which takes hours.
+With -s the tests print the counts. PYSPEC_TLC_FULL=1 runs every library model at its own size, which takes hours.
 """
 
 from __future__ import annotations
@@ -24,9 +24,8 @@ from tests.native import random_specs
 from tests.random_specs import write_spec
 from tests.tla.export.cases import CASES, LIBRARY, NOT_FOR_TLC, loaded
 from tests.tla.export.comparison import Comparison, compare
-from tests.tla.tlc import needs_tlc
 
-pytestmark = [needs_tlc, pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 native = partial(engine.check, threads=1)
 

@@ -22,7 +22,7 @@ from pyspec.tla.model import TlaModel
 from tests import sweeps
 from tests.tla.general.cases import CASES, COUNT, PLAIN, TREE
 from tests.tla.general.random_modules import EXTENDS, ModuleWriter
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 from tests.tla.translate.helpers import STANDARD, summarize, write
 
 pytestmark = pytest.mark.compiler
@@ -90,7 +90,6 @@ def test_random_modules(tmp_path: Path, seed: int) -> None:
     assert result.engine == "native" or writer.slip_rate
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_random_modules_with_tlc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
@@ -98,7 +97,7 @@ def test_random_modules_with_tlc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     body, _ = ModuleWriter(seed).write()
     config = "INIT Init NEXT Next CONSTANTS Node = {n1, n2} n1 = n1 n2 = n2 INVARIANT Defined"
     path = write(tmp_path, body + "\nDefined == Inv \\/ x >= 0", config, EXTENDS)
-    expected = run_tlc(path)
+    expected = ask_tlc(path)
     result, _ = search(path, "auto")
     assert expected.verdict == ("error" if result.error else "holds"), expected.output
     assert result.error or result.distinct == expected.distinct

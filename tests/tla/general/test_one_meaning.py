@@ -13,7 +13,7 @@ from pyspec import run
 from pyspec.check.walker import Walk
 from pyspec.tla.syntax.modules import built_in
 from pyspec.tla.translate.document import Document
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 from tests.tla.translate.helpers import STANDARD, write
 
 COUNTER = "VARIABLE n\nInit == n = 0\nNext == n' = (n + 1) % 3\nSpec == Init /\\ [][Next]_n\n"
@@ -109,12 +109,11 @@ def test_exit_codes(tmp_path: Path, name: str) -> None:
     )
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MODELS)
 def test_exit_codes_of_tlc(tmp_path: Path, name: str) -> None:
     model = MODELS[name]
-    result = run_tlc(write(tmp_path, model.body, model.config))
+    result = ask_tlc(write(tmp_path, model.body, model.config))
     assert result.exit_code == model.code, result.output
     assert "distinct" not in model.says or model.says in result.output
 

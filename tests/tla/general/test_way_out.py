@@ -14,7 +14,7 @@ import pytest
 import pyspec
 from pyspec import run
 from tests.tla.general.cases import CASES, COUNT, NESTED, PLAIN, TEMPORAL, TREE
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 from tests.tla.translate.helpers import write
 
 
@@ -39,12 +39,11 @@ def test_verdicts(tmp_path: Path, name: str, search: Any) -> None:
     assert case.verdict != "holds" or "W0720" not in text
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_verdicts_of_tlc(tmp_path: Path, name: str) -> None:
     case = CASES[name]
-    result = run_tlc(write(tmp_path, case.body, case.config))
+    result = ask_tlc(write(tmp_path, case.body, case.config))
     assert result.verdict == case.verdict, result.output
     assert case.states in (None, result.distinct)
 

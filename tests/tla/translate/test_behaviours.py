@@ -11,7 +11,7 @@ import pyspec
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
 from pyspec.tla.translate.result import Bounds
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 from tests.tla.translate.helpers import check, check_without_types, list_gaps, translate, translator, violated, write
 
 PLAIN = "INIT Init NEXT Next CHECK_DEADLOCK FALSE "
@@ -269,12 +269,11 @@ def test_states_and_violations(tmp_path: Path, name: str) -> None:
     assert format_text(Source("M.pspec", translation.text)) == translation.text
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MODELS)
 def test_states_and_violations_for_tlc(tmp_path: Path, name: str) -> None:
     model = MODELS[name]
-    result = run_tlc(written(tmp_path, model))
+    result = ask_tlc(written(tmp_path, model))
     assert result.verdict == ("violated" if model.violated else "holds"), result.output
     assert model.states in (None, result.distinct)
 

@@ -12,7 +12,7 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
-from tests.tla.tlc import needs_tlc, run_tlc
+from tests.tla.tlc_record import ask_tlc
 from tests.tla.translate.helpers import STANDARD, check, check_without_types, list_gaps, translate, violated, write
 
 HEAD = r"""
@@ -194,21 +194,19 @@ def test_an_undefined_value_is_an_error(tmp_path: Path, formula: str) -> None:
     assert check(translate(model(tmp_path, formula))).error is not None
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [*HOLDS, "community modules"])
 def test_formulas_hold_for_tlc(tmp_path: Path, name: str) -> None:
-    result = run_tlc(group(tmp_path, name))
+    result = ask_tlc(group(tmp_path, name))
     if "Cannot find source file" in result.output:
         pytest.skip("needs the jar of the community modules in TLA2TOOLS")
     assert result.verdict == "holds", result.output
 
 
-@needs_tlc
 @pytest.mark.slow
 @pytest.mark.parametrize("formula", ERRORS)
 def test_an_undefined_value_is_an_error_for_tlc(tmp_path: Path, formula: str) -> None:
-    assert run_tlc(model(tmp_path, formula)).verdict == "error"
+    assert ask_tlc(model(tmp_path, formula)).verdict == "error"
 
 
 @pytest.mark.parametrize("name", [*HOLDS, "community modules"])
