@@ -7,7 +7,7 @@ INSTALLED  := tests/installed tests/sim tests/codecheck tests/plugin tests/ext t
 unexport PYTHONDONTWRITEBYTECODE
 PYTEST     := $(PYTHON_BIN) -m pytest $(INSTALLED:%=--ignore=%)
 # For two cores. A third worker pays for collecting the tests only where cluster tests spend their time waiting.
-test costly: WORKERS ?= 2
+test: WORKERS ?= 2
 test-long test-installed nightly-tests nightly-installed nightly-newest: WORKERS ?= 3
 SPECS      ?= specs
 PROTOCOL   := raft
@@ -31,7 +31,7 @@ if_tonight  = $(if $(strip $(foreach job,$(2),$(call has_job,$(job),$(TONIGHT)))
 # The files in the rows of the table of proofs that meet a condition of awk.
 proofs      = $(shell awk '/^[a-z]/ && $(1) {print "specs/" $$1 ".pspec"}' specs/proofs/chain.txt)
 
-.PHONY: help setup setup-commands verify check test costly test-long test-installed test-emulated prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-newest nightly-tests nightly-mutants lint fmt clean
+.PHONY: help setup setup-commands setup-nightly verify check test costly test-long test-installed test-emulated prove refine bench docs nightly nightly-docs nightly-flaws nightly-proofs nightly-installed nightly-newest nightly-tests nightly-mutants lint fmt clean
 .DEFAULT_GOAL := help
 
 help:            ## this list
@@ -43,6 +43,10 @@ setup:           ## make .venv with all pinned dependencies for development (rep
 setup-commands:
 	@sh .ci/setup diagrams
 
+# For the tests of notebooks, and those in a browser, which use the system's Chromium.
+setup-nightly: setup
+	@$(PYTHON_BIN) -c 'import IPython, playwright' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock ipython playwright
+
 verify: setup-commands ## check, prove, test and draw one protocol in about a minute; PROTOCOL=zab chooses another
 	@bash .ci/verify '$(PROTOCOL)'
 
@@ -50,20 +54,22 @@ check: setup-commands ## check every specification (models named ci...) and run 
 	@$(PYTHON_BIN) -m pyspec check --flaws --named-only -m 'ci*' $(SPECS)
 
 test: setup lint ## lint, types and the quick tests
-	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 20 -m "not long and not slow and not bench$(REDIS)"
+	@$(PYTEST) -n $(WORKERS) --dist worksteal $(PYTEST_FLAGS) -m "not long and not slow and not bench$(REDIS)"
 
 test-long: setup ## the costly tests, and those that need a compiler, a solver, processes, mutants or the library
-	@$(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "long and not slow and not bench$(REDIS)"
+	@$(PYTEST) -n $(WORKERS) --dist worksteal $(PYTEST_FLAGS) -m "long and not slow and not bench$(REDIS)"
 
 test-installed: setup ## the manual, the examples and the checks of users' code, against the installed wheel
-	@sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not slow and not bench$(REDIS)" $(INSTALLED)
+	@sh .ci/installed -n $(WORKERS) --dist worksteal $(PYTEST_FLAGS) -m "not slow and not bench$(REDIS)" $(INSTALLED)
 
 test-emulated:   ## the core commands under Wine and on an emulated Arm; .ci/emulated names what it needs
 	@sh .ci/emulated windows
 	@sh .ci/emulated arm
 
-costly: setup    ## measure the tests without a mark, and list in tests/costly.txt those that `make test` leaves out
-	@$(PYTEST) -n $(WORKERS) --dist worksteal --write-costly -m "not long and not slow and not bench$(REDIS)"
+costly: setup    ## measure all tests of .ci/run, and write tests/costs.tsv
+	@echo '# Written by `make costly`: function, cases, CPU seconds. Functions that are cheap enough for `make test` are left out.' >.venv/costs.tsv
+	@bash .ci/parts 'PYTEST_FLAGS=--add-costs="$(CURDIR)/.venv/costs.tsv"' test test-installed test-long
+	@LC_ALL=C sort -o tests/costs.tsv .venv/costs.tsv
 
 lint: setup      ## ruff, formatting, strict types
 	@$(PYTHON_BIN) -m ruff check -q .
@@ -79,7 +85,7 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 
 nightly: setup   ## tonight's tenth of all flaws, proofs and tests, with the slow ones and new seeds; SHARD=1/1 runs them all
 	@sh .ci/redis-tools
-	@SHARD=$(TONIGHT) NIGHT=$(NIGHT) bash .ci/nightly $(addprefix nightly-,$(call if_tonight,docs,5) flaws proofs installed \
+	@bash .ci/parts SHARD=$(TONIGHT) NIGHT=$(NIGHT) $(addprefix nightly-,$(call if_tonight,docs,5) flaws proofs installed \
 	  $(call if_tonight,newest,6) tests $(call if_tonight,mutants,8 9 10))
 
 nightly-docs: $(if $(call has_job,5),docs)
@@ -95,7 +101,7 @@ nightly-proofs: setup
 	@$(MAKE) --no-print-directory prove PROVE_FLAGS=--recheck
 	@$(PYTHON_BIN) -m pyspec prove --no-search --recheck --max-seconds 3600 $(SHARDED) $(call proofs,$$2 == "nightly")
 
-nightly-installed: setup
+nightly-installed: setup-nightly
 	@$(SWEEPS) sh .ci/installed -n $(WORKERS) --dist worksteal --durations 20 -m "not bench" $(SHARDED) $(PYTEST_FLAGS) $(INSTALLED)
 
 # The manual's commands and examples, and the usual stacks, with the newest dependencies.
@@ -105,7 +111,7 @@ ifneq ($(call has_job,6),)
 	@sh .ci/installed --newest -n $(WORKERS) --dist worksteal -m slow --no-skips tests/codecheck/test_stacks.py
 endif
 
-nightly-tests: setup
+nightly-tests: setup-nightly
 	@$(SWEEPS) $(PYTEST) -n $(WORKERS) --dist worksteal --durations 60 -m "not bench" $(SHARDED) $(PYTEST_FLAGS)
 
 # Three jobs, each with its own sample. Many survivors cannot change a verdict, so the floor only notices a collapse.

@@ -1,28 +1,33 @@
-"""The pytest option of `make costly`: measures the CPU time of each test function, and writes costly.txt."""
+"""Measures the CPU time of each test, with its fixtures and child processes, and reports those over the budget.
+
+No test fails for its time. `make costly` keeps the numbers in costs.tsv, from which `levels.py` selects.
+"""
 
 from __future__ import annotations
 
 import os
-from collections import Counter
-from collections.abc import Generator, Mapping
+from collections import defaultdict
+from collections.abc import Generator
 from pathlib import Path
 
 import pytest
 
-#: CPU seconds for the average case of a function in `make test`, with its fixtures and child processes.
+from tests.levels import read_names
+
+#: CPU seconds for the average case of a function in `make test`.
 MOST_FOR_A_CASE = 0.1
 #: For all its cases together: a few sweeps of many cheap cases would take a quarter of the time.
 MOST_FOR_A_FUNCTION = 1.0
-HEADING = "# Written by `make costly`. These functions run in `make test-long`, unless short_list.txt names them."
+#: For the average case of any function in `.ci/run`. The first case often pays for what all share, such as a build.
+BUDGET = 2.0
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--write-costly", action="store_true", help="measure the tests, and write tests/costly.txt")
+    parser.addoption("--add-costs", type=Path, metavar="FILE", help="append rows for tests/costs.tsv to FILE")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if config.getoption("--write-costly"):
-        config.pluginmanager.register(CostMeter(config.rootpath / "tests" / "costly.txt"))
+    config.pluginmanager.register(CostMeter())
 
 
 def read_cpu_clock() -> float:
@@ -30,36 +35,45 @@ def read_cpu_clock() -> float:
     return times.user + times.system + times.children_user + times.children_system
 
 
-def list_costly(seconds: Mapping[str, float], cases: Mapping[str, int]) -> list[str]:
-    return sorted(name for name in seconds if seconds[name] > min(MOST_FOR_A_CASE * cases[name], MOST_FOR_A_FUNCTION))
-
-
 class CostMeter:
     """A worker measures each case, and sends the time with the last report. The main process adds them up."""
 
-    def __init__(self, output: Path) -> None:
-        self.output = output
+    def __init__(self) -> None:
         self.began = 0.0
-        self.seconds: Counter[str] = Counter()
-        self.cases: Counter[str] = Counter()
+        self.seconds: dict[str, list[float]] = defaultdict(list)
 
     def pytest_runtest_logstart(self) -> None:
         self.began = read_cpu_clock()
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
-        report.cpu_seconds = read_cpu_clock() - self.began
+        if report.when == "teardown" and not (item.get_closest_marker("slow") or item.get_closest_marker("bench")):
+            report.cpu_seconds = read_cpu_clock() - self.began
         return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if report.when == "teardown":
-            function = report.nodeid.removeprefix("tests/").partition("[")[0]
-            self.seconds[function] += report.cpu_seconds
-            self.cases[function] += 1
+        if hasattr(report, "cpu_seconds"):
+            self.seconds[report.nodeid.removeprefix("tests/").partition("[")[0]].append(report.cpu_seconds)
 
-    def pytest_sessionfinish(self, session: pytest.Session, exitstatus: int) -> None:
-        # A run that failed or was interrupted has not measured every test to its end.
-        if exitstatus == pytest.ExitCode.OK and not hasattr(session.config, "workerinput"):
-            lines = [HEADING, *list_costly(self.seconds, self.cases)]
-            self.output.write_text("\n".join(lines) + "\n", encoding="utf-8")
+    def format_row(self, function: str) -> str:
+        return f"{function}\t{len(self.seconds[function])}\t{sum(self.seconds[function]):.1f}"
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+        excused = read_names(config.rootpath / "tests" / "over_budget.txt")
+        over = {function for function, cases in self.seconds.items() if sum(cases) > BUDGET * len(cases)}
+        if over - excused:
+            terminalreporter.section(f"over {BUDGET:g} CPU seconds a case, with no reason in tests/over_budget.txt")
+            for function in sorted(over - excused):
+                terminalreporter.write_line(self.format_row(function))
+        if over & excused:
+            seconds = sum(sum(self.seconds[function]) for function in over & excused)
+            terminalreporter.write_line(f"over budget with a reason: {len(over & excused)}, in {seconds:.0f} CPU s")
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        output = session.config.getoption("--add-costs")
+        if output and not hasattr(session.config, "workerinput"):
+            with output.open("a", encoding="utf-8") as rows:
+                for function, cases in self.seconds.items():
+                    if sum(cases) > min(MOST_FOR_A_CASE * len(cases), MOST_FOR_A_FUNCTION):
+                        print(self.format_row(function), file=rows)

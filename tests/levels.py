@@ -1,6 +1,6 @@
 """Divides the tests between `make test` and `make test-long`.
 
-A test that is marked with a need, or is in costly.txt, gets the mark `long`, unless short_list.txt names it. The
+A test that is marked with a need, or is in costs.tsv, gets the mark `long`, unless short_list.txt names it. The
 Makefile selects by that mark.
 """
 
@@ -18,7 +18,7 @@ STALE_NAMES = pytest.StashKey[list[str]]()
 
 def read_names(path: Path) -> set[str]:
     lines = path.read_text(encoding="utf-8").splitlines()
-    return {line for line in lines if line and not line.startswith("#")}
+    return {line.partition("\t")[0] for line in lines if line and not line.startswith("#")}
 
 
 def names_of(item: pytest.Item) -> set[str]:
@@ -31,7 +31,7 @@ def assign_levels(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Mark the long tests, and note the stale names. `items` are all that were collected, the slow ones marked."""
     folder = config.rootpath / "tests"
     short_list = read_names(folder / "short_list.txt")
-    costly = set() if config.getoption("--write-costly") else read_names(folder / "costly.txt")
+    costly = read_names(folder / "costs.tsv")
     used: set[str] = set()
     for item in items:
         marks = {mark.name for mark in item.iter_markers()}

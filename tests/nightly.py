@@ -1,6 +1,6 @@
 """The pytest options of `make nightly`: `--shard I/N` runs a part of the tests, `--no-skips` makes a skip a failure.
 
-With the seeds of a night, the summary has the command that repeats each failure.
+The summary counts the skips by reason. With the seeds of a night, it has the command that repeats each failure.
 """
 
 from __future__ import annotations
@@ -66,6 +66,23 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    write_skips(terminalreporter)
+    write_repeats(terminalreporter)
+
+
+def read_skip_reason(report: pytest.TestReport | pytest.CollectReport) -> str:
+    return report.longrepr[2].removeprefix("Skipped: ")
+
+
+def write_skips(terminalreporter: pytest.TerminalReporter) -> None:
+    reasons = Counter(map(read_skip_reason, terminalreporter.stats.get("skipped", [])))
+    if reasons:
+        terminalreporter.section("skipped, by reason")
+    for reason, count in reasons.most_common():
+        terminalreporter.write_line(f"{count:6}  {reason}")
+
+
+def write_repeats(terminalreporter: pytest.TerminalReporter) -> None:
     failures = terminalreporter.stats.get("failed", [])
     if not sweeps.NIGHT or not failures:
         return
@@ -96,6 +113,6 @@ class NoSkips:
 
 def fail_if_skipped(report: pytest.TestReport | pytest.CollectReport) -> None:
     if report.skipped and not hasattr(report, "wasxfail"):
-        reason = report.longrepr[2].removeprefix("Skipped: ")
+        reason = read_skip_reason(report)
         if reason not in DOES_NOT_APPLY:
             report.outcome, report.longrepr = "failed", f"skipped under --no-skips: {reason}"

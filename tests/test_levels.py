@@ -49,6 +49,13 @@ def test_costly(): clock[0] += 0.2
 
 @pytest.mark.parametrize("case", range(30))
 def test_sweep(case): clock[0] += 0.05
+
+def test_over(): clock[0] += 3
+
+def test_excused(): clock[0] += 4
+
+@pytest.mark.slow
+def test_at_night(): clock[0] += 60
 """
 
 
@@ -62,7 +69,8 @@ def test_needs_costs_and_the_short_list_decide_the_level(tmp_path: Path) -> None
     listed = ["test_a.py::test_listed", "test_a.py::test_sweep[1]"]
     (tmp_path / "tests").mkdir()
     (tmp_path / "tests/short_list.txt").write_text("\n".join(["# a comment", "", *listed, *stale]))
-    (tmp_path / "tests/costly.txt").write_text("test_a.py::test_costly\ntest_a.py::test_listed\n")
+    (tmp_path / "tests/costs.tsv").write_text("test_a.py::test_costly\t1\t0.2\ntest_a.py::test_listed\t1\t3.0\n")
+    (tmp_path / "tests/over_budget.txt").touch()
     (tmp_path / "tests/test_a.py").write_text(TESTS)
     (tmp_path / "conftest.py").write_text(CONFTEST)
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
@@ -76,10 +84,14 @@ def test_needs_costs_and_the_short_list_decide_the_level(tmp_path: Path) -> None
 def test_the_costs_of_all_workers_replace_the_list(tmp_path: Path) -> None:
     (tmp_path / "tests").mkdir()
     (tmp_path / "tests/short_list.txt").write_text("")
-    (tmp_path / "tests/costly.txt").write_text("test_a.py::test_cheap_now\ntest_a.py::test_costly\n")
+    (tmp_path / "tests/costs.tsv").write_text("test_a.py::test_cheap_now\ntest_a.py::test_costly\n")
+    (tmp_path / "tests/over_budget.txt").write_text("# A reason.\ntest_a.py::test_excused\n")
     (tmp_path / "tests/test_a.py").write_text(MEASURED)
     (tmp_path / "conftest.py").write_text(CONFTEST)
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    command = [sys.executable, "-m", "pytest", "-p", "xdist", "-n", "2", "--write-costly", "-m", "not long"]
-    subprocess.run(command, cwd=tmp_path, env=environment, check=True)
-    assert read_names(tmp_path / "tests/costly.txt") == {"test_a.py::test_costly", "test_a.py::test_sweep"}
+    command = [sys.executable, "-m", "pytest", "-p", "xdist", "-n", "2", "--add-costs=new.tsv"]
+    output = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+    rows = ["costly\t1\t0.2", "excused\t1\t4.0", "over\t1\t3.0", "sweep\t30\t1.5"]
+    assert sorted((tmp_path / "new.tsv").read_text().splitlines()) == [f"test_a.py::test_{row}" for row in rows]
+    assert re.findall(r"::(\w+)\t", output) == ["test_over"]
+    assert "over budget with a reason: 1, in 4 CPU s" in output

@@ -25,7 +25,9 @@ SERVERS = "redis-server etcd-server postgresql mariadb-server galera-4 zookeeper
 #: Each reason to skip, or module to skip without, and the words of the workflow that provide what is missing.
 PROVIDED_BY = {
     # programs
-    "needs Java, and TLC's jar in TLA2TOOLS": "default-jdk-headless extension/tools/tla2tools.jar TLA2TOOLS",
+    "no answer is recorded: needs Java, and TLC's jar in TLA2TOOLS": (
+        "default-jdk-headless extension/tools/tla2tools.jar TLA2TOOLS"
+    ),
     "needs the jar of the community modules in TLA2TOOLS": "extension/tools/CommunityModules-deps.jar",
     "code-server is not installed": "code-server",
     "not built: `npm run vsix` in docs/editors/vscode": "docs/editors/vscode vsix",
@@ -160,9 +162,8 @@ def test_a_night_must_be_a_date(capfd: pytest.CaptureFixture[str]) -> None:
 
 def test_a_night_goes_on_after_a_failure_and_fails(tmp_path: Path) -> None:
     (tmp_path / "Makefile").write_text("bad:\n\tfalse\ngood:\n\ttest $(SHARD) = 2/3\n")
-    environment = {**os.environ, "SHARD": "2/3", "NIGHT": ""}
-    command = ["bash", ROOT / ".ci/nightly", "bad", "good"]
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    command = ["bash", ROOT / ".ci/parts", "SHARD=2/3", "NIGHT=", "bad", "good"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 1
     assert re.findall(r"(\w+) +(passed|FAILED)", done.stdout) == [("bad", "FAILED"), ("good", "passed")]
 
@@ -174,7 +175,9 @@ def test_a_shard_out_of_range_is_a_usage_error(tmp_path: Path) -> None:
 def test_skipped_tests_and_modules_fail(tmp_path: Path) -> None:
     (tmp_path / "test_a.py").write_text(SKIPS)
     (tmp_path / "test_b.py").write_text("import pytest\npytest.importorskip('no_such_package')\n")
-    assert "4 skipped, 1 xfailed" in pytest_in(tmp_path).stdout
+    lenient = pytest_in(tmp_path).stdout
+    assert "4 skipped, 1 xfailed" in lenient
+    assert "     1  no etcd\n" in lenient
     strict = pytest_in(tmp_path, "--no-skips", "--continue-on-collection-errors")
     assert strict.returncode == 1
     assert "1 failed, 1 skipped, 1 xfailed, 2 errors" in strict.stdout
