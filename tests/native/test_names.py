@@ -67,8 +67,8 @@ def python_words(instance):
 
 
 def c_code(instance):
-    """The generated C, but for its two keys and the comment that names a liveness property."""
-    source = generate(instance, symmetry=False).source.split("\n", 2)[2]
+    """The generated C, but for the comment that names a liveness property."""
+    source = generate(instance, symmetry=False).source
     return re.sub(r"(?m)^ *\{ /\* \w+ \*/$", "{", source)
 
 

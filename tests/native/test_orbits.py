@@ -6,6 +6,7 @@ from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import Model
 from pyspec.native.codegen.orbits import plan_orbits
+from pyspec.native.codegen.tuned import TunedModel
 from pyspec.native.search import compiled
 from pyspec.native.search.engine import check
 
@@ -79,7 +80,7 @@ def test_orbits_count_once_after_spilling():
     assert check(instance, fallback=False, draft=True, memory=1).distinct == orbits
 
 
-@pytest.mark.parametrize("saver", [Model, compiled.TunedModel, compiled.IncrementalModel])
+@pytest.mark.parametrize("saver", [Model, TunedModel, compiled.IncrementalModel])
 def test_a_search_resumes_with_the_fingerprints_that_it_began_with(saver, tmp_path, monkeypatch):
     instance = make_instance(MASK, "Node = 5")
     with monkeypatch.context() as patched:

@@ -188,7 +188,7 @@ def test_another_version_restarts_for_other_code(tmp_path: Path, monkeypatch: py
     engine.check(instantiate(load_text(GRID)), checkpoint=str(tmp_path), max_states=200, keep_going=True)
     monkeypatch.setattr("pyspec.native.search.saved.identity", lambda *packages: "another")
     _, restarts = resume(GRID.replace("down += 1", "down = 30"), tmp_path, keep_going=True)
-    assert len(restarts) == 1 and "generated other code" in restarts[0]
+    assert len(restarts) == 1 and "had another meaning" in restarts[0]
 
 
 def test_the_runtime_digest_ignores_comments_but_not_code() -> None:

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -77,6 +78,12 @@ def list_warnings(
             hint = "a run leads to a state that no step changes; if it may end there, say so with a `terminal`"
             warnings.append(Diagnostic(STANDSTILL, message, prop.span, hint, "warning", claim=prop.name))
     return tuple(warnings)
+
+
+def skip_unrecorded(code: str, finding: str) -> SkippedClaim:
+    """Says that a resumed search cannot give a warning. It is excused, since the verdicts do not depend on it."""
+    reason = "another version began this search; search from the start to find out"
+    return SkippedClaim(f"whether {finding} ({code})", reason, excused=True)
 
 
 def list_repeatable(spec: core.Spec) -> set[str]:

@@ -365,7 +365,7 @@ def set_comp(em: Em, e: core.SetComp) -> V:
             with loop as item, em.bound(e.gens[depth].var, em.named(item)):
                 visit(depth + 1, most * loop.most)
             return
-        if em.is_incremental and e.cond is not None and isinstance(e.body, core.Local):
+        if e.cond is not None and isinstance(e.body, core.Local):
             item = emit(em, e.body)
             if (dom := d.sized_set(item.dom, most)).kind == "mask":  # a branch on the condition is hard to predict
                 result.append(dom)

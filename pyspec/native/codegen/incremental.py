@@ -1,8 +1,8 @@
-"""Generates the model of every new ordinary search: that of tuned.py, with less work for each successor.
+"""Generates the model of an ordinary search: that of tuned.py, with less work for each successor.
 
 It packs only what a step wrote (patches.py), edits collections in place (edits.py), selects messages by their
 fields (selections.py), and skips empty queues (queues.py). States, fingerprints and the order of successors are those
-of tuned.py, whose text identifies the saved searches of 0.4.0.
+of tuned.py.
 """
 
 from __future__ import annotations

@@ -19,7 +19,6 @@ from pyspec.native.codegen.convert import convert
 from pyspec.native.codegen.emitter import Em, V, emit, truth
 from pyspec.native.codegen.expressions import EXPRESSIONS, emit_as
 from pyspec.native.codegen.guards import hoisted
-from pyspec.native.codegen.keys import key_of
 from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
 from pyspec.native.codegen.liveness import Lively, formulas, label, lively, step_atoms, step_bits
 from pyspec.native.codegen.operators import OPERATORS
@@ -56,9 +55,8 @@ class Generated:
     lively: tuple[Lively, ...]  # liveness properties; empty when generated code does not decide them
     foreign: tuple[core.Property, ...] = ()  # of other variants: not to be checked
     drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
-    key: int = 0
     is_unpermuted: bool = False  # the log has states as they were found, not representatives
-    source_without_probes: str = ""  # identifies the saved search of a rank
+    orbit_pieces: tuple[tuple[int, int], ...] = ()  # `OrbitPlan.pieces`, if they make the fingerprints
 
     def seen_by(self, variant: Instance) -> Generated:
         """This model restricted to the properties of one of the variants that were compiled together."""
@@ -114,19 +112,14 @@ class Model:
         self.fingerprints()
         if self.classes:
             self.classify()
-        # The key identifies saved searches. Probes change no state and no step, so it leaves them out.
-        text = self._assemble(members)
-        key = key_of(text)
         props = tuple(p for kind in CHECKED for p in self.by_kind[kind])
         probes = list_probes(self.spec)
         self.functions += write_probes(em, probes, props)
-        macros = [f"#define MODEL_KEY 0x{key:016x}ULL", *define_probes(self.spec, probes)]
-        source = "\n".join([*macros, self._assemble(members)])
-        source = f"#define PROBES_KEY 0x{key_of(source):016x}ULL\n{source}"
+        source = "\n".join([*define_probes(self.spec, probes), self._assemble(members)])
         deadlock = next(iter(self.by_kind["deadlock_free"]), None)
         return Generated(source, em, self.layout, tuple(em.spans), (*em.cover, *probes),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,
-                         self.lively, key=key, source_without_probes=f"{macros[0]}\n{text}")  # fmt: skip
+                         self.lively)  # fmt: skip
 
     def members(self) -> str:
         """The members of an unpacked state."""

@@ -60,7 +60,7 @@ def _eq(negate: bool) -> Emit:
         left, right = e.args
         if isinstance(right, core.SetLit | core.SeqLit | core.BagLit) and not right.items:
             return V(f"{'' if negate else '!'}{sets.has_elements(em, left)}", BOOL)
-        if em.is_tuned and not negate and isinstance(right, core.Op) and right.op == "map.update":
+        if not negate and isinstance(right, core.Op) and right.op == "map.update":
             return seqs.equals_updated(em, left, right)
         a, b = operands(em, e)
         return V(f"{'!' if negate else ''}{equal(em, a, b, e.span)}", BOOL)

@@ -146,7 +146,7 @@ def equals_updated(em: Em, left: core.Expr, updated: core.Op) -> V:
 
 def map_at(em: Em, e: core.Op) -> V:
     """The value of a key."""
-    if em.is_incremental and isinstance(e.args[0], core.Field):
+    if isinstance(e.args[0], core.Field):
         return _at_in_record(em, e.args[0], e)
     many, key = args_of(em, e)
     dom: Any = many.dom

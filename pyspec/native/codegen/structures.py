@@ -110,7 +110,7 @@ def with_part(em: Em, value: V, index: int, part: V) -> V:
     """A record with one component replaced by a value of that component's domain."""
     dom = value.dom
     assert isinstance(dom, d.DProd)
-    if em.is_incremental and dom.rep != "struct" and dom.strides[index] < WORD:
+    if dom.rep != "struct" and dom.strides[index] < WORD:
         # A code is a weighted sum of its components, so the others need not be decoded.
         change = f"{em.types.code(part.dom, part.text)} - {code_of_part(value, index)}"
         return em.temp(dom, f"{value.text} + ({change}) * {dom.strides[index]}ULL")

@@ -1,8 +1,7 @@
-"""Generates the model of an ordinary search, which is faster than the plain one of model.py.
+"""Generates a model that is faster than the plain one of model.py, for a search that needs no representatives.
 
 It stores the first state that it meets of each orbit, rather than a representative. Neighbours in its log then differ
 by a step or two, so more results can be reused, and parents form a real run. It also caches more functions (calls.py).
-The plain model serves those that need representatives, and its text identifies the saved searches of 0.3.0.
 """
 
 from __future__ import annotations
@@ -16,8 +15,6 @@ from pyspec.native.codegen.emitter import Em
 from pyspec.native.codegen.memos import Part, read_mask
 from pyspec.native.codegen.model import Generated, Model
 from pyspec.native.codegen.orbits import FEW_PERMS, plan_orbits
-
-MOST_UNROLLED = 5
 
 
 class TunedChecks(Checks):
@@ -64,12 +61,13 @@ class TunedModel(Model):
     """Writes the C of an instance without a view."""
 
     CHECKS = TunedChecks
+    _pieces: tuple[tuple[int, int], ...] = ()
 
     def write(self) -> Generated:
         """Generates the whole model."""
         self.em.is_tuned = True
-        self.em.types.most_unrolled = MOST_UNROLLED
-        return replace(super().write(), is_unpermuted=True)
+        made = super().write()
+        return replace(made, is_unpermuted=True, orbit_pieces=self._pieces)
 
     def defines(self) -> list[str]:
         """The macros that the runtime reads."""
@@ -85,6 +83,7 @@ class TunedModel(Model):
         self.functions += symmetry.write(has_signatures=not plan or (bool(plan.rest) and symmetry.count > FEW_PERMS))
         if plan is None:
             return
+        self._pieces = plan.pieces
         if plan.rest:
             rest = [var for var in self.em.vars.values() if var.name in plan.rest]
             images = [f"out.{var.member} = {symmetry.call('perm', var.dom, f's->{var.member}')};" for var in rest]

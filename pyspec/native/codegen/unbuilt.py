@@ -58,7 +58,7 @@ def has_elements(em: Em, many: core.Expr) -> str | None:
 
 def shorten_measured(em: Em, many: core.Expr) -> core.Expr:
     """A collection of the same size. A sequence that maps another, as a typed view of a queue does, has its length."""
-    if not (em.is_incremental and isinstance(many, core.SeqComp) and many.cond is None):
+    if not (isinstance(many, core.SeqComp) and many.cond is None):
         return many
     errors, fallible = em.errors, em.fallible
     captured(em, many)

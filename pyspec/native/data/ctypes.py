@@ -13,6 +13,8 @@ from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
 MOST_SCANNED = 64  # up to this size a sorted array is searched linearly
+#: Up to this many cells are decoded without a loop, so that the compiler can keep them in registers.
+MOST_UNROLLED = 5
 
 
 def unsigned(bits: int) -> str:
@@ -44,8 +46,6 @@ class Types:
     def __init__(self) -> None:
         self.lines: list[str] = []
         self.loose = False  # whether any collection has its items on the heap
-        # Up to this many cells are decoded without a loop, so that the compiler can keep them in registers.
-        self.most_unrolled = 0
         self._names: dict[Dom, str] = {}
         self._texts: dict[str, str] = {}  # domains with identical C text share a struct or function
         self._made: dict[tuple[str, Dom], str] = {}
@@ -265,7 +265,7 @@ def _uncode(types: Types, dom: Any, t: str, name: str) -> list[str]:
     lines = [f"FN {t} {name}(U u) {{", f"    {t} v;"]
     if not isinstance(dom, d.DMap):
         lines.append(f"    v.n = (int)({f'u >> {size * width}' if size * width < 64 else '0'});")
-    if size <= types.most_unrolled:
+    if size <= MOST_UNROLLED:
         cells = (f"    {{ enum {{ i = {i} }}; v.e[i] = {one}; }}" for i in range(size))
         return [*lines, *cells, "    return v;", "}"]
     last = str(size) if isinstance(dom, d.DMap) else "v.n"

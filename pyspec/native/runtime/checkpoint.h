@@ -178,8 +178,8 @@ static void read_header(Search *g, const Header *h) {
 static void read_probes(Search *g, Stream *s) {
     SavedProbes saved = {0};
     if (file_holds(s->fd, ((U)s->at + sizeof saved) / sizeof(U) + 1)) stream_read(s, &saved, sizeof saved);
-    if (saved.key == PROBES_KEY) memcpy(g->met, saved.met, sizeof g->met);
-    else memset(g->met, 1, N_PROBES); /* another version saved the search, and each may have been true */
+    if (saved.key == RESUMED_PROBES_KEY) memcpy(g->met, saved.met, sizeof g->met);
+    else memset(g->met, MAYBE_MET, sizeof g->met); /* another version saved the search */
 }
 
 enum { NOT_SAVED = -1, OTHER_MODEL = -2, DAMAGED = -3 };
@@ -193,7 +193,7 @@ int resume(Search *g) {
     Header *h = calloc(1, sizeof *h);
     if (!h) { close(s.fd); return ENOMEM; }
     if (is_whole(s.fd)) stream_read(&s, h, sizeof *h); /* otherwise the header stays zero */
-    int same_model = h->model == MODEL_KEY; /* see codegen/keys.py */
+    int same_model = h->model == RESUMED_KEY; /* see search/compiled.py */
     int wrong = h->magic != CHECKPOINT_MAGIC ? DAMAGED : !same_model ? OTHER_MODEL : s.error ? s.error : 0;
     if (!wrong && !file_holds(g->log.fd, h->log_end)) wrong = DAMAGED;
     if (!wrong && (sum_file(g->log.fd, 0, h->log_summed, &g->log_sum) || g->log_sum != h->log_sum)) wrong = DAMAGED;

@@ -217,7 +217,9 @@ static U model_changed(const S *a, const U *x, const S *b, const U *y) UNUSED;
 FN int chosen(Cx *cx, U transition) { return !wide_in(cx->skipped, cx->transition = transition); }
 #endif
 
-#define is_met(cx, probe) __atomic_load_n(&(cx)->g->met[probe], __ATOMIC_RELAXED)
+/* MAYBE_MET: not since the search was resumed, and what came before was not saved. */
+enum { NOT_MET, MET, MAYBE_MET };
+#define is_met(cx, probe) (__atomic_load_n(&(cx)->g->met[probe], __ATOMIC_RELAXED) == MET)
 #define wanted(cx, property) ((cx)->g->wanted[property])
 /* A state of this level is one step nearer than a successor, which is checked at once if it is beyond a limit. */
 #define is_nearer(cx, f) ((f)->phase == EXPANDING && (f)->level == (cx)->g->level && (cx)->phase == CHECKING)

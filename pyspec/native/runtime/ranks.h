@@ -144,7 +144,7 @@ API int rank_resume(Search *g, U level, U end, U sum) {
     Cx *cx = g->cx;
     if (sum_file(g->log.fd, 0, end, &g->log_sum) || g->log_sum != sum) return 0;
     g->log.end = g->log_summed = end;
-    memset(g->met, 1, N_PROBES); /* as in read_probes(), unless search/levels.py then restores them */
+    memset(g->met, MAYBE_MET, sizeof g->met); /* as in read_probes(), unless search/levels.py then restores them */
     for (U at = 0, i; at < end && !g->stop; at += i) {
         U left = (at < level ? level : end) - at, n = left < OUT_WORDS ? left : OUT_WORDS;
         if (log_read(&g->log, cx->in, at, n)) return 0;

@@ -70,7 +70,7 @@ static APART UNUSED void try_probe(Cx *cx, int number, int (*probe)(Cx *, const 
     cx->back = &here;
     if (!_setjmp(here)) is_true = probe(cx, s, n);
     cx->back = back;
-    if (is_true) __atomic_store_n(&cx->g->met[number], 1, __ATOMIC_RELAXED);
+    if (is_true) __atomic_store_n(&cx->g->met[number], MET, __ATOMIC_RELAXED);
 }
 
 /* Adds the next batch entry, a state of n words, and drains the batch if it is full. */

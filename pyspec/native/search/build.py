@@ -37,10 +37,14 @@ from pyspec.native.search import zig
 RUNTIME = Path(__file__).parents[1] / "runtime"
 #: No search includes these files, so a change in them restarts no saved one.
 NOT_IN_SEARCHES = ("steps.h", "classes.h")
-#: The digest of this runtime, and that of 0.3.0, whose saved searches it resumes. After a change, enter the new digest
+#: The parts of the generator that decide the bits of a state and the fingerprint of an orbit.
+ENCODING = ("data/domains.py", "data/values.py", "codegen/layout.py", "codegen/orbits.py", "codegen/symmetry.py")
+#: Raise this after correcting generated code that gave wrong steps or verdicts. All saved searches then start again.
+CORRECTIONS = 0
+#: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "d703a5ba59a974d4b7b95ded14ac1d33b191d922033f39824f88a18709d96798": (
+    "19acac58cbb93291cf3f2231ed1c36d18f0cef51b0f9f72ed242eba4ce4c1aef": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }
@@ -58,6 +62,14 @@ DRAFT = ("-O0",)
 #: Seconds for which a compiler may run whatever the time limit. A small model is then searched even under a short one.
 LEAST_COMPILING = 2.0
 _LITERAL_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|/\*.*?\*/|//[^\n]*""", re.DOTALL)
+#: Not `ast` or `tokenize`: their output differs between versions of Python.
+_PYTHON_TEXT = re.compile(
+    r'(?:\A|(?<=:\n)) *r?""".*?"""'  # a docstring
+    r'|(""".*?"""'
+    r"""|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')"""  # a string, which stays
+    r"|#[^\n]*",
+    re.DOTALL,
+)
 
 
 class CannotBuild(NativeUnavailable):
@@ -110,10 +122,21 @@ def runtime_text() -> bytes:
 @cache
 def runtime_digest() -> str:
     """A digest of the code that a saved search depends on. It ignores comments, indentation and blank lines."""
-    paths = (path for path in sorted(RUNTIME.rglob("*.[ch]")) if path.name not in NOT_IN_SEARCHES)
-    files = (path.name + without_comments(path.read_text("utf-8")) for path in paths)
-    digest = hashlib.sha256("\0".join(files).encode()).hexdigest()
+    paths = [path for path in sorted(RUNTIME.rglob("*.[ch]")) if path.name not in NOT_IN_SEARCHES]
+    paths += [RUNTIME.parent / name for name in ENCODING]
+    files = (path.name + read_code(path) for path in paths)
+    digest = hashlib.sha256("\0".join([str(CORRECTIONS), *files]).encode()).hexdigest()
     return SAME_SEARCHES.get(digest, digest)
+
+
+def read_code(path: Path) -> str:
+    """The text of a source file, without blank lines, and without the comments of C and Python."""
+    text = path.read_text(encoding="utf-8")
+    if path.suffix in (".c", ".h"):
+        return without_comments(text)
+    if path.suffix == ".py":
+        text = _PYTHON_TEXT.sub(lambda found: found[1] or "", text)
+    return "\n".join(line.rstrip() for line in text.split("\n") if line.strip())
 
 
 def without_comments(source: str) -> str:

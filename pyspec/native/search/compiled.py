@@ -5,19 +5,22 @@ from __future__ import annotations
 import os
 import time
 from dataclasses import dataclass
+from itertools import chain
+from pathlib import Path
 
 from pyspec.base.deadline import phase
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.model.instances.instance import Instance
 from pyspec.native.codegen.incremental import IncrementalModel
-from pyspec.native.codegen.model import Generated, Model, generate
-from pyspec.native.codegen.tuned import TunedModel
+from pyspec.native.codegen.keys import SearchKeys, make_keys
+from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import Code, code_of
 from pyspec.native.search.library import S_FAULT, S_ROOM, Options, Progress
-from pyspec.native.search.saved import is_saved
+from pyspec.native.search.released import list_released_texts
+from pyspec.native.search.saved import read_model_key
 
 
 @dataclass(frozen=True)
@@ -27,6 +30,7 @@ class Compiled:
     made: Generated
     code: Code
     seconds: float
+    resumed_key: int = 0  # that which a checkpoint must have for this code to continue it
 
     @property
     def library(self) -> Library:
@@ -48,18 +52,25 @@ def compile_model(
     `suffix` is further C. A caller that needs no representatives in the log can ask for codegen/incremental.py.
     """
     began = time.perf_counter()
+    macros = []
+    resumed = SearchKeys(0, 0)
     try:
         made = _generate(instance, symmetry, kind, is_tuned)
+        if kind.checkpoint and kind.ranks is None:
+            saved_key = read_model_key(Path(kind.checkpoint)) if kind.resume else None
+            made, resumed = _fit_to_saved(instance, symmetry, made, saved_key)
+            names = ("MODEL_KEY", "PROBES_KEY", "RESUMED_KEY", "RESUMED_PROBES_KEY")
+            keys = (*make_keys(instance, made), *resumed)
+            macros += ["SAVED", *(f"{name} {key:#x}ULL" for name, key in zip(names, keys, strict=True))]
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
-    parts = {
-        "BITSTATE": kind.bitstate,
-        "RANKS": kind.ranks is not None,
-        "SAVED": kind.checkpoint and kind.ranks is None,
-    }
-    switch = "".join(f"#define {name}\n" for name, wanted in parts.items() if wanted)
-    code = code_of(switch + made.source + suffix, instance, draft)
-    return Compiled(made, code, time.perf_counter() - began)
+    if kind.bitstate:
+        macros.append("BITSTATE")
+    if kind.ranks is not None:
+        macros.append("RANKS")
+    switches = "".join(f"#define {macro}\n" for macro in macros)
+    code = code_of(switches + made.source + suffix, instance, draft)
+    return Compiled(made, code, time.perf_counter() - began, resumed.states)
 
 
 def _generate(instance: Instance, symmetry: bool, kind: SearchOptions, is_tuned: bool) -> Generated:
@@ -69,13 +80,25 @@ def _generate(instance: Instance, symmetry: bool, kind: SearchOptions, is_tuned:
         return ReducedModel(instance, symmetry).write()
     if not is_tuned or instance.view is not None or os.environ.get("PYSPEC_NO_REUSE"):
         return generate(instance, symmetry)
-    if kind.resume and kind.checkpoint:
-        # A search that 0.3.0 or 0.4.0 began goes on with the code that identifies it.
-        for earlier in (Model, TunedModel):
-            made = earlier(instance, symmetry).write()
-            if is_saved(kind.checkpoint, made):
-                return made
     return IncrementalModel(instance, symmetry).write()
+
+
+def _fit_to_saved(
+    instance: Instance, symmetry: bool, made: Generated, saved_key: int | None
+) -> tuple[Generated, SearchKeys]:
+    """The code that continues the search with this key, and the keys that it must accept. Else `made` and its own."""
+    own = make_keys(instance, made)
+    if saved_key in (None, own.states):
+        return made, own
+    candidates = [made]
+    if made.symmetry and made.is_unpermuted:  # a search that began with representatives must go on with them
+        candidates.append(generate(instance, symmetry))
+    for candidate in candidates:
+        released = (text.keys for text in list_released_texts(instance, symmetry, candidate))
+        for keys in chain([make_keys(instance, candidate)], released):
+            if keys.states == saved_key:
+                return candidate, keys
+    return made, own
 
 
 def raise_failure(state: Progress) -> None:

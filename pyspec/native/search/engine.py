@@ -147,7 +147,7 @@ def _check(
             0,
         )
         question = question_of(options, ready.made)
-        restart = set_aside(folder, (ready.made.key,), question) if options.resume and folder else None
+        restart = set_aside(folder, (ready.resumed_key,), question) if options.resume and folder else None
         if restart:
             options = replace(options, resume=False)
         pauses = Pauses.of(asked, liveness.FIRST_PAUSE) if lively else None

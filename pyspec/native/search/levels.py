@@ -17,22 +17,28 @@ from typing import Any
 from pyspec.base import system
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.check.options import Ranks, SearchOptions
+from pyspec.model.instances.instance import Instance
+from pyspec.native.codegen.keys import make_keys
 from pyspec.native.codegen.model import Generated
 from pyspec.native.search.build import runtime_digest
 from pyspec.native.search.library import U64, Search
+from pyspec.native.search.released import list_released_texts
+from pyspec.native.search.saved import question_of
 
-FORM = 2  # version 1 had no probes
+FORM = 3  # version 1 had no probes, and the keys of versions 1 and 2 were of the C text
 
 
 class Levels:
     """The folder of one rank. All ranks call each method together."""
 
-    def __init__(self, asked: SearchOptions, made: Generated, ranks: Ranks) -> None:
+    def __init__(self, instance: Instance, asked: SearchOptions, made: Generated, ranks: Ranks) -> None:
         self.asked, self.ranks, self.folder = asked, ranks, Path(asked.checkpoint or "", f"rank-{ranks.rank}")
-        source = made.source_without_probes
-        self.key = _digest((source, runtime_digest(), ranks.size, asked.only, asked.keep_going, asked.whole))
-        self.probes_key = _digest(made.source)
-        if len(set(ranks.allgather(self.key))) > 1:
+        self._instance = instance
+        self._made = made
+        keys = make_keys(instance, made)
+        self.key = _digest((keys.states, runtime_digest(), ranks.size, question_of(asked, made)))
+        self.probes_key = _digest(keys.probes)
+        if len(set(ranks.allgather((self.key, self.probes_key)))) > 1:
             raise error("E0911", "the ranks have different specifications, options, or versions of pyspec")
 
     @contextmanager
@@ -81,8 +87,11 @@ class Levels:
             with suppress(ValueError, LookupError, TypeError):
                 record = json.loads(path.read_bytes())
                 form, saved = record["form"], record["saved"]
-                if form in (1, FORM) and (record["sum"], saved[0]) == (_digest(saved), self.key):
-                    mine[saved[1]] = saved[2:] if form == FORM else [*saved[2:], {}]
+                if form not in (1, 2, FORM) or record["sum"] != _digest(saved):
+                    continue
+                key, number, log, counters = saved[:4]
+                if probes_key := self._find_probes_key(key):
+                    mine[number] = log, counters, None if form == 1 else saved[4].get(probes_key)
         level = max(set(mine).intersection(*self.ranks.allgather(set(mine))), default=None)
         if level is None:
             raise self._nothing("it is damaged, or was saved for another model, number of ranks or version of pyspec")
@@ -91,8 +100,8 @@ class Levels:
         whole = self.ranks.allgather(search.lib.rank_resume(search.handle, *map(U64, log)))
         if not all(whole):
             raise self._nothing(f"the states of rank {whole.index(0)} are damaged")
-        if self.probes_key in probes:
-            _view(search, "rank_probes").raw = bytes.fromhex(probes[self.probes_key])
+        if probes is not None:
+            _view(search, "rank_probes").raw = bytes.fromhex(probes)
         self._keep(level)
 
     def discard(self) -> None:
@@ -101,6 +110,17 @@ class Levels:
         (self.folder / "states.log").unlink()
         with suppress(OSError):
             self.folder.rmdir()
+
+    def _find_probes_key(self, key: str) -> str | None:
+        """The key of the probes that goes with a saved key; None if that is of another search."""
+        if key == self.key:
+            return self.probes_key
+        asked = self.asked
+        setting = (runtime_digest(), self.ranks.size, asked.only, asked.keep_going, asked.whole)
+        for text in list_released_texts(self._instance, asked.symmetry, self._made):
+            if key == _digest((text.source_without_probes, *setting)):
+                return _digest(text.source)
+        return None
 
     def _files(self) -> list[Path]:
         return list(self.folder.glob("level-*.json"))

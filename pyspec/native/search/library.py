@@ -16,6 +16,7 @@ from pyspec.native.codegen.model import Generated
 
 U64, I64, P = c.c_uint64, c.c_int64, c.c_void_p
 SECONDS_TO_END = 2.0
+_HAS_ARISEN = (False, True, None)  # NOT_MET, MET and MAYBE_MET of runtime/cx.h
 NO_PARENT = (1 << 48) - 1
 STOPS = {2: "time", 3: "states", 4: "memory", 5: "interrupt"}
 S_TIME, S_STATES, S_MEMORY, S_INTERRUPT, S_FAULT, S_ROOM = range(2, 8)
@@ -146,12 +147,15 @@ class Search:
         self.lib.search_progress(self.handle, to)
         return Progress(*to)
 
-    def counters(self) -> tuple[list[int], list[bool]]:
-        """The number of successors of each action, and whether each of `made.cover`, and last a standstill, arose."""
+    def counters(self) -> tuple[list[int], list[bool | None]]:
+        """The number of successors of each action, and whether each of `made.cover`, and last a standstill, arose.
+
+        That is None if it may have arisen before the search was resumed.
+        """
         fired = (U64 * max(len(self.made.actions), 1))()
         cover = (c.c_uint8 * (len(self.made.cover) + 1))()
         self.lib.search_counters(self.handle, fired, cover)
-        return list(fired)[: len(self.made.actions)], [bool(x) for x in cover]
+        return list(fired)[: len(self.made.actions)], [_HAS_ARISEN[code] for code in cover]
 
     def finding(self, number: int) -> Finding | None:
         """What was found for a property."""

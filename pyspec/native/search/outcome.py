@@ -8,9 +8,11 @@ still wait after the properties that were asked for were decided.
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.resources import peak_memory
+from pyspec.base.scope import SkippedClaim
 from pyspec.check import laws
 from pyspec.check.options import SearchOptions
 from pyspec.check.search import diagnostic_of
@@ -19,7 +21,15 @@ from pyspec.check.temporal.partial_graph import Violations
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
-from pyspec.model.traces.vacuity import list_warnings, no_initial_state, unless_empty
+from pyspec.model.traces.vacuity import (
+    STANDSTILL,
+    VACUOUS,
+    list_repeatable,
+    list_warnings,
+    no_initial_state,
+    skip_unrecorded,
+    unless_empty,
+)
 from pyspec.native.search import liveness
 from pyspec.native.search.compiled import Compiled
 from pyspec.native.search.library import S_INTERRUPT, STOPS, Progress, Search
@@ -81,6 +91,7 @@ def outcome(
         properties=results,
         actions=tuple(ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.meant_to_fire),
         warnings=_vacuous(instance, compiled, cover, results),
+        omitted=tuple(_list_unrecorded(instance, compiled, cover, results)),
         error=error,
         error_trace=problem[1] if problem else None,
         stopped_by=STOPS.get(state.stop),
@@ -134,12 +145,27 @@ def _property(prop: core.Property, number: int, traces: Traces, ended: bool, who
 
 
 def _vacuous(
-    instance: Instance, compiled: Compiled, cover: list[bool], results: tuple[PropertyResult, ...]
+    instance: Instance, compiled: Compiled, cover: list[bool | None], results: tuple[PropertyResult, ...]
 ) -> tuple[Diagnostic, ...]:
     *arose, stands_still = cover
-    never = (occasion for occasion, seen in zip(compiled.made.cover, arose, strict=True) if not seen)
+    never = (occasion for occasion, seen in zip(compiled.made.cover, arose, strict=True) if seen is False)
     own = (occasion for occasion in never if occasion.prop in instance.spec.properties)
-    return list_warnings(instance.spec, results, own, stands_still)
+    return list_warnings(instance.spec, results, own, bool(stands_still))
+
+
+def _list_unrecorded(
+    instance: Instance, compiled: Compiled, cover: list[bool | None], results: tuple[PropertyResult, ...]
+) -> Iterator[SkippedClaim]:
+    """The warnings that depend on the states before a checkpoint which does not say what happened in them."""
+    *arose, stands_still = cover
+    in_doubt = {occasion.prop.name for occasion, seen in zip(compiled.made.cover, arose, strict=True) if seen is None}
+    for prop in results:
+        if prop.verdict != "holds":
+            continue
+        if prop.name in in_doubt:
+            yield skip_unrecorded(VACUOUS, f"{prop.name} is vacuous")
+        if prop.kind == "deadlock_free" and stands_still is None and list_repeatable(instance.spec):
+            yield skip_unrecorded(STANDSTILL, "a repeated message hides a deadlock")
 
 
 def _collision(bits: int, instance: Instance, state: Progress) -> float:

@@ -47,10 +47,10 @@ class Shared(Search):
         joins: dict[str, Any] = {name: max if name in ("depth", "stop", "fault") else sum for name in every[0]}
         return Progress(**{name: join(one[name] for one in every) for name, join in joins.items()})
 
-    def counters(self) -> tuple[list[int], list[bool]]:
+    def counters(self) -> tuple[list[int], list[bool | None]]:
         """The combined counters of all ranks."""
         fired, cover = zip(*self.ranks.allgather(super().counters()))
-        return list(map(sum, zip(*fired))), list(map(any, zip(*cover)))
+        return list(map(sum, zip(*fired))), list(map(_has_arisen, zip(*cover)))
 
     def finding(self, number: int) -> Finding | None:
         """The finding with the shortest trace among all ranks."""
@@ -96,12 +96,18 @@ class Shared(Search):
         return not last
 
 
+def _has_arisen(by_rank: tuple[bool | None, ...]) -> bool | None:
+    if any(by_rank):
+        return True
+    return None if None in by_rank else False
+
+
 def check(instance: Instance, asked: SearchOptions, ranks: Ranks) -> CheckResult:
     """Runs this rank's part of a search and returns the combined result. If it raises, the caller must abort
     all ranks."""
     began, asked = time.perf_counter(), replace(asked, threads=1)
     compiled = compile_model(instance, asked.symmetry, bool(asked.draft), asked)
-    made, levels = compiled.made, Levels(asked, compiled.made, ranks)
+    made, levels = compiled.made, Levels(instance, asked, compiled.made, ranks)
     with tempfile.TemporaryDirectory(prefix="pyspec-") as folder, levels.claimed() as saved:
         options = c_options(replace(asked, checkpoint=saved, max_states=None), made, folder)
         names = [one.name for one in (*made.properties, made.deadlock) if one]

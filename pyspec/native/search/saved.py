@@ -1,7 +1,7 @@
 """The folder of a saved search: locking, when to save, and whether its checkpoint can be resumed.
 
-The meaning of a saved state depends on three things: the model's generated C (its key is in the checkpoint, see
-codegen/keys.py), the C runtime, and the machine's architecture. `seal.json` records the last two, the format version,
+The meaning of a saved state depends on three things: the model (its key is in the checkpoint, see codegen/keys.py), the
+code that stores states, and the machine's architecture. `seal.json` records the last two, the format version,
 the version of pyspec, and, once the search has stopped, a digest of each file. A search that was killed has no such
 digests; there the checksums in the checkpoint detect damage.
 
@@ -34,7 +34,7 @@ from pyspec.native.codegen.model import Generated
 from pyspec.native.search.build import runtime_digest
 
 FIRST = 1.0  # seconds until the first checkpoint
-FORM = 4  # version 1 had no seal, version 2 no question, and version 3 no probes
+FORM = 5  # version 1 had no seal, version 2 no question, version 3 no probes, and version 4 the key of the C text
 SEAL = "seal.json"
 KEPT = "its files are unchanged; start again with --checkpoint and another folder"
 OTHER_QUESTION = "the saved search checked other properties, or differs in --keep-going"
@@ -161,14 +161,14 @@ def restart_reason(path: Path, keys: Container[int] = (), question: Question | N
         return OTHER_MACHINE
     if seal.get("form") == 2:
         return "it was saved by a version of pyspec that did not record which properties it checked"
-    if seal.get("form") not in (3, FORM) or seal.get("runtime") != runtime_digest():
+    if seal.get("form") not in (3, 4, FORM) or seal.get("runtime") != runtime_digest():
         return OTHER_ENGINE
-    if _model_key(path) in keys:
+    if read_model_key(path) in keys:
         return None if seal.get("question") == question else OTHER_QUESTION
     if seal.get("program") == identity(*PROGRAM):
         return None  # within one version another key means another model, which the search reports as an error
     return (
-        "it was saved by a version of pyspec that generated other code for this model: "
+        "it was saved by a version of pyspec in which this model had another meaning: "
         "a correction changes its states (see docs/upgrading.md), or the model was changed"
     )
 
@@ -176,13 +176,10 @@ def restart_reason(path: Path, keys: Container[int] = (), question: Question | N
 begin_anew, foreign = set_aside, restart_reason  # their names in 0.2.0
 
 
-def is_saved(folder: str, made: Generated) -> bool:
-    """Whether a folder holds a search of this generated code."""
-    return Path(folder, "checkpoint").is_file() and _model_key(Path(folder)) == made.key
-
-
-def _model_key(path: Path) -> int:
-    """The second word of the checkpoint: `Header.model` in runtime/checkpoint.h."""
+def read_model_key(path: Path) -> int | None:
+    """The second word of a folder's checkpoint, if it has one: `Header.model` in runtime/checkpoint.h."""
+    if not (path / "checkpoint").is_file():
+        return None
     with (path / "checkpoint").open("rb") as file:
         return int.from_bytes(file.read(16)[8:], sys.byteorder)
 

@@ -113,7 +113,9 @@ class Traces:
                     is_misfit = (failure.error.kind, finding.kind) == ("range", KINDS["capacity"])
                     if is_misfit or KINDS[failure.error.kind] == finding.kind:
                         return diagnostic_of(failure.error), failure.trace(self.machine, states)
-        message = f"only native code hits an evaluation error of kind {finding.kind} at {made.spans[finding.span]}"
+        message = f"only native code hits an evaluation error of kind {finding.kind}"
+        if finding.span < len(made.spans):  # a saved finding may have its number from other code
+            message += f" at {made.spans[finding.span]}"
         raise UnconfirmedError(message) if made.symmetry else EngineDisagreement(message)
 
     def _runs_to_error(self, finding: Finding) -> Iterator[list[State]]:

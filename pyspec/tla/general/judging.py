@@ -10,6 +10,7 @@ from operator import itemgetter
 from typing import Literal, NamedTuple
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Span
 from pyspec.tla.general.draws import begin_draws
 from pyspec.tla.general.formulas import Compiled
@@ -61,6 +62,7 @@ class Findings:
     reached: set[str] = field(default_factory=set)  # of the goals after _POSSIBLE
     goal_counts: Counter[str] = field(default_factory=Counter)  # only if the model asks for them
     warnings: list[Diagnostic] = field(default_factory=list)
+    unrecorded: list[SkippedClaim] = field(default_factory=list)  # the warnings that a resumed search cannot give
 
 
 class Finished(Exception):

@@ -231,6 +231,7 @@ class Presenter:
             stopped_by=found.stopped_by,
             limited=found.limited,
             warnings=tuple(found.warnings),
+            omitted=tuple(found.unrecorded),
         )
         result = self.origin.in_original_terms(unless_empty(result))
         return replace(result, warnings=(*result.warnings, *list_misfits(model), *model.program.list_warnings()))

@@ -17,6 +17,7 @@ from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import NOWHERE
+from pyspec.model.traces.vacuity import skip_unrecorded
 from pyspec.native.search.saved import OTHER_ENGINE, OTHER_MACHINE, move_aside
 from pyspec.tla.files import UNTYPED_CHECKPOINT, are_inputs_unchanged
 from pyspec.tla.general.native.library import COUNTERS, LISTED_OFFSET
@@ -26,6 +27,11 @@ from pyspec.tla.general.search import BudgetedSearch
 from pyspec.tla.general.values import INPUTS, MISSES, WORDS
 
 VERSION = 3  # version 2 did not name its engine, and has no `misses` or `watches`
+_NOT_IN_VERSION_2 = {
+    "W0726": "an EXCEPT changes nothing",
+    "W0728": "an UNCHANGED contradicts its step",
+    "W0801": "a claim is vacuous",
+}
 _ARRAYS = ("states", "expansions", "targets", "arrivals", "fired")
 _DIGEST_BYTES = 32
 _BLOCK = 1 << 20
@@ -153,6 +159,7 @@ class UntypedCheckpoint:
             message = "0.4.0 saved this search, and did not test its states for a wrong EXCEPT or for vacuous claims"
             hint = "search from the start to test them"
             self._search.found.warnings.append(Diagnostic("W0903", message, NOWHERE, hint, severity="warning"))
+            self._search.found.unrecorded += [skip_unrecorded(*check) for check in _NOT_IN_VERSION_2.items()]
         model = self._search.model
         model.watches = [watch for watch in model.watches if watch.number in header.get("watches", ())]
 

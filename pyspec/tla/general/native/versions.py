@@ -6,18 +6,17 @@ it and lays out its values is the same, or is known to give the same states.
 
 from __future__ import annotations
 
-import re
 from functools import cache
 from pathlib import Path
 
 from pyspec.base.program import digest_text
-from pyspec.native.search.build import without_comments
+from pyspec.native.search.build import read_code as read_code
 
 #: The first release with these states. Its files do not name their engine.
 RELEASED_ENGINE = "0.4.0"
 #: The digest of this engine, and the engine whose searches it resumes. After a change, enter the new digest only if
 #: every model keeps its states, their order, their layout, the verdicts on them and the numbers of its warnings.
-SAME_STATES = {"16f568777519629a52dccf3d41f1e2f12f5c349136d8f47ea451c54c53b49b7b": RELEASED_ENGINE}
+SAME_STATES = {"62af77a3451e6057b03413f169a11c20284f65ea2ac1b30cc9c541d285d5fad8": RELEASED_ENGINE}
 
 FOLDER = Path(__file__).parents[2]
 _SOURCES = (
@@ -26,14 +25,6 @@ _SOURCES = (
 )
 #: These compute no state of a search. The layout of the file has its own version.
 _UNRELATED = ("checkpoints", "misfits", "presenting", "replaying", "truisms", "versions", "walks")
-#: Not `ast` or `tokenize`: their output differs between versions of Python.
-_PYTHON_TEXT = re.compile(
-    r'(?:\A|(?<=:\n)) *r?""".*?"""'  # a docstring
-    r'|(""".*?"""'
-    r"""|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')"""  # a string, which stays
-    r"|#[^\n]*",
-    re.DOTALL,
-)
 
 
 @cache
@@ -42,13 +33,3 @@ def identify_engine() -> str:
     paths = {path for pattern in _SOURCES for path in FOLDER.glob(pattern) if path.stem not in _UNRELATED}
     digest = digest_text("\0".join(path.name + read_code(path) for path in sorted(paths)))
     return SAME_STATES.get(digest, digest)
-
-
-def read_code(path: Path) -> str:
-    """The text of a source file, without blank lines, and without the comments of C and Python."""
-    text = path.read_text(encoding="utf-8")
-    if path.suffix == ".h":
-        return without_comments(text)
-    if path.suffix == ".py":
-        text = _PYTHON_TEXT.sub(lambda found: found[1] or "", text)
-    return "\n".join(line.rstrip() for line in text.split("\n") if line.strip())
