@@ -6,6 +6,7 @@ from typing import Literal, NamedTuple
 from pyspec.base.source import NOWHERE, Span
 
 Severity = Literal["error", "warning"]
+Cause = Literal["false assumption"]
 
 
 class Overflow(NamedTuple):
@@ -33,6 +34,8 @@ class Diagnostic:
     overflow: Overflow | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: The property whose verdict a warning qualifies. If that verdict is taken back, so is the warning.
     claim: str | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: Tells apart the errors that share a released code.
+    cause: Cause | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 class SpecError(Exception):

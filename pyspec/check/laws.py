@@ -57,7 +57,9 @@ def _decide(law: core.Property, machine: Machine, instance: Instance) -> Propert
         trace = Trace((), failing=Failing(law.name, bindings), instance=instance)
         return PropertyResult(law.name, law.kind, "violated", "counterexample", trace, law.span)
     evidence = "exhaustive" if whole else f"sampled: {SAMPLE:,} of {_about(total)} cases"
-    return PropertyResult(law.name, law.kind, "holds", evidence, None, law.span)
+    return PropertyResult(
+        law.name, law.kind, "holds", evidence, None, law.span, method="searched" if whole else "sampled"
+    )
 
 
 def _counterexample(law: core.Property, rows: Iterable[Row], machine: Machine) -> Row | None:

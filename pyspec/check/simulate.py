@@ -236,8 +236,9 @@ def result_of(
 def _property(prop: core.Property, walks: Walks, evidence: str) -> PropertyResult:
     trace = walks.found.get(prop.name)
     if trace is None:
-        evidence = "not tried: no run is infinite" if prop.kind in LIVENESS else evidence
-        return PropertyResult(prop.name, prop.kind, "unknown", evidence, None, prop.span)
+        if prop.kind in LIVENESS:
+            return PropertyResult(prop.name, prop.kind, "unknown", "not tried: no run is infinite", None, prop.span)
+        return PropertyResult(prop.name, prop.kind, "unknown", evidence, None, prop.span, method="sampled")
     if prop.kind == "reachable":
         return PropertyResult(prop.name, prop.kind, "holds", "witness", trace, prop.span)
     return PropertyResult(

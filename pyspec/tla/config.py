@@ -7,7 +7,7 @@ from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
 from pyspec.base.text import with_line_feeds
 
@@ -292,3 +292,9 @@ def _check_behaviour(one: dict[str, Name]) -> None:
             raise error("E0020", f"give either SPECIFICATION or {keyword}, not both", one[keyword].span)
         if keyword in one and other not in one:
             raise error("E0020", f"{keyword} is given without {other}", one[keyword].span)
+
+
+def refuse_assumption(span: Span) -> SpecError:
+    """The error for an ASSUME that the constants of a configuration make false."""
+    message = "this assumption is false for the configured constants"
+    return SpecError([Diagnostic("E0027", message, span, cause="false assumption")])

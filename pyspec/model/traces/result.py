@@ -17,6 +17,8 @@ from pyspec.model.traces.sample import StateSample
 from pyspec.model.traces.trace import Trace
 
 Verdict = Literal["holds", "violated", "incomplete", "unknown"]
+#: "sampled" if all that is known of a property is that some runs, states or cases did not decide it.
+Method = Literal["searched", "sampled"]
 #: The kinds of properties that can be decided without the whole state graph.
 SAFETY = ("invariant", "initially", "step", "deadlock_free", "refines", "lemma")
 
@@ -38,6 +40,14 @@ class PropertyResult:
     within: str = field(default="", compare=False, kw_only=True)  # `name_bounds` of the search that saw every state
     #: Of a temporal formula that holds: no fair behaviour that satisfies the assumptions gives it anything to do.
     is_untriggered: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    method: Method = field(default="searched", compare=False, repr=False, kw_only=True)
+
+    @property
+    def needed_all_states(self) -> bool:
+        """Whether only a search that has seen every state gives this verdict."""
+        if self.kind == "postcondition":
+            return True
+        return self.kind != "law" and self.verdict == ("violated" if self.kind == "reachable" else "holds")
 
 
 @dataclass(frozen=True)

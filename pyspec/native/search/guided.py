@@ -288,4 +288,6 @@ def _qualify(prop: PropertyResult, ended_early: bool) -> PropertyResult:
         return prop
     if prop.kind in LIVENESS:
         return replace(prop, evidence="a guided search does not check liveness")
-    return replace(prop, verdict="incomplete", evidence="bounded") if ended_early else replace(prop, evidence="sampled")
+    if ended_early:
+        return replace(prop, verdict="incomplete", evidence="bounded", method="searched")
+    return replace(prop, evidence="sampled", method="sampled")

@@ -54,7 +54,7 @@ def qualified(result: CheckResult, asked: SearchOptions, state: Progress) -> Che
     if not asked.bitstate:
         return result
     found = tuple(
-        one if one.trace or one.kind == "law" else replace(one, verdict="unknown", evidence="sampled")
+        one if one.trace or one.kind == "law" else replace(one, verdict="unknown", evidence="sampled", method="sampled")
         for one in result.properties
     )
     verdict = overall([*(one.verdict for one in found), "unknown"], bool(result.error), bool(result.stopped_by))

@@ -62,6 +62,10 @@ def to_json(diagnostic: Diagnostic) -> DiagnosticReport:
         report["notes"] = [
             {"message": m, "file": s.file, "line": s.line, "column": s.column} for m, s in diagnostic.notes
         ]
+    if diagnostic.claim:
+        report["claim"] = diagnostic.claim
+    if diagnostic.cause:
+        report["cause"] = diagnostic.cause
     return report
 
 
@@ -73,7 +77,16 @@ def from_json(report: DiagnosticReport) -> Diagnostic:
     notes = tuple(
         (note["message"], Span(note["file"], note["line"], note["column"])) for note in report.get("notes", ())
     )
-    return Diagnostic(report["code"], report["message"], span, report["hint"], report["severity"], notes)
+    return Diagnostic(
+        report["code"],
+        report["message"],
+        span,
+        report["hint"],
+        report["severity"],
+        notes,
+        claim=report.get("claim"),
+        cause=report.get("cause"),
+    )
 
 
 def excerpt(line: str, span: Span) -> tuple[str, int, int]:

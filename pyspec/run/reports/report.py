@@ -64,6 +64,7 @@ def of_property(result: PropertyResult) -> PropertyReport:
         "kind": result.kind,
         "verdict": result.verdict,
         "evidence": result.evidence,
+        "method": result.method,
         **place(result.span),
         "trace": of_trace(result.trace),
     }

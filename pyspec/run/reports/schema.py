@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Literal, NotRequired, TypedDict, final
 
-from pyspec.base.diagnostics import Diagnostic, Severity
+from pyspec.base.diagnostics import Cause, Diagnostic, Severity
 from pyspec.base.scope import ScopeFields
 from pyspec.check.testgen.report import CoverReport
 
 if TYPE_CHECKING:  # a cached report is shown without loading the model
-    from pyspec.model.traces.result import Verdict
+    from pyspec.model.traces.result import Method, Verdict
     from pyspec.model.traces.trace import StepFields
 
 #: JSON of a shape that is not declared here: the report of another command, or a file that was just read.
@@ -56,6 +56,8 @@ class DiagnosticReport(TypedDict):
     end_column: int | None
     hint: str | None
     notes: NotRequired[list[NoteReport]]
+    claim: NotRequired[str]
+    cause: NotRequired[Cause]
 
 
 class TraceReport(TypedDict):
@@ -77,6 +79,7 @@ class PropertyReport(PlaceFields):
     kind: str
     verdict: Verdict
     evidence: str
+    method: NotRequired[Method]  # a shard of 0.5.0 has none
     trace: TraceReport | None
 
 
@@ -313,6 +316,7 @@ class FlawFindings(ScopeFields):
     protocol: str
     flaws: list[FlawReport]
     cached: bool
+    warnings: NotRequired[list[DiagnosticReport]]  # a shard of 0.5.0 has none
 
 
 @final

@@ -206,6 +206,7 @@ def _report(scenario: core.Scenario, decisions: Sequence[_Decision]) -> Property
         "kind": "scenario",
         "verdict": verdict,
         "evidence": "; ".join(decision.summary for decision in decisions),
+        "method": "searched",
         **place(scenario.span),
         "trace": trace,
     }

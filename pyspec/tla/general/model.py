@@ -11,7 +11,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
 from pyspec.check.temporal import ltl_formulas as ltl
 from pyspec.check.temporal.ltl_formulas import Formula
-from pyspec.tla.config import Config, Name, Override
+from pyspec.tla.config import Config, Name, Override, refuse_assumption
 from pyspec.tla.general import expressions, operators, steps
 from pyspec.tla.general.compiler import Compiler, Place
 from pyspec.tla.general.draws import POSITION, SEED, WALK
@@ -209,7 +209,7 @@ class Model:
         for assumption, scope in self.scopes.assumptions:
             holds = self._decide(assumption, scope)
             if holds is False:
-                raise error("E0027", "this assumption is false for the configured constants", assumption.span)
+                raise refuse_assumption(assumption.span)
             if isinstance(holds, SpecError):
                 if holds.diagnostics[0].code == "E0027":
                     raise holds

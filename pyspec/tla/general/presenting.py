@@ -204,6 +204,8 @@ class Presenter:
         if claim in found.undecided:
             verdict = "unknown"
             evidence = found.undecided[claim]
+        elif verdict == "unknown":  # runs pass a claim without deciding it
+            return PropertyResult(label, claim.kind, verdict, evidence, None, claim.span, method="sampled")
         return PropertyResult(label, claim.kind, verdict, evidence, None, claim.span, found.stranded.get(claim, 0))
 
     def make_result(self, claims: Sequence[Claim], passing: tuple[Verdict, str]) -> CheckResult:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
-from pyspec.tla.config import Config, Name
+from pyspec.tla.config import Config, Name, refuse_assumption
 from pyspec.tla.syntax.tree import Assumption
 from pyspec.tla.translate.conjuncts import allows_every_prefix, fixed_by_subscript, is_fairness
 from pyspec.tla.translate.initial import initial_states
@@ -297,7 +297,7 @@ class Behaviour:
         for assumption, scope in self.resolver.scopes.assumptions:
             holds = self.resolver.evaluator.value(term := self.resolver.term(assumption.body, scope))
             if holds is False:
-                raise error("E0027", "this assumption is false for the configured constants", assumption.span)
+                raise refuse_assumption(assumption.span)
             name = assumption.name or f"line_{assumption.span.line}"
             if self.is_constant and not term.unsupported:  # the assumptions are then what is checked
                 claim = literal(True, term.span) if holds else term

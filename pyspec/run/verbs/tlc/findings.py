@@ -56,7 +56,7 @@ def get_shown(step: StepFields) -> dict[str, str]:
 
 def _classify_refusal(error: DiagnosticReport) -> tuple[TlcMessage, TlcExit]:
     # A false ASSUME shares its released code with the other misfits of a configuration.
-    code = "E0711" if error["message"].startswith("this assumption is false") else error["code"]
+    code = "E0711" if error.get("cause") == "false assumption" else error["code"]
     return _REFUSALS.get(code, (TlcMessage.GENERAL, TlcExit.OTHER))
 
 
