@@ -25,6 +25,7 @@ from pyspec.base import system
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.library import library
 from pyspec.pytest_fixtures import FixtureWatch, is_search
+from pyspec.run.reports.diagnostics import from_json
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.schema import ModelReport, Report
@@ -34,6 +35,8 @@ if TYPE_CHECKING:
 
 #: The models of the specifications collected; None once one of them could not be read.
 MODELS = pytest.StashKey[set[str] | None]()
+#: The warnings of a file that pytest has been given.
+TOLD = pytest.StashKey[set[str]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -101,8 +104,7 @@ def run_adapter(cls: type, config: pytest.Config) -> None:
     if not result.ok or (found and config.getoption("--pspec-strict", False)):
         pytest.fail(result.text, pytrace=False)
     for one in found:
-        text = f"{one.code} {one.message}" + (f" ({one.hint})" if one.hint else "")
-        warnings.warn_explicit(text, UserWarning, one.span.file, one.span.line)
+        warnings.warn_explicit(_describe_warning(one), UserWarning, one.span.file, one.span.line)
     sys.stdout.write(result.text + "\n")  # pytest shows it with -s or -rP
 
 
@@ -177,6 +179,28 @@ def _diagnostic(d: Any, spec: Path) -> str:
     return f"{place}{d.code} {d.message}" + (f"\n  {d.hint}" if d.hint else "")
 
 
+def _pass_on_warnings(node: pytest.Item | pytest.Collector, result: run.Result) -> None:
+    """Puts the warnings of a run into pytest's summary, once for each file.
+
+    They bypass Python's filters, so that only `--pspec-strict` turns them into failures, and `-W error` does not.
+    """
+    file = node.getparent(SpecFile) or node
+    told = file.stash.setdefault(TOLD, set())
+    for warning in map(from_json, result.to_json().get("warnings", ())):
+        if (whole := _diagnostic(warning, file.path)) in told:
+            continue
+        told.add(whole)
+        text = UserWarning(_describe_warning(warning))
+        place = warning.span.file if warning.span.line else str(file.path)
+        message = warnings.WarningMessage(text, UserWarning, place, warning.span.line)
+        record = {"warning_message": message, "when": "runtest", "nodeid": file.nodeid, "location": None}
+        node.ihook.pytest_warning_recorded.call_historic(kwargs=record)
+
+
+def _describe_warning(warning: Diagnostic) -> str:
+    return f"{warning.code} {warning.message}" + (f" ({warning.hint})" if warning.hint else "")
+
+
 class Failed(Exception):
     """A failed check; the message includes the counterexample."""
 
@@ -231,6 +255,7 @@ class ModelNode(pytest.Collector):
             if result.error is not None:
                 raise result.error
             (self._report,) = result.reports
+            _pass_on_warnings(self, result)
         if self._report["verdict"] == "error":
             raise SpecError(self._report["diagnostics"])
         return self._report
@@ -356,7 +381,9 @@ class FlawItem(SpecItem):
     def runtest(self) -> None:
         """Fail if the flaw is not caught."""
         seconds = self.config.getoption("--pspec-max-seconds") or None
-        _conclude(run.flaws(self.path, flaws=self.name, max_seconds=seconds).outcomes)
+        result = run.flaws(self.path, flaws=self.name, max_seconds=seconds)
+        _pass_on_warnings(self, result)
+        _conclude(result.outcomes)
 
 
 class ScenarioNode(pytest.Collector):
@@ -378,7 +405,9 @@ class ScenarioItem(SpecItem):
     def runtest(self) -> None:
         """Fail with the run that fits it, or with the line that no run gets past."""
         seconds = self.config.getoption("--pspec-max-seconds") or None
-        _conclude(run.check(self.path, only=self.name, max_seconds=seconds).outcomes)
+        result = run.check(self.path, only=self.name, max_seconds=seconds)
+        _pass_on_warnings(self, result)
+        _conclude(result.outcomes)
 
 
 @pytest.fixture

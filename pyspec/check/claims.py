@@ -6,7 +6,6 @@ import re
 from collections.abc import Container, Iterator
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import plural
@@ -72,7 +71,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
             reduced = replace(result, distinct=prop.reduced_states, properties=(replace(prop, reduced_states=0),))
             checked.append(_checked(prop, instance, *_coverage(instance, reduced)))
         # A sample tests a claim about all states, but says nothing about a goal that it did not reach.
-        elif prop.verdict in ("holds", "violated") or (prop.evidence == "sampled" and prop.kind != "reachable"):
+        elif prop.verdict in ("holds", "violated") or (prop.method == "sampled" and prop.kind != "reachable"):
             checked.append(_checked(prop, instance, evidence, extent))
         else:
             skipped.append(SkippedClaim(prop.name, _why_undecided(prop, result)))
@@ -107,7 +106,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
 
 def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedClaim]:
     """The properties that claim nothing in this instance. One that the search left undecided gets no excuse."""
-    passed = {prop.name for prop in result.properties if prop.verdict == "holds" or prop.evidence.startswith("sampled")}
+    passed = {prop.name for prop in result.properties if prop.verdict == "holds" or prop.method == "sampled"}
     settled = [omission for omission in list_settled(instance) if omission.claim in passed]
     return {omission.claim: omission for omission in (*settled, *list_vacuous(instance.spec))}
 
@@ -196,7 +195,7 @@ def _name_bounds(result: CheckResult) -> str:
 
 def may_have_ended_early(result: CheckResult) -> bool:
     """Whether no search of a result is known to have seen every state."""
-    if any(p.evidence.startswith("exhaustive") and p.kind != "law" and not p.reduced_states for p in result.properties):
+    if any(p.needed_all_states and not p.reduced_states for p in result.properties):
         return False
     return bool(result.stopped_by or result.partial or result.error or ended_at_violation(result))
 
@@ -222,7 +221,7 @@ def _describe_budget(name: str, value: int) -> str:
 def _checked(prop: PropertyResult, instance: Instance, evidence: Evidence, extent: str) -> CheckedClaim:
     if prop.kind != "law":
         return CheckedClaim(prop.name, evidence, extent)
-    if prop.evidence.startswith("sampled: "):
+    if prop.method == "sampled":
         return CheckedClaim(prop.name, "sampled", prop.evidence.removeprefix("sampled: "))
     return CheckedClaim(prop.name, "exhaustive", _with_sizes("all values of the parameters", instance))
 
@@ -250,7 +249,7 @@ def _why_missed(result: CheckResult) -> str:
 
 
 def _why_undecided(prop: PropertyResult, result: CheckResult) -> str:
-    if prop.evidence == "sampled":
+    if prop.method == "sampled":
         return _why_missed(result)
     if prop.verdict == "unknown":
         return prop.evidence
@@ -356,15 +355,6 @@ def list_untried_forgeries(instance: Instance) -> Iterator[SkippedClaim]:
         if _count_byzantine(instance, role):
             reason = f"an action also sends there for a Byzantine {role}; let only {role} itself send, or use a bag"
             yield SkippedClaim(f"more than two forged messages in {queue}", reason)
-
-
-def warn_of_no_traitor(instance: Instance) -> Iterator[Diagnostic]:
-    """A warning for each Byzantine role that has no budget, not even 0."""
-    for var in instance.spec.vars:
-        budgets = (f"budget.{var.role}.byzantine", "budget.byzantine")
-        if var.kind == "byzantine" and all(instance.constants.get(name) == -1 for name in budgets):
-            hint = "write `byzantine = 1` in the model, or `byzantine = 0` if that is meant"
-            yield Diagnostic("W0710", f"no node of {var.role} is Byzantine", var.span, hint, severity="warning")
 
 
 def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:

@@ -14,6 +14,7 @@ from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_walks
 from pyspec.check.options import SearchOptions
 from pyspec.check.stepping import GrowingMachine
+from pyspec.check.warnings import add_search_warnings, add_warnings
 from pyspec.check.widening import Widening
 from pyspec.lang import core
 from pyspec.lang.core.action_names import find_actions
@@ -190,13 +191,14 @@ class StateModel:
         """
         asked, engines = self._plan_search(engine, options)
         chosen = keep_chosen(self.instance, asked.only)
-        result = plan.decide(chosen, asked, engines).result
+        result = add_search_warnings(plan.decide(chosen, asked, engines).result, self.instance)
         engine = engine if self._native else "python"
         return replace(result, assess=partial(self._assessor, result, engine, options)) if self._assessor else result
 
     def simulate(self, runs: int = 100, depth: int = 100, seed: int = 0) -> CheckResult:
         """Random walks of at most `depth` steps. The result is `ok` if none of them finds a violation."""
         result, instance = driver.walk(keep_chosen(self.instance), runs, depth, SearchOptions(seed=seed))
+        result = add_warnings(result, self.instance)
         scope = scope_of_walks(instance, result, runs, seed)
         return replace(
             result, assess=partial(Assessment, result.verdict != "violated" and scope.is_complete, (), scope)

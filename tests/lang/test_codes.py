@@ -10,8 +10,8 @@ import pytest
 from pyspec.base.codes import Code, codes, whole
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.check.search import check
+from pyspec.check.warnings import list_warnings
 from pyspec.lang import core, load_text
-from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions.obligations import Obligations
 
@@ -41,6 +41,10 @@ def run(spec: core.Spec) -> list[Diagnostic]:
     return [] if result.error is None else [result.error]
 
 
+def warnings_of(spec: core.Spec) -> list[Diagnostic]:
+    return list_warnings(spec, core.find_default_model(spec.models))
+
+
 def diagnostics(text: str) -> list[Diagnostic]:
     """The errors of a specification: from the front end, from instantiation, or at run time."""
     try:
@@ -53,7 +57,7 @@ def diagnostics(text: str) -> list[Diagnostic]:
 def test_wrong_example(entry: Code) -> None:
     text = whole(entry.wrong)
     if entry.code.startswith("W"):
-        found = lint(load_text(text, "example.pspec"))
+        found = warnings_of(load_text(text, "example.pspec"))
     elif entry.code.startswith("E088"):
         found = list(Obligations(load_text(text, "example.pspec")).leave_out_unsupported().values())
     else:
@@ -67,7 +71,7 @@ def test_wrong_example(entry: Code) -> None:
 def test_fixed_example(entry: Code) -> None:
     spec = load_text(whole(entry.fixed))
     if entry.code.startswith("W"):
-        assert [d for d in lint(spec) if d.code == entry.code] == []
+        assert [d for d in warnings_of(spec) if d.code == entry.code] == []
     elif entry.code.startswith("E088"):
         assert Obligations(spec).leave_out_unsupported() == {}
     elif entry.code.startswith("E06") or (spec.models and entry.code.startswith("E07")):

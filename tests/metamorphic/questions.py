@@ -68,6 +68,7 @@ class Answer:
     counted_as_sent: frozenset[str] = frozenset()  # the properties whose verdict lists that assumption
     safety: frozenset[str] = frozenset()  # the properties about single states and steps
     warnings: frozenset[str] = frozenset()  # the messages of those that a search finds
+    text_warnings: frozenset[str] = frozenset()  # the messages of those that need none
     idle: frozenset[str] | None = None  # the actions that never fire, if some search saw every state
 
     @classmethod
@@ -90,10 +91,19 @@ class Answer:
         warnings = frozenset(entry["message"] for entry in report["warnings"] if entry["code"].startswith("W08"))
         idle = None if report["idle_actions"] is None else frozenset(report["idle_actions"])
         answer = cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"], forges, disclosed, safety)
-        return replace(answer, warnings=warnings, idle=idle)
+        return replace(answer, warnings=warnings, text_warnings=read_text_warnings(report), idle=idle)
 
     def names_with(self, verdict: str) -> list[str]:
         return [name for name, given in self.verdicts.items() if given == verdict]
+
+
+def read_text_warnings(report: Mapping[str, Any]) -> frozenset[str]:
+    """The warnings that no option may change. W0711 depends on a budget, and options choose the scenarios."""
+    return frozenset(
+        entry["message"]
+        for entry in report["warnings"]
+        if entry["code"].startswith("W07") and entry["code"] != "W0711" and " in scenario " not in entry["message"]
+    )
 
 
 class Session:
@@ -204,6 +214,8 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         if question.may_refuse:
             raise NotCompared(f"refused: {changed.errors[0][:5]}")
         raise Disagreement(f"only the changed question is refused: {changed.errors}")
+    if not (question.rewrites or question.exported) and plain.text_warnings != changed.text_warnings:
+        raise Disagreement(f"only one of the answers warns: {sorted(plain.text_warnings ^ changed.text_warnings)}")
     if {VALID, UNCAPTURED, "refines_copy"} & {*changed.names_with("violated")}:
         raise Disagreement("a property that is true by construction is violated")
     if changed.verdicts.get("absurd") == "holds":

@@ -20,7 +20,6 @@ from pyspec.check.claims import (
     list_stepless_roles,
     list_untried_forgeries,
     list_untried_values,
-    warn_of_no_traitor,
 )
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan.between_ticks import list_covers, make_variant
@@ -40,6 +39,7 @@ from pyspec.check.scenario.scenario_product import (
 )
 from pyspec.check.scenario.scenario_reasons import explain_block
 from pyspec.check.scenario.scenario_vacuity import explain_unfit, find_vacuity
+from pyspec.check.warnings import warn_of_no_traitor
 from pyspec.check.widening import DefaultCapacities, Widening
 from pyspec.lang import core
 from pyspec.model.data.state import State
@@ -267,7 +267,7 @@ class _ScenarioSearcher:
             reasons,
             vacuity=vacuity,
             skipped=self._skipped,
-            warnings=tuple(warn_of_no_traitor(self._plain.instance)),
+            warnings=_list_warnings(self._plain.instance),
         )
 
     def _search_product(self, lines: Sequence[core.ScenarioLine], start: State | None) -> CheckResult:
@@ -337,3 +337,10 @@ def _start_at(instance: Instance, state: State) -> Instance:
     values = {**state.values(), POSITION: 0}
     begun = tuple(replace(v, init=core.Lit(v.type, values.get(v.name, 0)), choices=None) for v in instance.spec.vars)
     return replace(instance, spec=replace(instance.spec, vars=begun, init_where=()), symmetric=())
+
+
+def _list_warnings(instance: Instance) -> tuple[Diagnostic, ...]:
+    """Those of the scenario's own settings. The check that it belongs to has those of the text."""
+    recipe = instance.recipe
+    assert recipe is not None
+    return tuple(warn_of_no_traitor(recipe.spec, recipe.model, recipe.overrides))

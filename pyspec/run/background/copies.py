@@ -38,7 +38,7 @@ Asked = dict[str, Any]
 def load_all() -> None:
     """Imports what a check needs."""
     import pyspec.check.search
-    import pyspec.lang.queries.lints
+    import pyspec.check.warnings
     import pyspec.model.traces.explain
     import pyspec.native.search.engine  # noqa: F401
 
@@ -166,12 +166,17 @@ def _cached(what: Asked) -> bool:
 
 
 def _mistakes(session: Session, what: Asked) -> JsonObject:
-    from pyspec.lang.queries.lints import lint
+    from pyspec.check.warnings import list_warnings
+    from pyspec.model.instances.instance import choose_model
 
     path = Path(what["path"])
     try:
         alone = session.is_protocol(path) or session.version(path).wrong
-        found = lint(session.correct(path)) if alone else session.diagnose(path)
+        if alone:
+            spec = session.correct(path)
+            found = list_warnings(spec, choose_model(spec, None))
+        else:
+            found = session.diagnose(path)
     except SpecError as wrong:
         found = list(wrong.diagnostics)
     return {"errors": [to_json(one) for one in found]}

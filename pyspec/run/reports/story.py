@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import NOT_CHOSEN, VerdictScope
@@ -15,7 +16,7 @@ from pyspec.run.reports.testgen import conclude_cover, write_tests
 from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
 
 if TYPE_CHECKING:
-    from pyspec.run.reports.schema import PlaceFields, PropertyReport, Report
+    from pyspec.run.reports.schema import DiagnosticReport, PlaceFields, PropertyReport, Report
 
 STYLES = {"holds": "green", "violated": "red", "incomplete": "yellow", "unknown": "yellow", "error": "red"}
 KIND_WORDS = {
@@ -110,13 +111,17 @@ def property_line(prop: PropertyReport, width: int, spec: str | None = None) -> 
         word = str(verdict).upper() if verdict == "violated" else str(verdict)
         detail = evidence if verdict != "violated" else ""
     text = Line.assemble("  ", f"{plain(label):<{width}}  ", (word, f"bold {STYLES.get(verdict, 'yellow')}"))
-    if detail.startswith("sampled: ") and prop["kind"] != "law":  # the line `checked` has the runs and the seed
+    if _is_sampled(prop) and prop["kind"] != "law":  # the line `checked` has the runs and the seed
         detail = "sampled"
     if detail and detail != verdict:
         text = Line.assemble(text, f" ({detail})")
     if verdict == "violated" and spec:
         text = Line.assemble(text, _if_imported(prop, spec))
     return text
+
+
+def _is_sampled(prop: PropertyReport) -> bool:
+    return prop.get("method") == "sampled"
 
 
 def _if_imported(place: PlaceFields, spec: str) -> str:
@@ -155,15 +160,15 @@ def traces(out: Printer, report: Report) -> None:
             out.print(Line(report["error_trace"]["text"].rstrip("\n")))
 
 
-def oddities(out: Printer, report: Report) -> None:
-    """Writes the warnings, and the actions that never fire."""
+def oddities(out: Printer, report: Report, told: Container[DiagnosticReport] = ()) -> None:
+    """Writes the actions that never fire, and the warnings other than those already `told`."""
     names = never_fired(report)
     if names:
         placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
         out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed))))
-    if report["warnings"]:
+    if warnings := [warning for warning in report["warnings"] if warning not in told]:
         out.print()
-        diagnostics.show(out, [diagnostics.from_json(w) for w in report["warnings"]])
+        diagnostics.show(out, map(diagnostics.from_json, warnings))
 
 
 def expectation_lines(report: Report) -> list[Line]:
@@ -187,7 +192,7 @@ def expectation_lines(report: Report) -> list[Line]:
 def _undecided(report: Report, cached: str) -> Line:
     """The last line of a search that ran to its end and has the verdict `unknown`."""
     states = plural(report["distinct"], "state")
-    names = [plain(p["name"]) for p in report["properties"] if p["verdict"] == "unknown" and p["evidence"] != "sampled"]
+    names = [plain(p["name"]) for p in report["properties"] if p["verdict"] == "unknown" and not _is_sampled(p)]
     if not names:
         return Line(f"sampled: no violation in {states}; no proof", "bold")
     searched = "the only state was" if report["distinct"] == 1 else f"all {states} were"
@@ -273,7 +278,7 @@ def _open_names(report: Report) -> str:
 
 def _samples(report: Report) -> str:
     """Names the laws that were only sampled, because they have too many cases."""
-    names = [plain(p["name"]) for p in report["properties"] if p["evidence"].startswith("sampled")]
+    names = [plain(p["name"]) for p in report["properties"] if _is_sampled(p)]
     return f"; tried on samples: {name_within(names, LAST_NAMES - 10)}" if names else ""
 
 
@@ -307,7 +312,9 @@ def list_failures(out: Printer, result: RunResult) -> None:
     out.print(Line(result.headline, "bold yellow" if result.exit_code == exits.BUDGET else "bold red"))
 
 
-def write(out: Printer, report: Report, *, strict: bool = False, untried: str = "") -> None:
+def write(
+    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
+) -> None:
     """Writes the whole report. `untried` is a line on what the whole run has left out of the file."""
     out.print(wrap(heading(report)))
     out.print(wrap(f"  {numbers(report)}"))
@@ -328,7 +335,7 @@ def write(out: Printer, report: Report, *, strict: bool = False, untried: str = 
     if untried:
         out.print(Line(f"  {untried}", "yellow"))
     write_tests(out, report)
-    oddities(out, report)
+    oddities(out, report, told)
     traces(out, report)
     for known in report.get("known_mistakes", ()):
         out.print(Line(f"{plain(known['property'])} allows this run with a declared flaw (a hint, not a proof):"))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,7 +16,7 @@ from pyspec.run.reports.text import Line, Printer, Transcript, plain
 from pyspec.run.reports.untried import describe_untried
 
 if TYPE_CHECKING:
-    from pyspec.run.reports.schema import FlawGroup, ModelReport, Report
+    from pyspec.run.reports.schema import DiagnosticReport, FlawGroup, ModelReport, Report
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
@@ -63,9 +63,7 @@ def _has_warning(reports: Sequence[Report]) -> bool:
     for warning in (warning for report in reports for warning in report["warnings"]):
         others = (report for report in reports if warning not in report["warnings"])
         holding = (prop for report in others for prop in report["properties"] if prop["verdict"] == "holds")
-        if warning["code"] != "W0801" or not any(
-            f" {prop['name']} is vacuous" in warning["message"] for prop in holding
-        ):
+        if warning["code"] != "W0801" or not any(prop["name"] == warning.get("claim") for prop in holding):
             return True
     return False
 
@@ -98,23 +96,31 @@ def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence
     out.print(Line(f"snapshot {plain(path)}: {said}", "bold" if update else "bold red"))
 
 
-def write(out: Transcript, report: ModelReport, strict: bool, untried: str = "") -> None:
+def write(
+    out: Transcript, report: ModelReport, strict: bool, untried: str = "", told: Container[DiagnosticReport] = ()
+) -> None:
     """Writes one report: the errors of an invalid specification, or the result of its search."""
     if report["verdict"] == "error":
         for line in diagnostics.rendered(report["diagnostics"]):
             out.error(line)
     else:
-        story.write(out, report, strict=strict, untried=untried)
+        story.write(out, report, strict=strict, untried=untried, told=told)
 
 
 def write_models(out: Transcript, reports: Sequence[ModelReport], strict: bool) -> None:
     """Writes the reports of one file. If they all pass, the last one names what none of them tried."""
     has_passed = not any(exit_code(report, strict=strict) for report in reports)
-    for report in reports:
-        if has_passed and report is reports[-1]:
-            write(out, report, strict, describe_untried(only_searched(reports)))
-        else:
-            write(out, report, strict)
+    for number, report in enumerate(reports):
+        untried = describe_untried(only_searched(reports)) if has_passed and report is reports[-1] else ""
+        write(out, report, strict, untried, list_file_warnings(reports[:number]))
+
+
+def list_file_warnings(reports: Sequence[ModelReport]) -> list[DiagnosticReport]:
+    """The warnings to show once for all models. One that qualifies a verdict stands with each such verdict instead."""
+    warnings: list[DiagnosticReport] = []
+    for report in only_searched(reports):
+        warnings += [warning for warning in report["warnings"] if "claim" not in warning and warning not in warnings]
+    return warnings
 
 
 def summary_rows(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup], strict: bool) -> list[table.Row]:
@@ -184,6 +190,8 @@ def show_flaws(out: Printer, groups: Sequence[FlawGroup], trace: bool = False) -
     for group in groups:
         if "errors" in group:  # a row of the table has no room for the second place of an error
             diagnostics.show(out, [diagnostics.from_json(problem) for problem in group["errors"] if "notes" in problem])
+        else:
+            diagnostics.show(out, map(diagnostics.from_json, group.get("warnings", ())))
     result = RunResult(tuple(outcomes.of_check((), groups)))
     if not result.ok:
         story.list_failures(out, result)

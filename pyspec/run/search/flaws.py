@@ -16,9 +16,10 @@ from pyspec.run.reports.report import of_spec_error, place
 from pyspec.run.search import cache, runner
 from pyspec.run.search.idle import same_behaviour
 from pyspec.run.search.runner import Request
+from pyspec.run.search.warnings import report_warnings
 
 if TYPE_CHECKING:
-    from pyspec.lang.core import Flaw, Spec
+    from pyspec.lang.core import Flaw, Model, Spec
     from pyspec.run.reports.schema import (
         FlawDecision,
         FlawFindings,
@@ -45,13 +46,14 @@ def run_flaws(path: str, base: Request, quiet: bool, models: Sequence[Request] =
         chosen = [f for f in spec.flaws if not base.flaws or f.name in base.flaws]
         campaign = Campaign(spec, replace(base, path=path), quiet, models)
         flaws = campaign.run(chosen)
+        warnings = report_warnings(path, list(map(campaign.find_model, chosen)) or [base.model], base.consts)
     except SpecError as wrong:
         return _of_unsearched(wrong, path)
     unnamed = [SkippedClaim(f"flaw {f.name}", "not named with --flaw", True) for f in spec.flaws if f not in chosen]
     unnamed += [SkippedClaim(f"flaw {name}", "an import turns flaws off", True) for name in spec.unimported_flaws]
     scope = VerdictScope(tuple(campaign.checked), tuple(campaign.assumed), (*campaign.skipped, *unnamed))
     findings: FlawFindings = {"file": path, "protocol": spec.name, "flaws": flaws, "cached": False, **scope.to_json()}
-    report: FlawsReport = {**findings, **RunResult(tuple(outcomes.of_flaws(findings))).to_json()}
+    report: FlawsReport = {**findings, "warnings": warnings, **RunResult(tuple(outcomes.of_flaws(findings))).to_json()}
     if name and all(f["verdict"] in ("caught", "missed", "not clean") for f in flaws):
         runner.remember(name, report, spec)
     return report
@@ -88,6 +90,12 @@ class Campaign:
         for request in self._models:
             self._clean[request.model, (), (), None] = self._search(request)
         return [self.outcome(flaw) for flaw in flaws]
+
+    def find_model(self, flaw: Flaw) -> Model:
+        """The model in which a flaw is searched, with the flaw's own settings."""
+        from pyspec.model.instances.instance import choose_model
+
+        return runner.bounds(self.spec, choose_model(self.spec, self.base.model or flaw.model), flaw.name)
 
     def _compiled_together(self, flaws: Sequence[Flaw]) -> Together:
         """Groups the searches so that instances which differ only in some actions are compiled once."""

@@ -17,7 +17,6 @@ from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
 from pyspec.base.source import Span
-from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import expectations, is_complete, needs_symmetry, of_expectation, of_result
 from pyspec.run.reports.untried import find_untried
@@ -244,18 +243,16 @@ def search_and_report(
     Counts pinned with and without symmetry need a search each; the report describes the first.
     """
     from pyspec.check import plan
-    from pyspec.check.claims import add_recheck, scope_of_search, warn_of_no_traitor
+    from pyspec.check.claims import add_recheck, scope_of_search
     from pyspec.check.plan.beyond import list_expected
     from pyspec.check.sizing.traitors import count_traitors
+    from pyspec.check.warnings import add_search_warnings
     from pyspec.check.widening import Widening
-    from pyspec.lang.queries.idle_constants import warn_of_idle_settings
-    from pyspec.lang.queries.lints import lint
-    from pyspec.model.instances.instance import choose_model, describe_constants
+    from pyspec.model.instances.instance import describe_constants
 
     spec = spec or load(request.path)
     given = request
-    lints = lint(spec) if is_pristine(given) and spec.origin is None else ()
-    idle = warn_of_idle_settings(spec, choose_model(spec, request.model), dict(request.consts))
+    loaded = spec
     request = in_generated_names(request, spec)
     if done is None:
         spec = narrow_to_request(request, spec)
@@ -271,6 +268,7 @@ def search_and_report(
         instance = Widening.of(instance).widen(dict(done.widened))
     if spec.origin is not None:
         result = spec.origin.in_original_terms(result, with_omissions=not given.only)
+    result = add_search_warnings(result, instance, loaded)
     context: ContextFields = {
         "known_mistakes": find_known_mistakes(request, result),
         "asked": list(given.only or ()),
@@ -298,15 +296,11 @@ def search_and_report(
     if request.guided:
         context["seed"] = request.seed
         context["guided"] = True
-    warnings = [*map(to_json, (*lints, *idle, *warn_of_no_traitor(instance))), *compared["warnings"]]
-    if any(count_traitors(instance).values()):
-        from pyspec.lang.queries.forging_notes import list_forging_notes, warn_of_forging
+    if not result.stopped_by and any(count_traitors(instance).values()):
+        from pyspec.lang.queries.forging_notes import list_forging_notes
 
-        if result.stopped_by:
-            warnings += map(to_json, warn_of_forging(spec))
-        else:
-            context["notes"] += list_forging_notes(spec)
-    return {**compared, "warnings": warnings, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
+        context["notes"] += list_forging_notes(spec)
+    return {**compared, **context, **replace(scope, skipped=tuple(skipped)).to_json()}
 
 
 def _list_notes(

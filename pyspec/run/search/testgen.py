@@ -16,7 +16,7 @@ from pyspec.check.simulate import result_of
 from pyspec.check.testgen.folder import replace_runs
 from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions, generate_tests
 from pyspec.check.testgen.specification import SpecificationSystem
-from pyspec.lang.core import LIVENESS
+from pyspec.check.warnings import add_warnings
 from pyspec.model.instances.chosen import keep_chosen
 from pyspec.model.instances.instance import Instance, describe_constants, instantiate
 from pyspec.model.traces.result import CheckResult
@@ -75,16 +75,17 @@ def _generate(
         return result_of(sized, system.walks, tests.started, options.seed, tests.stopped_by, time.monotonic() - began)
 
     result, instance = driver.repeat(instance, generate)
-    return instance, result, tests
+    return instance, add_warnings(result, instance), tests
 
 
 def _reword_evidence(result: CheckResult) -> CheckResult:
     """A cover rests on a search, not on a sample of runs."""
     properties = []
     for prop in result.properties:
-        if prop.verdict == "unknown" and prop.kind not in (*LIVENESS, "law") and prop.evidence.startswith("sampled"):
+        if prop.method == "sampled" and prop.kind != "law":
             outcome = "not reached" if prop.kind == "reachable" else "no violation"
-            properties.append(replace(prop, evidence=f"{outcome} in {plural(result.distinct, 'state')}"))
+            evidence = f"{outcome} in {plural(result.distinct, 'state')}"
+            properties.append(replace(prop, evidence=evidence, method="searched"))
         else:
             properties.append(prop)
     return replace(result, properties=tuple(properties))

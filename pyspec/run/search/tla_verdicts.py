@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Generic, TypeVar, cast
 
 from pyspec.base import stop
-from pyspec.base.deadline import OutOfTime
+from pyspec.base.deadline import OutOfTime, limited, uninterrupted
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.options import NativeUnavailable, Progress
 from pyspec.run.reports.diagnostics import to_json
@@ -37,6 +37,8 @@ from pyspec.run.search.tla_handover import (
 
 T = TypeVar("T")
 MISMATCH = "W0720"
+#: Compiling a module usually takes under a second, but evaluates its assumptions, which a proof need not be able to.
+MISFIT_SECONDS = 5.0
 WITHOUT_TYPES = "checked without types"
 
 
@@ -95,6 +97,22 @@ def _unite(typed: EngineReport, general: EngineReport) -> list[DiagnosticReport]
     return kept + [new for new in general["warnings"] if new not in kept and new["code"] != NOT_TRANSLATED]
 
 
+def report_misfits(
+    path: str, consts: Sequence[tuple[str, str]], *, only_claims: bool = False
+) -> list[DiagnosticReport]:
+    """The warnings about a configuration, where no search without types has given them."""
+    from pyspec.tla.general.checking import compile_model
+    from pyspec.tla.general.misfits import list_misfits, list_weak_claims
+    from pyspec.tla.loading import read_config
+
+    try:
+        files = tla.model(tla.with_constants(path, consts))
+        with limited(MISFIT_SECONDS), compile_model(files, read_config(files)) as model:
+            return list(map(to_json, list_weak_claims(model) if only_claims else list_misfits(model)))
+    except (SpecError, OutOfTime):  # only the translation can read this module
+        return []
+
+
 @dataclass(frozen=True)
 class TwoSearches(Generic[T]):
     """The two ways to make a request, and how to handle their results. The methods raise SpecError."""
@@ -150,11 +168,11 @@ class TwoSearches(Generic[T]):
             return self.general(self.request, explain_refusal(refusal))
         report = self.read(result)
         if report["verdict"] == "violated" or report["stopped_by"]:
-            return result
+            return self._add_misfits(result)
         doubt = self._find_doubt()
         gaps = list_gaps(report)
         if not (reason := doubt or next(iter(gaps), None)):
-            return result
+            return self._add_misfits(result)
         try:
             second = self.general(self._follow(report), write_note(reason))
         except SpecError:
@@ -167,6 +185,11 @@ class TwoSearches(Generic[T]):
         doubts = [warning for warning in report["warnings"] if warning["code"] == MISMATCH]  # walks rule out none
         notes = [f"also {write_note(doubt)}; no walk met an error"] if doubt else []
         return self.amend(result, notes, [*doubts, *_unite(report, other)])
+
+    def _add_misfits(self, typed: T) -> T:
+        with uninterrupted():  # the time limit may be what ended the search, and must not cost its result
+            misfits = report_misfits(self.request.path, self.request.consts)
+        return self.amend(typed, [], [*self.read(typed)["warnings"], *misfits]) if misfits else typed
 
     def _asks_for_types(self) -> bool:
         request = self.request
@@ -241,7 +264,9 @@ class TwoSearches(Generic[T]):
         report = self.read(result)
         has_ended_early = report["errors"] or (report["verdict"] == "violated" and not self.request.keep_going)
         if has_ended_early or report["stopped_by"] or self.request.guided:
-            return result if first is None else self.amend(result, [], _unite(report, self.read(first)))
+            if first is None:
+                return self._add_misfits(result)
+            return self.amend(result, [], _unite(report, self.read(first)))
         doubt = self._find_doubt()
         gaps = list_gaps(report)
         needs_all = doubt or gaps or (self.is_tlc and has_effects(self.request.path))

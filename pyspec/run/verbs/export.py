@@ -14,6 +14,7 @@ from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import bounds, load
+from pyspec.run.search.warnings import report_warnings
 from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
 from pyspec.run.verbs.results import Result, failing_as
 
@@ -67,6 +68,8 @@ def export(
     for note in notes:
         out.print(f"note: {note}")
     errors = [Diagnostic("E0041", f"not exported: {one.what}: {one.reason}", one.span) for one in made.omitted]
+    warnings = report_warnings(path, [block], as_constants(consts))
+    diagnostics.show(out, map(diagnostics.from_json, warnings))
     diagnostics.show(out, errors)
     outcomes = [Outcome(path, loaded.name, "export")]
     for one, found in zip(made.omitted, errors, strict=True):
@@ -80,6 +83,7 @@ def export(
         "module": made.module,
         "files": list(map(str, written)),
         "notes": notes,
+        "warnings": warnings,
         "scenarios": [{**asdict(claim), "flaws": list(claim.flaws)} for claim in made.claims],
         "omitted": [{"what": one.what, **diagnostics.to_json(d)} for one, d in zip(made.omitted, errors, strict=True)],
     }

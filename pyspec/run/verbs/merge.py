@@ -92,10 +92,12 @@ def _merge_check(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     checks = [*outcomes.of_check(reports, flawed, strict=strict), *_check_snapshot(shards, drift)]
     of_run = VerdictScope(skipped=_list_skipped_by_run(shards))
     result = _combine(RunResult.of(checks, of_run, "check").outcomes, shards)
+    warnings = summary.list_file_warnings(reports)
+    diagnostics.show(out, map(diagnostics.from_json, warnings))
     for report in reports:
         if report["exit_code"]:
             problems = [diagnostics.from_json(problem) for problem in report["errors"]]
-            summary.write(out, cast("ModelReport", {**report, "diagnostics": problems}), strict)
+            summary.write(out, cast("ModelReport", {**report, "diagnostics": problems}), strict, told=warnings)
     story.list_failures(out, result)
     out.print()
     write_summary(out, join_reports(reports, flawed))
@@ -139,7 +141,10 @@ def _merge_prove(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
 def _merge_mutate(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     fates = [MutantResult(**mutant) for mutant in _interleave(shards, "mutants")]
     skipped = VerdictScope.from_json(shards[0]).skipped  # they depend only on the specification
-    scored = score_mutants(shards[0]["spec"], fates, shards[0]["threshold"], out.print, skipped=skipped)
+    of_spec = shards[0].get("warnings", ())
+    scored = score_mutants(
+        shards[0]["spec"], fates, shards[0]["threshold"], out.print, skipped=skipped, of_spec=of_spec
+    )
     return _conclude(RunResult(scored.outcomes), out, scored.to_json())
 
 

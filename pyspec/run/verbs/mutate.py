@@ -13,14 +13,16 @@ from pyspec.base.source import Source
 from pyspec.base.text import read_text
 from pyspec.base.words import plural
 from pyspec.check.mutation.survivors import describe_stale_notes
-from pyspec.run.reports import outcomes
+from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
+from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.mutation import FATES, MutantResult, search_mutants
 from pyspec.run.search.runner import Request, load
 from pyspec.run.search.shards import Shard
+from pyspec.run.search.warnings import report_warnings
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -76,10 +78,13 @@ def mutate(
         fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
         skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
         warnings = _list_stale_notes(path, fates)
+        of_spec = report_warnings(path, (model, *more), request.consts)
     if shard is None or score_shard:
-        return score_mutants(path, fates, threshold, on_line, skipped=skipped, warnings=warnings)
-    scored = score_mutants(path, fates, threshold, on_line, alone=False, skipped=skipped, warnings=warnings)
-    found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates]}
+        return score_mutants(path, fates, threshold, on_line, skipped=skipped, warnings=warnings, of_spec=of_spec)
+    scored = score_mutants(
+        path, fates, threshold, on_line, alone=False, skipped=skipped, warnings=warnings, of_spec=of_spec
+    )
+    found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates], "warnings": list(of_spec)}
     report = shard.to_json("mutate", [path], (request.decides(), more, threshold), **found)
     return MutateRun.conclude(
         scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
@@ -117,14 +122,19 @@ def score_mutants(
     alone: bool = True,
     skipped: Sequence[SkippedClaim] = (),
     warnings: Sequence[str] = (),
+    of_spec: Sequence[DiagnosticReport] = (),
 ) -> MutateRun:
-    """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`)."""
+    """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`).
+
+    `warnings` are about notes on survivors, and `of_spec` are those of the specification.
+    """
     score, out = _score(fates), Transcript(on_line)
     survivors = [_line(f) for f in fates if f.fate != "killed" and _is_counted(f)]
     result = RunResult(tuple(outcomes.of_mutants(spec, score, threshold, survivors)))
     if not alone:
         result = RunResult((Outcome(spec, "mutants", "score", skipped="`pyspec merge` computes the score"),))
     scope = VerdictScope(_list_checked(fates), (), tuple(skipped))
+    diagnostics.show(out, map(diagnostics.from_json, of_spec))
     for warning in warnings:
         out.print(warning)
     _show(out, fates, score)
@@ -132,7 +142,7 @@ def score_mutants(
     for failure in result.failures:
         out.print(f"failed: {failure.problem}")
     totals = {"score": score, "killed": _killed(fates), "total": len(fates)}
-    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates]}
+    report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], "warnings": list(of_spec)}
     return MutateRun.conclude(result.outcomes, scope, out.text, report, mutants=tuple(fates), score=score)
 
 

@@ -144,7 +144,7 @@ def walk_model(
 def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
     from pyspec.check import driver
     from pyspec.check.claims import scope_of_walks
-    from pyspec.lang.queries.idle_constants import warn_of_idle_settings
+    from pyspec.check.warnings import add_warnings
     from pyspec.model.instances.chosen import drop_properties, keep_chosen
     from pyspec.model.instances.instance import describe_constants, instantiate
 
@@ -166,6 +166,4 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
         "runs": runs,
         "each": True,
     }
-    idle = warn_of_idle_settings(spec, instance.model, dict(request.consts))
-    result = replace(result, warnings=(*idle, *result.warnings))
-    return {**of_result(result, request.path), **context, **scope.to_json()}
+    return {**of_result(add_warnings(result, instance), request.path), **context, **scope.to_json()}

@@ -37,6 +37,8 @@ from pyspec.run.verbs.results import Result, failing_as
 if TYPE_CHECKING:
     from pyspec.conform import Diagnosis, TraceMapping, TraceResult
     from pyspec.conform.verdict.coverage import Coverage
+    from pyspec.lang import core
+    from pyspec.run.reports.schema import DiagnosticReport
 
 _EXITS = {"accepted": exits.OK, "rejected": exits.FAILED, "unknown": exits.BUDGET}
 _WORSE = ("accepted", "unknown", "rejected")
@@ -91,6 +93,7 @@ def validate(
         loaded = conform.load_mapping(path, os.fspath(mapping))
     sizes = {name: int(value) if value.lstrip("-").isdigit() else value for name, value in as_constants(consts)}
     setting = (sizes, conform.Limits(width, window, tries), model, as_names(flaws), max_seconds)
+    warnings = _show_warnings(out, loaded.known.spec)
     covered = Coverage() if coverage else None
     results: list[TraceResult] = []
     diagnoses: list[Diagnosis | None] = []
@@ -103,6 +106,7 @@ def validate(
             _write(out, () if known is None else known.lines())
     _write_total(out, results)
     whole = report(loaded, path, os.fspath(mapping), results)
+    whole["warnings"] = warnings
     if covered is not None:
         whole["coverage"] = _coverage(out, covered, loaded)
     if diagnose:
@@ -123,10 +127,12 @@ def _validate_itf(
 ) -> ValidateRun:
     from pyspec.conform.itf.reading import read_itf
     from pyspec.run.search.itf_traces import validate_itf
+    from pyspec.run.search.runner import load
 
     with ExitStack() as folders:
         traces = [read_itf(file) for files in _inputs(_kept(names, folders), "file") for file in files]
     protocol, results = validate_itf(path, traces, model, consts, flaws, tries)
+    warnings = [] if tla.is_tla(path) else _show_warnings(out, load(path))
     for result in results:
         _write_trace(out, result)
     _write_total(out, results)
@@ -134,10 +140,19 @@ def _validate_itf(
         _list_outcomes(path, results),
         _join_traces(results),
         out.text,
-        _report_traces(protocol, path, None, results),
+        {**_report_traces(protocol, path, None, results), "warnings": warnings},
         traces=tuple(results),
         diagnoses=(None,) * len(results),
     )
+
+
+def _show_warnings(out: Printer, spec: core.Spec) -> list[DiagnosticReport]:
+    """Writes the warnings of the specification, once for all traces, and returns them."""
+    from pyspec.check.warnings import list_warnings_for_logs
+
+    warnings = list_warnings_for_logs(spec)
+    diagnostics.show(out, warnings)
+    return list(map(diagnostics.to_json, warnings))
 
 
 def _list_outcomes(path: str, results: Sequence[TraceResult]) -> tuple[outcomes.Outcome, ...]:

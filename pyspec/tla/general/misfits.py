@@ -26,6 +26,11 @@ def list_misfits(model: Model) -> Iterator[Diagnostic]:
     """The warnings about a configuration. The tautologies are left to `vacuity.py`."""
     for refusal in _list_unfit_constants(model):
         yield replace(refusal, code="W0725", hint="TLC and `pyspec tlc` reject this model", severity="warning")
+    yield from list_weak_claims(model)
+
+
+def list_weak_claims(model: Model) -> Iterator[Diagnostic]:
+    """Those warnings about a configuration that do not depend on its constants."""
     for name in (*model.config.invariants, *model.config.properties):
         level = model.formulas.level(model.refer_to(name))
         if not level & STATE:

@@ -40,8 +40,8 @@ from pyspec.run.verbs.prove.interim import InterimReport, News
 from pyspec.run.verbs.prove.proof_files import point_to_proofs
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
 from pyspec.run.verbs.prove.retrying import call_with_retry
-from pyspec.run.verbs.prove.schema import FileReport, Fragment, InvalidFileReport, ProofReport
-from pyspec.run.verbs.prove.scope import unexcused_claims, with_omissions
+from pyspec.run.verbs.prove.schema import FileReport, Fragment, InvalidFileReport, ProofReport, SuggestionReport
+from pyspec.run.verbs.prove.scope import list_proof_warnings, unexcused_claims, with_omissions
 from pyspec.run.verbs.prove.suggesting import suggest_file
 from pyspec.run.verbs.prove.suggesting import write as write_lemmas
 from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
@@ -219,13 +219,14 @@ def _write(out: Transcript, report: FileReport) -> None:
         for line in diagnostics.rendered(map(diagnostics.from_json, report["shown"])):
             out.error(line)
         return
+    # First, so that the verdict stays the last line, which scripts read.
+    diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
     if "fragment" in report:
         write_fragment(out, report)
     elif "lemmas" in report:
         write_lemmas(out, report)
     else:
         write(out, report)
-    diagnostics.show(out, map(diagnostics.from_json, report.get("warnings", ())))
 
 
 def _reported(path: str, quiet: bool, make: Make) -> FileReport:
@@ -300,8 +301,13 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
         if progress is not None:
             progress(0, 0, line)
 
-    on_news = None if progress is None else partial(progress, 0, 0, "")
+    def on_news(interim: SuggestionReport) -> None:
+        if progress is not None:
+            progress(0, 0, "", {**interim, "warnings": warnings})
+
+    warnings = list_proof_warnings(path, request)
     report = suggest_file(path, request, request.max_seconds, on_progress, on_news)
+    report["warnings"] = warnings
     if not tla.is_tla(path):
         return report
     from pyspec.run.verbs.prove.tla_lemmas import in_tla
@@ -310,7 +316,9 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
 
 
 def _explain(request: Asked, path: str, progress: Progress) -> FileReport:
-    return with_omissions(explain_file(path, request.flaws), path)
+    report = explain_file(path, request.flaws)
+    report["warnings"] = list_proof_warnings(path, request)
+    return with_omissions(report, path)
 
 
 def _unread(wrong: OSError, path: str) -> FileReport:

@@ -30,6 +30,7 @@ from pyspec.run.verbs.prove.scope import (
     NOT_NAMED,
     excuse_capacities,
     left_out,
+    list_proof_warnings,
     name_first,
     of_translation,
     require_claims,
@@ -77,10 +78,12 @@ def prove_file(
     spec = _asked_for(whole, asked)
     require_claims(spec, asked.only)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
+    warnings = list_proof_warnings(path, asked)
     began = cpu_time()
 
     def open_report(opening: ProofResult) -> ProofReport:
         report = _report(replace(opening, seconds=cpu_time() - began), path)
+        report["warnings"] = warnings
         return with_scope(report, _scope(report, opening, whole, spec, asked))
 
     watcher = None
@@ -99,13 +102,8 @@ def prove_file(
         report["hints"] = [] if report["exit_code"] == exits.OK else list(coverage.hints)
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
+    report["warnings"] = warnings
     report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path)
-    if asked.consts:
-        from pyspec.lang.queries.idle_constants import warn_of_idle_settings
-        from pyspec.model.instances.instance import choose_model
-
-        if idle := warn_of_idle_settings(whole, choose_model(whole, asked.model), dict(asked.consts)):
-            report["warnings"] = list(map(diagnostics.to_json, idle))
     if asked.export is not None:
         exporting.export(report, _obligations(result), exporting.folder_of(asked.export, path))
     # Whatever is left open may be decided with more time, and the time limits are not in the key.

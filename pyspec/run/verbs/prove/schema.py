@@ -25,7 +25,7 @@ class FileFields(ScopeFields):
     protocol: str
     errors: list[DiagnosticReport]
     exit_code: int
-    warnings: NotRequired[list[DiagnosticReport]]  # of a TLA+ module
+    warnings: NotRequired[list[DiagnosticReport]]
 
 
 @final

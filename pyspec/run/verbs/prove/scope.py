@@ -17,6 +17,8 @@ from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import tla
+from pyspec.run.search.warnings import report_warnings
+from pyspec.run.verbs.prove.request import Asked
 from pyspec.run.verbs.prove.schema import FileFields
 
 if TYPE_CHECKING:
@@ -84,19 +86,25 @@ def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
 
 
 def with_omissions(report: AnyReport, path: str) -> AnyReport:
-    """The report with the parts of a TLA+ model that are not translated or not used, and its warnings."""
+    """The report with the parts of a TLA+ model that are not translated or not used."""
     if not isinstance(path, ForeignPath):
         return report
     warnings, skipped = _list_omissions(path)
     scope = VerdictScope.from_json(report)
     report = with_scope(report, replace(scope, skipped=(*scope.skipped, *skipped)))
-    report["warnings"] = warnings
+    report["warnings"] = [*warnings, *report["warnings"]]
     return report
+
+
+def list_proof_warnings(path: str, asked: Asked) -> list[DiagnosticReport]:
+    """The warnings of a file, and those of a model if the proof is for one."""
+    is_for_model = asked.model is not None or asked.consts
+    return report_warnings(path, [asked.model] if is_for_model else [], asked.consts)
 
 
 def _list_omissions(path: ForeignPath) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
     omissions = tla.omissions(path)
-    warnings = [diagnostics.to_json(found) for found in (*omissions, *path.source().origin.warnings)]
+    warnings = list(map(diagnostics.to_json, omissions))
     skipped = [SkippedClaim(omission.message, "not translated") for omission in omissions]
     return warnings, [*skipped, *tla.unapplied_without_search(path)]
 
