@@ -15,6 +15,7 @@ EXAMPLES = {code: entry.wrong for code, entry in codes().items() if code.startsw
 #: Gives each example something to set, to select and to switch on.
 DIAL = """
 const TOP: int = 1
+assume small_top: TOP == 1
 var dial: 0..3 = 0
 action turn:
     when dial < TOP
