@@ -316,12 +316,13 @@ class FlawFindings(ScopeFields):
     protocol: str
     flaws: list[FlawReport]
     cached: bool
-    warnings: NotRequired[list[DiagnosticReport]]  # a shard of 0.5.0 has none
 
 
 @final
 class FlawsReport(FlawFindings, OutcomeFields):
     """The report on the flaws of one specification."""
+
+    warnings: list[DiagnosticReport]  # a shard of 0.5.0 has none
 
 
 @final
