@@ -204,6 +204,8 @@ class Presenter:
         if claim in found.undecided:
             verdict = "unknown"
             evidence = found.undecided[claim]
+        elif verdict == "unknown":  # runs pass a claim without deciding it
+            return PropertyResult(label, claim.kind, verdict, evidence, None, claim.span, method="sampled")
         return PropertyResult(label, claim.kind, verdict, evidence, None, claim.span, found.stranded.get(claim, 0))
 
     def make_result(self, claims: Sequence[Claim], passing: tuple[Verdict, str]) -> CheckResult:
@@ -231,6 +233,7 @@ class Presenter:
             stopped_by=found.stopped_by,
             limited=found.limited,
             warnings=tuple(found.warnings),
+            omitted=tuple(found.unrecorded),
         )
         result = self.origin.in_original_terms(unless_empty(result))
         return replace(result, warnings=(*result.warnings, *list_misfits(model), *model.program.list_warnings()))
