@@ -52,6 +52,10 @@ _BEYOND = {
 }
 
 
+class IdleExceptError(SpecError):
+    """A search may have met an EXCEPT that changes nothing. Only the module tells whether TLC warns or fails."""
+
+
 def is_limit(problem: Diagnostic) -> bool:
     """Whether an error in translating or searching a model may be due to the translation, and not to the module."""
     return problem.code in _LIMITS or problem.code.startswith("E06")
@@ -240,9 +244,10 @@ class Imported:
         """Names the action that failed. The error's own position may be a helper's, which stands for no line."""
         last = trace.steps[-1] if trace and trace.steps else None
         action = translation.names.get(last.action or "") if last and last.state is None else None
+        is_idle = self._requires_keys and problem.code == "E0607"
         if problem.code in _BEYOND:
             reason = _BEYOND[problem.code]
-        elif self._requires_keys and problem.code == "E0607":
+        elif is_idle:
             reason = "an EXCEPT may have a key outside the domain, or the translation cannot evaluate a value"
         elif translation.nested:
             reason = f"a value of {' or '.join(translation.nested)} may be nested more deeply than its type allows"
@@ -250,7 +255,8 @@ class Imported:
             reason = "the translation cannot evaluate an ENABLED, an argument or a value"
         span = action.span if action else Span(str(self.files))
         message = f"in {action.name}, {reason}" if action else reason
-        return error(CANNOT_HOLD, message, span, "`pyspec check` can go on without types")
+        limit = error(CANNOT_HOLD, message, span, "`pyspec check` can go on without types")
+        return IdleExceptError(limit.diagnostics) if is_idle else limit
 
     def find_doubt(self) -> Diagnostic | None:
         """A place where TLC may stop with an error that a search of the translation does not notice."""

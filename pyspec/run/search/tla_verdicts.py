@@ -185,6 +185,8 @@ class TwoSearches(Generic[T]):
         return has_time_to_translate(self.request.max_seconds)
 
     def _begin_with_types(self) -> T:
+        from pyspec.tla.loading import IdleExceptError
+
         request = self.request
         # The counts of a snapshot are those of the translation, also if an EXCEPT changes nothing.
         with nullcontext() if request.pins_counts or request.guided else requiring_keys(request.path):
@@ -192,10 +194,23 @@ class TwoSearches(Generic[T]):
                 result = self.typed(request.progress)
             except SpecError as refusal:
                 note = explain_refusal(refusal)
+                if isinstance(refusal, IdleExceptError):
+                    return self._restart_without_types(note)
                 if request.resume or request.ranks or request.guided:
                     raise SpecError([replace(refusal.diagnostics[0], hint=_write_hint(request))]) from None
                 return self.general(request, note)
             return self._confirm(result, None)
+
+    def _restart_without_types(self, note: str) -> T:
+        """A search from the start, since saved states of the translation are of no use to it."""
+        ranks = self.request.ranks
+        request = replace(self.request, checkpoint=self.request.folder, resume=None)
+        if ranks is None:
+            return self.general(request, note)
+        # It cannot be distributed, and a copy on each rank would multiply its memory.
+        alone = replace(request, checkpoint=None, ranks=None)
+        result = self.general(alone, f"{note}; one rank did this search") if ranks.rank == 0 else None
+        return cast("T", ranks.allgather(result)[0])
 
     def _explain(self, found: T) -> T:
         """A result of the translation with the same violations, if there is one. Its states have typed values."""

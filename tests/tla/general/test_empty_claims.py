@@ -153,6 +153,18 @@ def test_every_search_gives_the_same_warnings(tmp_path: Path, monkeypatch: pytes
 
 
 @pytest.mark.compiler
+def test_a_search_that_was_saved_with_types_survives_an_idle_except(tmp_path: Path) -> None:
+    body = r"""VARIABLES n, f
+Init == n = 0 /\ f = [i \in 0..5 |-> 0]
+Next == n < 9 /\ n' = n + 1 /\ f' = [f EXCEPT ![n] = 1]"""
+    path = write(tmp_path, body, "INIT Init NEXT Next CHECK_DEADLOCK FALSE")
+    run.check(path, checkpoint=tmp_path / "saved", max_states=3)
+    resumed = run.check(path, resume=tmp_path / "saved")
+    assert resumed.exit_code == 0
+    assert "W0726" in [warning["code"] for warning in resumed.to_json()["warnings"]]
+
+
+@pytest.mark.compiler
 def test_a_resumed_search_knows_what_happened_before(tmp_path: Path) -> None:
     body = r"""VARIABLES n, text, r
 Init == n = 0 /\ text = "" /\ r = [a |-> 0]
