@@ -13,10 +13,11 @@ from typing import Final
 from pygments.lexer import RegexLexer, bygroups
 from pygments.token import Comment, Keyword, Name, Number, Operator, Punctuation, String, Text
 
-from pyspec.lang.text.lexer import HARD, SOFT, STATEMENT_WORDS, WITHIN
+from pyspec.lang.text.keywords import select_words
+from pyspec.lang.text.lexer import HARD, SOFT, WITHIN
 
 #: Soft keywords that start a statement. The others start a declaration or a line of one.
-STATEMENTS: Final = STATEMENT_WORDS | {"case"}
+STATEMENTS: Final = frozenset(word.text for word in select_words("soft"))
 CONSTANTS: Final = frozenset(["false", "none", "true"])
 #: Soft keywords that are also recognized in the middle of a line.
 INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) | {

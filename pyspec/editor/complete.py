@@ -26,6 +26,7 @@ from pyspec.lang.desugar.settings import BUDGETS
 from pyspec.lang.modules.edit_sites import list_places
 from pyspec.lang.modules.rename import declared
 from pyspec.lang.queries.unparse import type_text
+from pyspec.lang.text.keywords import STATEMENT_TABLE
 from pyspec.lang.text.lexer import TOKEN
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.lang.typing.infer import typed
@@ -40,10 +41,11 @@ DECLARATIONS: Final = (
     "ordered sort", "procedure", "quorum", "reachable", "record", "refines", "role", "scenario", "signed message",
     "sort", "step", "terminal", "type", "union", "var", "clocks tick", "delay of",
 )  # fmt: skip
-STATEMENTS: Final = (
-    "any", "assert", "disconnect", "either:", "elif", "else:", "for", "if", "let", "match", "pass", "reply", "return",
-    "send", "when", "cancel", "set", "atomic:", "await", "break", "continue", "receive", "select:", "var", "while",
-)  # fmt: skip
+STATEMENTS: Final = tuple(
+    f"{word.text}:" if word.opens_block and not word.has_operand else word.text
+    for word in STATEMENT_TABLE
+    if word.is_statement
+)
 ITEMS: Final = (
     "action", "def", "fair action", "ghost", "on", "procedure", "restart action", "restart later", "stable", "volatile",
     "may pause", "on timeout", "timer", "process",

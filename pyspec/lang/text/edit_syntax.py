@@ -14,9 +14,14 @@ from typing import Any, Protocol
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
+from pyspec.lang.text.keywords import select_words
 
 #: The soft keywords that can begin a statement of one line, and that something follows.
-SIMPLE_WORDS = frozenset(["when", "send", "reply", "disconnect", "assert", "set", "cancel", "await"])
+SIMPLE_WORDS = frozenset(
+    word.text
+    for word in select_words("soft", "before a name", "sequential")
+    if word.is_statement and word.has_operand and not word.opens_block and word.terminal is None
+)
 _VERBS = frozenset(["drop", "add", "before", "after", "return"])
 _ENDS_FRAGMENT = frozenset(["name", "int", "string", ")", "]", "}", "'", "!", "true", "false", "none"])
 _STARTS_FRAGMENT = frozenset(

@@ -15,9 +15,11 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.nodes import tree_node
 from pyspec.base.source import Source, Span
 from pyspec.lang.text.edit_syntax import SIMPLE_WORDS, begins_edit, find_edit_words, opens_edit_block
+from pyspec.lang.text.keywords import STATEMENT_TABLE, select_words
 from pyspec.lang.text.machine_syntax import find_arrow_words
 from pyspec.lang.text.process_syntax import (
     begins_sequence,
+    find_final_call,
     find_place_words,
     find_process_word,
     find_step_words,
@@ -35,9 +37,14 @@ HARD = frozenset(
 SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
-    fair strongly stable volatile restart byzantine expect limit view capacity symmetry when either send reply assert
-    pass match case return procedure hint disconnect initially clocks delay machine bound""".split()  # noqa: SIM905
-)
+    fair strongly stable volatile restart byzantine expect limit view capacity symmetry procedure hint initially
+    clocks delay machine bound""".split()  # noqa: SIM905
+) | {word.text for word in select_words("soft")}
+#: Soft keywords that may follow a colon on the same line (`if x: send M`).
+STATEMENT_WORDS = frozenset(word.text for word in select_words("soft") if word.after_colon)
+#: Those that nothing follows, and those that a colon follows at once.
+_BARE = frozenset(word.text for word in select_words("soft") if not word.has_operand and not word.opens_block)
+_BEFORE_COLON = frozenset(word.text for word in select_words("soft") if not word.has_operand and word.opens_block)
 _KEYWORDS = HARD | SOFT | {"free"}
 FOLLOW = {
     "ordered": {"sort"},
@@ -63,9 +70,9 @@ WITHIN = {
 }
 #: First words of lines that open a block when the line ends with a colon.
 OPENERS = frozenset(
-    """role action on if elif else for either or invariant step reachable terminal lemma assume law def model init
-    liveness fair strongly byzantine match case procedure ghost record union enum initially""".split()  # noqa: SIM905
-)
+    """role action on invariant step reachable terminal lemma assume law def model init
+    liveness fair strongly byzantine procedure ghost record union enum initially""".split()  # noqa: SIM905
+) | {word.text for word in STATEMENT_TABLE if word.opens_block and word.scope != "sequential"}
 OPERATORS = ("..", "==", "!=", "<=", ">=", "+=", "-=", "|=", "&=", "//", "->", *"()[]{}:,.=<>+-*/%|&'?!@;^~$`\\")
 MAX_NESTING = 100
 MAX_NAME = 100
@@ -179,9 +186,9 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
                 soft = False
             soft = soft or token.text in within or (token.text == "free" and before == "deadlock")
             following = tokens[i + 1] if i + 1 < len(tokens) else None
-            if token.text in ("initially", "scenario", "signed", "clocks", "delay", "machine") and soft:
+            if token.text in ("initially", "scenario", "signed", "clocks", "delay") and soft:
                 soft = token.span.column == 1  # a name, unless it begins a declaration
-            if token.text == "bound" and soft:  # a mapping's expression may begin with it too, as in `bound - 1`
+            if token.text in ("bound", "machine") and soft:  # a mapping's expression may be `bound - 1`
                 precedes_name = following is not None and following.kind == "name" and following.text not in HARD
                 soft = token.span.column == 1 and precedes_name
             if token.text in HARD or (soft and not _used_as_name(token, following, first=i == 0)):
@@ -230,13 +237,15 @@ def _mark_steps(tokens: list[Token], procedures: set[str]) -> list[Token]:
 
 def _mark_places(tokens: list[Token]) -> list[Token]:
     for at in find_place_words(tokens):
+        if at > 1 and tokens[at - 2].kind == "expect":
+            continue  # `expect violated at`, before a further setting
         tokens[at] = Token("at", "at", tokens[at].span)
     return tokens
 
 
 def _mark_fragment(tokens: list[Token]) -> list[Token]:
     """Mark the first word if it begins a statement. Any other soft keyword is a name, as in `view becomes 0`."""
-    if [token.text for token in tokens] == ["pass"] or (tokens and 0 in find_timer_words(tokens)):
+    if (len(tokens) == 1 and tokens[0].text in _BARE) or (tokens and 0 in find_timer_words(tokens)):
         return [Token(tokens[0].text, tokens[0].text, tokens[0].span), *tokens[1:]]
     if tokens and tokens[-1].kind != ":" and 0 in dict(find_step_words(tokens)):
         return _mark_steps(tokens, set())
@@ -296,18 +305,15 @@ _STARTS_OPERAND = frozenset(["name", "int", "{", "not", "all", "exists", "let", 
 def _used_as_name(token: Token, following: Token | None, first: bool) -> bool:
     """Whether the next token shows that a soft keyword is used as a name (`view = 3`, `step[n] += 1`)."""
     if following is None:
-        return not first and token.text not in ("free", "pass")
+        return not first and token.text not in ("free", *_BARE)
     if following.kind == ":":
-        return token.text not in ("either", "init")
+        return token.text not in ("init", *_BEFORE_COLON)
     if following.kind == "[":
         return token.span.end_column == following.span.column
     return following.kind in _AFTER_A_NAME
 
 
 _AFTER_A_NAME = frozenset([*OPERATORS, "and", "or", "implies", "in"]) - frozenset("([{-:")
-
-#: Soft keywords that may follow a colon on the same line (`if x: send M`).
-STATEMENT_WORDS = frozenset(["when", "send", "reply", "disconnect", "assert", "pass", "return", "either", "match"])
 
 
 def lex(source: Source, first: int = 1) -> Lexed:
@@ -372,7 +378,7 @@ def lex(source: Source, first: int = 1) -> Lexed:
             within = WITHIN["role"] if line.tokens[0].kind == "declare" else set()
             continue
         if line.is_sequential or begins_sequence(line.tokens):
-            line.tokens = _mark_steps(line.tokens, procedures)
+            line.tokens = _mark_steps(line.tokens, procedures | find_final_call(line.tokens))
         is_scenario_line = head == "scenario" and line.indent > 0
         line.tokens = _mark_scenario_line(line.tokens) if is_scenario_line else _mark(line.tokens, within)
         if head == "model":

@@ -7,15 +7,21 @@ shows that they are no names. In an action they stay names, and `habits.txt` exp
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Sequence
+from itertools import takewhile
 from typing import Any
 
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.text.edit_syntax import Lexeme
+from pyspec.lang.text.keywords import STATEMENT_TABLE, select_words
 
-_CLAUSES = frozenset(["else", "either", "or", "atomic", "select"])
+_WORDS = {word.text: word for word in select_words("sequential")}
+_CLAUSES = frozenset(word.text for word in STATEMENT_TABLE if word.opens_block and not word.has_operand)
 #: The words that open a block. Those of `lexer.OPENERS` are listed too, since here a label may come first.
-_OPENERS = _CLAUSES | {"while", "if", "for", "match"}
+_OPENERS = frozenset(word.text for word in STATEMENT_TABLE if word.opens_block)
+#: The words of expressions that have a colon of their own.
+_BINDERS = frozenset(["all", "exists", "fold", "let", "any"])
+_ASSIGNMENTS = frozenset(["=", "+=", "-=", "|=", "&="])
 _BEGINS_VALUE = frozenset(
     "name int ( [ { - not all exists choose fold let true false none".split()  # noqa: SIM905
 )
@@ -46,30 +52,86 @@ def has_label(tokens: Sequence[Lexeme]) -> bool:
 def opens_steps(tokens: Sequence[Lexeme]) -> bool:
     """Whether a statement that ends with a colon opens a block."""
     statement = tokens[2:] if has_label(tokens) else tokens
-    return not statement or statement[0].text in _OPENERS
+    return not statement or (statement[0].text in _OPENERS and not _is_assignment(statement))
 
 
 def find_step_words(tokens: Sequence[Lexeme], callables: Container[str] = ()) -> Iterator[tuple[int, str]]:
     """Yield the position and the new kind of each keyword in a statement. `callables` are the file's procedures."""
-    kinds = [*(token.kind for token in tokens), ""]
+    at = 0
     if has_label(tokens):
         yield 0, "label"
+        at = 2
+    while statement := tokens[at:]:
+        text = statement[0].text
+        if text in _WORDS and _is_keyword(statement, callables):
+            yield at, _WORDS[text].terminal or text
+        # Any other colon belongs to an expression, and what follows that is a name.
+        has_block = begins_sequence(statement) or (text in _OPENERS and not _is_assignment(statement))
+        if not has_block or (colon := _find_block_colon(statement)) is None:
+            return
+        at += colon + 1
+
+
+def find_final_call(tokens: Sequence[Lexeme]) -> set[str]:
+    """The word of a block, if the line ends with it and parentheses. Without a colon, `while(x)` is a call."""
+    last = tokens[max(_list_outermost(tokens), default=0)].text
+    return {last} if last in _OPENERS else set()
+
+
+def _is_keyword(statement: Sequence[Lexeme], callables: Container[str]) -> bool:
+    """Whether the first word of a statement is a keyword, and not what it assigns or calls."""
+    word = _WORDS[statement[0].text]
+    following = statement[1].kind if statement[1:] else ""
+    if not word.has_operand:
+        return following == (":" if word.opens_block else "")
+    if word.text in ("receive", "var"):
+        return following == "name"
+    if following not in _BEGINS_VALUE or _is_assignment(statement):
+        return False
+    if following == "[":
+        return statement[0].span.end_column != statement[1].span.column
+    if following == "(":
+        # No condition is empty, or has a comma or `=` directly in its parentheses. Such a procedure may be imported.
+        inside = [statement[at] for at in _list_outermost(statement, depth=1)]
+        is_list = any(token.kind in (",", "=") for token in takewhile(lambda token: token.text not in _BINDERS, inside))
+        is_call = not list(_list_outermost(statement))[1:] and (
+            is_list or [token.kind for token in statement[1:]] == ["(", ")"]
+        )
+        return word.text not in callables and not is_call
+    return True
+
+
+def _list_outermost(tokens: Sequence[Lexeme], depth: int = 0) -> Iterator[int]:
+    """Yield the positions of the tokens within this many brackets, without the brackets."""
     for at, token in enumerate(tokens):
-        if at and kinds[at - 1] != ":":
-            continue
-        word, following = token.text, kinds[at + 1]
-        if word in ("while", "await"):
-            is_index = following == "[" and token.span.end_column == tokens[at + 1].span.column
-            is_keyword = following in _BEGINS_VALUE and not is_index and not (following == "(" and word in callables)
-        elif word in ("atomic", "select"):
-            is_keyword = following == ":" and (at == 0 or (at == 2 and has_label(tokens)))
-        elif word in ("break", "continue", "return"):
-            is_keyword = not following
-        else:
-            is_keyword = word in ("receive", "var") and following == "name"
-        if is_keyword:
-            # In an action these two must stay syntax errors, so they get kinds of their own.
-            yield at, {"var": "local", "return": "leave"}.get(word, word)
+        if token.kind in ("(", "[", "{"):
+            depth -= 1
+        elif token.kind in (")", "]", "}"):
+            depth += 1
+        elif depth == 0:
+            yield at
+
+
+def _is_assignment(statement: Sequence[Lexeme]) -> bool:
+    """Whether the first word, with indices, arguments and fields, stands before an operator that assigns."""
+    for at in _list_outermost(statement):
+        is_target = at == 0 or "." in (statement[at].kind, statement[at - 1].kind)
+        if not is_target and statement[at].kind not in ("!", "*", "//", "%"):
+            return statement[at].kind in _ASSIGNMENTS
+    return False
+
+
+def _find_block_colon(statement: Sequence[Lexeme]) -> int | None:
+    """The position of the colon that ends the head of a compound statement."""
+    open_binders = 0
+    for at in _list_outermost(statement):
+        if statement[at].text in _BINDERS and statement[at - 1].kind != ".":
+            open_binders += 1
+        elif statement[at].kind == ":":
+            if not open_binders:
+                return at
+            open_binders -= 1
+    return None
 
 
 def find_place_words(tokens: Sequence[Lexeme]) -> Iterator[int]:

@@ -11,9 +11,12 @@ from typing import Any, Protocol
 
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
+from pyspec.lang.text.keywords import select_words
 
 #: The words that begin a phrase inside a role or an action, each with the kinds of tokens that may stand before it.
-_BEFORE = {"timer": ("", "stable"), "timeout": ("on",), "set": ("", ":"), "cancel": ("", ":")}
+_BEFORE = {"timer": ("", "stable"), "timeout": ("on",)} | {
+    word.text: ("", ":") for word in select_words("before a name")
+}
 #: Binds the key in the initial value of a timer for each key. No user can write it.
 _ANY_KEY = "key..0"
 
