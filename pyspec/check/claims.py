@@ -79,6 +79,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
         if prop.stranded:
             states = f"{prop.name} in {plural(prop.stranded, 'state')}"
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
+    _add_departures(instance, result, checked, skipped)
     if result.distinct:
         shown = "; only what the view shows" if result.viewed else ""
         checked.append(CheckedClaim(EVALUATION, evidence, extent + shown))
@@ -97,7 +98,8 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
     skipped += list_untried_values(instance, searched)
-    skipped += list_untried_forgeries(instance)
+    if not result.covers_forgeries:
+        skipped += list_untried_forgeries(instance)
     skipped += result.untimely
     skipped += result.omitted
     return VerdictScope(
@@ -110,6 +112,18 @@ def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedC
     passed = {prop.name for prop in result.properties if prop.verdict == "holds" or prop.evidence.startswith("sampled")}
     settled = [omission for omission in list_settled(instance) if omission.claim in passed]
     return {omission.claim: omission for omission in (*settled, *list_vacuous(instance.spec))}
+
+
+def _add_departures(
+    instance: Instance, result: CheckResult, checked: list[CheckedClaim], skipped: list[SkippedClaim]
+) -> None:
+    if instance.departures:
+        from pyspec.check.departures import decide_departures
+
+        failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
+        scope = decide_departures(instance, checked, failed, scope_of_search)
+        checked += scope.checked
+        skipped += scope.skipped
 
 
 def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:
@@ -156,6 +170,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
             skipped.append(SkippedClaim(prop.name, "no run reached it; `pyspec check` decides it", excused=True))
         else:
             checked.append(_checked(prop, instance, evidence, extent))
+    _add_departures(instance, result, checked, skipped)
     checked.append(CheckedClaim(EVALUATION, evidence, extent))
     if result.limited and not any(action.fired for action in result.actions):
         skipped.append(SkippedClaim("every step", "no run took one, since runs began beyond the limit"))
@@ -350,12 +365,17 @@ def list_overridden_budgets(instance: Instance) -> Iterator[SkippedClaim]:
             yield SkippedClaim(f"{fault} = {common}", reason)
 
 
+def list_forged_queues(instance: Instance) -> list[tuple[str, str]]:
+    """The queues in which forged messages could stand before a real one, each with the role that forges."""
+    shared = list_shared_queues(instance.spec.vars, instance.spec.actions)
+    return [(queue, role) for queue, role in shared if _count_byzantine(instance, role)]
+
+
 def list_untried_forgeries(instance: Instance) -> Iterator[SkippedClaim]:
-    """The queues in which any number of forged messages could stand before a real one. A search tries two."""
-    for queue, role in list_shared_queues(instance.spec.vars, instance.spec.actions):
-        if _count_byzantine(instance, role):
-            reason = f"an action also sends there for a Byzantine {role}; let only {role} itself send, or use a bag"
-            yield SkippedClaim(f"more than two forged messages in {queue}", reason)
+    """What a search leaves out of those queues, unless `plan/forged_ahead.py` covers it."""
+    for queue, role in list_forged_queues(instance):
+        reason = f"an action also sends there for a Byzantine {role}; let only {role} itself send, or use a bag"
+        yield SkippedClaim(f"more than two forged messages in {queue}", reason)
 
 
 def warn_of_no_traitor(instance: Instance) -> Iterator[Diagnostic]:

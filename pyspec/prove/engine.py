@@ -21,6 +21,9 @@ from functools import partial
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.scope import SkippedClaim
 from pyspec.lang import core
+from pyspec.model.instances.concrete import Concretizer
+from pyspec.model.instances.given import Given
+from pyspec.model.instances.hypotheses import holds_in_model
 from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.prove import consistency
 from pyspec.prove.conditions import store
@@ -54,8 +57,8 @@ from pyspec.prove.conditions.together import solve_together
 from pyspec.prove.counterexamples.finder import FLAWED as FLAWED
 from pyspec.prove.counterexamples.finder import Finder
 from pyspec.prove.counterexamples.induction import Cti, Target
+from pyspec.prove.departures import RefinementProver, is_provable
 from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, resting, used_properties
-from pyspec.prove.finite_sorts import demand_finite_sorts
 from pyspec.prove.models import discharge_ranges
 from pyspec.prove.quorums import discharge_quorums
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
@@ -80,6 +83,19 @@ def prove(
 ) -> ProofResult:
     """Proves the invariants, lemmas and step properties of a specification for any size."""
     options = options or Options()
+    prover = RefinementProver(
+        prove_as_is=lambda variant, limits: _prove_any_size(variant, flaws, limits, progress, watcher),
+        prove_again=lambda variant, limits: prove(variant, flaws, limits, progress),
+        holds=partial(is_provable, flaws, options),
+        options=options,
+        is_any_size=True,
+    )
+    return prover.prove(spec)
+
+
+def _prove_any_size(
+    spec: core.Spec, flaws: tuple[str, ...], options: Options, progress: Progress | None, watcher: ProofWatcher | None
+) -> ProofResult:
     started = cpu_time()
     until = started + options.max_seconds
     written = without_crashes(spec)
@@ -91,7 +107,7 @@ def prove(
         result = replace(keep_further(result, repeated, ("evaluation",)), seconds=cpu_time() - started)
     if not options.trust_quorums:
         result = discharge_ranges(spec, discharge_quorums(spec, result, options, until))
-    return replace(demand_finite_sorts(spec, result), axioms=(*excluded_faults(spec), *result.axioms))
+    return replace(result, axioms=(*excluded_faults(spec), *result.axioms))
 
 
 def prove_instance(
@@ -101,7 +117,28 @@ def prove_instance(
     watcher: ProofWatcher | None = None,
 ) -> ProofResult:
     """Proves that the invariants and lemmas of an instance are inductive at its sizes."""
-    return _run_until_closed(instance.spec, instance.flaws, options or Options(), instance, progress, watcher)[1]
+    options = options or Options()
+    recipe = instance.recipe
+    if recipe is None or not instance.departures:
+        result = _run_until_closed(instance.spec, instance.flaws, options, instance, progress, watcher)[1]
+        unmapped = (departure.other for departure in instance.departures if departure.apart or departure.problem)
+        skipped = (SkippedClaim(f"the claims of {other}", "not proved with these values") for other in unmapped)
+        return replace(result, skipped=(*result.skipped, *skipped))
+
+    def prove_variant(watcher: ProofWatcher | None, variant: core.Spec, limits: Options) -> ProofResult:
+        is_abstract = variant.vars != recipe.spec.vars
+        remade = recipe.for_abstract(variant) if is_abstract else replace(recipe, spec=variant)
+        return prove_instance(remade.make(), limits, progress, watcher)
+
+    values = Concretizer(recipe.spec, Given(recipe.spec, recipe.model, recipe.overrides, recipe.capped), recipe.flaws)
+    prover = RefinementProver(
+        prove_as_is=partial(prove_variant, watcher),
+        prove_again=partial(prove_variant, None),
+        holds=partial(holds_in_model, values),
+        options=options,
+        is_any_size=False,
+    )
+    return prover.prove(recipe.spec)
 
 
 def _run_until_closed(

@@ -2,6 +2,7 @@
 
 import pytest
 
+from pyspec import run
 from pyspec.check.mutation.mutants import mutants
 from pyspec.check.search import check as search
 from pyspec.lang import load_text
@@ -72,7 +73,29 @@ def test_forged_messages_ahead_of_a_real_one(forged, traitors, code, tmp_path):
     assert exit_code(check(tmp_path, SHARED_QUEUE + claim + model)) == code
 
 
-@pytest.mark.parametrize(("ends", "code"), [("to n", 0), ("to others", 0), ("to n from n", 3)])
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
+@pytest.mark.parametrize(("word", "code"), [("[true, true, true]", 3), ("[true] or all n in Node: n.sent", 0)])
+def test_any_number_of_forged_messages_is_covered(word, code, engine, tmp_path):
+    claim = f"invariant calm: all m in Monitor: m.got != {word}\n"
+    model = "model ci: Node = 1, Monitor = 1, byzantine = 1, capacity network = 2"
+    (tmp_path / "p.pspec").write_text(SHARED_QUEUE + claim + model)
+    assert run.check(tmp_path / "p.pspec", engine=engine).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("more", "code"),
+    [
+        ("step grows: all m in Monitor: len(m.got') >= len(m.got)", 0),
+        ("step sees_queue: enabled(on_Report) implies exists n in Node: n.sent", 3),
+        ("        assert got != [true, true, true] or len(Monitor) == 1", 0),
+    ],
+)
+def test_the_claims_for_which_forged_messages_are_covered(more, code, tmp_path):
+    model = "\nmodel ci: Node = 1, Monitor = 1, byzantine = 1, Monitor.crashes <= 1"
+    assert exit_code(check(tmp_path, SHARED_QUEUE.replace("got:", "stable got:") + more + model)) == code
+
+
+@pytest.mark.parametrize(("ends", "code"), [("to n", 0), ("to others", 0), ("to n from n", 0)])
 def test_a_message_in_the_name_of_a_traitor(ends, code, tmp_path):
     text = f"""protocol p
 message Ping from Node to Node via fifo

@@ -72,12 +72,12 @@ BROKEN = {
         "any two quorums of Q intersect",
     ),
     "no quorum": (
-        f"sort Node\nquorum Q of Node\n{SIGN}",
+        f"sort Node\nquorum Q of Node\n{SIGN}invariant some: Q != {{}}",
         "sort Node\nconst Q: set[set[Node]] = {}\nvar signed: set[Node] = {}\nrefines high\nmodel ci: Node = 2",
         "exactly if it is a majority",
     ),
     "two systems of majorities": (
-        f"{TWO}{SIGN}",
+        f"{TWO}{SIGN}invariant meet: signed == {{}} or all r in R: r & signed != {{}}",
         f"{FIRST_NODE}{SIGN}refines high\nmodel ci: Node = 3, BOSS = Node1",
         "exactly if it is a majority",
     ),
@@ -92,7 +92,7 @@ BROKEN = {
         "exactly if it is a majority",
     ),
     "only the smallest majorities": (
-        f"sort Node\nquorum Q of Node\n{SIGN}",
+        f"sort Node\nquorum Q of Node\n{SIGN}invariant whole: exists q in Q: len(q) == len(Node)",
         (
             f"sort Node\nquorum Q of Node = {{s in subsets(Node) where len(s) == 2}}\n{SIGN}refines high\n"
             "model ci: Node = 3"
@@ -100,7 +100,7 @@ BROKEN = {
         "exactly if it is a majority",
     ),
     "no majorities of a range": (
-        f"sort Node\nquorum Q of Node\n{SIGN}",
+        f"sort Node\nquorum Q of Node\n{SIGN}invariant most: len(signed) != 1",
         f"type Node = 1..3\nconst Q: set[set[Node]] = {{{{1}}}}\n{SIGN}refines high",
         "exactly if it is a majority",
     ),

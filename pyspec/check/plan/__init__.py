@@ -6,8 +6,9 @@ The stages, in order:
 2. `beyond.py` decides what a violation has left open, if the model expects it or worse may follow.
 3. `real_runs.py` takes back the runs of a timed model that continuous time may lack.
 4. `between_ticks.py` decides those claims, and what holds on ticks, for continuous time.
-5. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
-6. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
+5. `forged_ahead.py` covers the queues that hold both forged and real messages.
+6. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
+7. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures.
 
@@ -72,6 +73,10 @@ def decide(
         ledger.options = options  # the counts of the remaining searches are not compared with anything
         if "the runs between ticks" not in omit:
             decide_between_ticks(ledger, withdrawn)
+    if any(var.kind == "byzantine" for var in instance.spec.vars):
+        from pyspec.check.plan.forged_ahead import cover_forgeries
+
+        cover_forgeries(ledger, expected)
     if options.recheck:
         from pyspec.check.plan.recheck import recheck
 

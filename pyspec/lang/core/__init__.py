@@ -370,6 +370,18 @@ class Refines:
     infinite_sorts: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: For each entry of `mapping`, the locals of `steps` for its value before and after.
     ends: tuple[tuple[Local, Local], ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: The texts of the obligations that only a proof of OTHER takes as given. See `desugar/departures.py`.
+    hypotheses: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: Desugars OTHER with its claims, in terms of this protocol's sorts and constants. Raises SpecError.
+    restate: Callable[[], Spec] | None = field(default=None, compare=False, repr=False, kw_only=True)
+    unmet: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # in this instance
+    #: The claims of OTHER that replace unmet hypotheses. `body` must hold initially, and `second` of `ends`.
+    claims: tuple[Property, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+
+    @property
+    def name(self) -> str:
+        """The name of its property."""
+        return f"refines_{self.other}"
 
 
 @dataclass(frozen=True)

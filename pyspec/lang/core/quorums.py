@@ -1,6 +1,7 @@
-"""What is taken as given about a quorum system. A proof assumes it, and a refinement must show it.
+"""What is taken as given about a quorum system. A proof assumes it, and a refinement must account for it.
 
 It depends only on how the system is declared, and not on how a protocol uses it: lemmas in another file may use more.
+A refinement without the majorities must show the abstract claims instead: see `desugar/departures.py`.
 """
 
 from __future__ import annotations

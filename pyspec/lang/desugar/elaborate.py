@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
@@ -53,7 +53,7 @@ from pyspec.lang.desugar.stale_edits import type_with_fitting_edits
 from pyspec.lang.desugar.taken import expand_taken
 from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.modules.link import Linked
-from pyspec.lang.modules.refined import Abstract
+from pyspec.lang.modules.refined import Abstract, with_claims
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.text.misreadings import warn_of_misreadings
 from pyspec.lang.typing.declare import Refined, declare
@@ -63,6 +63,8 @@ from pyspec.lang.typing.names import Message, Names
 
 if TYPE_CHECKING:
     from pyspec.lang.desugar.forging_choice import StateObserver
+
+T = TypeVar("T")
 
 
 def elaborate(linked: Linked) -> c.Spec:
@@ -88,11 +90,15 @@ def _keep_edits(linked: Linked, kept: frozenset[Span]) -> c.Spec:
 
 
 def _resolve_members(linked: Linked) -> tuple[c.Spec, Names]:
-    """Run the phases, and again whenever an ambiguous member of an enum can mean that of its own file."""
+    return _retry_ambiguous(linked, _run_phases)
+
+
+def _retry_ambiguous(linked: Linked, run: Callable[[Linked], T]) -> T:
+    """Run some phases, and again whenever an ambiguous member of an enum can mean that of its own file."""
     means_own = linked.imports.means_own_member
     while True:
         try:
-            return _run_phases(linked)
+            return run(linked)
         except SpecError as wrong:
             ambiguous = [found.span for found in wrong.diagnostics if means_own.get(found.span) is False]
             if not ambiguous:
@@ -118,9 +124,7 @@ def _attach_text(spec: c.Spec, linked: Linked) -> c.Spec:
     return spec
 
 
-def _run_phases(
-    linked: Linked, needed: frozenset[ForgingCause] | None = None, is_plain: bool = False
-) -> tuple[c.Spec, Names]:
+def _lower_protocol(linked: Linked, is_plain: bool = False) -> Lowered:
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls, diagnostics, linked.imports)
     names.generic_patterns = linked.generic_patterns
@@ -130,6 +134,14 @@ def _run_phases(
         raise SpecError(list(dict.fromkeys(diagnostics))[:MAX_ERRORS])
     out = lowered(linked.decls, names)
     out.raise_if_errors()
+    return out
+
+
+def _run_phases(
+    linked: Linked, needed: frozenset[ForgingCause] | None = None, is_plain: bool = False
+) -> tuple[c.Spec, Names]:
+    out = _lower_protocol(linked, is_plain)
+    names = out.names
     settle(out)
     if linked.origin is None:  # TLA+ allows such a prime
         out.found.extend(idle_primes(out.functions, names))
@@ -147,6 +159,7 @@ def _run_phases(
     for a in linked.abstracts:
         out.attempt(partial(refined, a, linked, out))
     out.raise_if_errors()
+    _attach_restatements(out, linked, ())
     models, flaws = models_of(linked, out)
     scenarios = () if out.found or needed is not None else lower_scenarios(linked.decls, out, conditions, models)
     machines = () if out.found or needed is not None else lower_machines(linked.decls, out, models)
@@ -264,6 +277,47 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
     for name, const in names.consts.items():
         if not const.is_budget:
             out.names.consts.setdefault(name, const)
+
+
+def _attach_restatements(out: Lowered, linked: Linked, path: tuple[int, ...]) -> None:
+    for at, refines in enumerate(out.refines):
+        if refines.hypotheses or refines.infinite_sorts:
+            out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)))
+
+
+class _Restatement:
+    """`Refines.restate`, which few runs need. `path` has the position of each `refines` up a chain."""
+
+    def __init__(self, linked: Linked, path: tuple[int, ...]) -> None:
+        self._linked = linked
+        self._path = path
+        self._spec: c.Spec | None = None
+
+    def __call__(self) -> c.Spec:
+        if self._spec is None:
+            self._spec = _retry_ambiguous(self._linked, self._desugar)
+        return self._spec
+
+    def _desugar(self, linked: Linked) -> c.Spec:
+        from pyspec.lang.desugar.abstract_claims import assemble_abstract
+        from pyspec.lang.desugar.refine import add_faults
+
+        chain = [with_claims(linked.abstracts[self._path[0]])]
+        for at in self._path[1:]:
+            chain.append(chain[-1].above[at])
+        below = _lower_protocol(linked)
+        for a in chain:
+            if a.problems:
+                raise SpecError(list(a.problems))
+            out = below
+            below = _lower_abstract(replace(a, decls=a.decls + a.claims), linked, out)
+            add_faults(a, below, out)
+            linked = replace(linked, decls=linked.decls + a.decls)
+        expand_taken(below)
+        for top in chain[-1].above:
+            refined(top, linked, below)
+        _attach_restatements(below, self._linked, self._path)
+        return spell_spec(assemble_abstract(chain[-1], below, _assemble_spec(linked, below, (), ())))
 
 
 def _adopt_functions(roots: tuple[c.Expr | None, ...], below: Lowered, out: Lowered) -> None:

@@ -100,7 +100,7 @@ def _can_see_second_copy(message: Message, out: Lowered) -> bool:
     functions = {function.name: function for function in out.functions}
     if message.network == "fifo":  # only `enabled` reads such a queue, and any type of message may be at its head
         if message.var in dict(list_shared_queues(out.vars, out.actions)):
-            return True  # no number is enough there, and a pass says so
+            return True  # no number is enough there: `check/plan/forged_ahead.py` covers the rest
         return message.var in variables_read((*claims, *out.mapped), functions)
     readers: list[object] = [*claims, *out.mapped, *(handler.body for handler in handlers)]
     if any(p.kind in c.LIVENESS for p in claims):  # fairness may force an action that is enabled only in the gap

@@ -1,7 +1,8 @@
-"""What is taken as given about constants and types. A proof assumes it, and a refinement must show it.
+"""What is taken as given about constants and types. A proof assumes it, and a refinement must account for it.
 
 Both read these lists and that of `core/quorums.py`, so a proof cannot know more than a refinement has shown. The lists
 depend only on declarations, and not on how a protocol uses them: lemmas in another file may use more.
+A refinement that departs from a definition must show the abstract claims instead: see `departures.py`.
 """
 
 from __future__ import annotations

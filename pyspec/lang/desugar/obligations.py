@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, is_dataclass
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
@@ -38,6 +38,13 @@ from pyspec.lang.typing.written_types import constant_env, resolve_type
 Obligation = tuple[str, c.Expr]
 
 
+class ProofHypothesis(NamedTuple):
+    """An obligation that the user did not state. A refinement may depart from it: see `departures.py`."""
+
+    text: str
+    predicate: c.Expr
+
+
 def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
     """The obligations that are not true as written. Those about types come first: the others may need them."""
     span = abstract.decl.span
@@ -51,14 +58,19 @@ def list_obligations(abstract: Abstract, below: Lowered) -> list[Obligation]:
         is_inhabited = conj((hypothesis.condition for hypothesis in list_range_hypotheses(var, span)), span)
         obligations.append((f"the type of {abstract.own_name(var.name)} has a value", is_inhabited))
     obligations += _list_unshared_choices(abstract, below)
+    if abstract.is_redefined:
+        obligations.append(_demand_definition("each computed constant", FALSE))
     obligations += _list_quorum_promises(abstract, below)
     for prop in below.properties:
         if prop.kind == "assume":
             obligations.append((f"the assumption {abstract.own_name(prop.name)} holds", prop.body))
-    texts: dict[c.Expr, str] = {}
-    for text, predicate in obligations:
-        texts.setdefault(predicate, text)
-    return [(text, predicate) for predicate, text in texts.items() if predicate != TRUE]
+    distinct: dict[c.Expr, Obligation] = {}
+    for obligation in obligations:
+        _, predicate = obligation
+        # What the user also assumes is no mere hypothesis.
+        if predicate not in distinct or isinstance(distinct[predicate], ProofHypothesis):
+            distinct[predicate] = obligation
+    return [obligation for predicate, obligation in distinct.items() if predicate != TRUE]
 
 
 def is_private(
@@ -129,7 +141,7 @@ def _check_constant(replaced: Replaced, abstract: Abstract, names: Names) -> Ite
 
 
 def _demand_definition(name: str, definition: c.Expr) -> Obligation:
-    return f"{name} has the value that its definition gives it", definition
+    return ProofHypothesis(f"{name} has the value that its definition gives it", definition)
 
 
 def _check_type(replaced: Replaced, names: Names, span: Span) -> Obligation:
@@ -231,7 +243,7 @@ def _list_quorum_promises(abstract: Abstract, below: Lowered) -> Iterator[Obliga
                     yield f"any two quorums of {name} intersect", _intersect(system, span)
                 case "majorities":
                     text = f"a set is a quorum of {name} exactly if it is a majority"
-                    yield text, _are_majorities(system, node, span)
+                    yield ProofHypothesis(text, _are_majorities(system, node, span))
                 case "correct node":
                     for var in below.vars:
                         if var.kind == "byzantine" and t.Set(var.type) == system.type:

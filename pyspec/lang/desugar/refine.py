@@ -33,7 +33,7 @@ from pyspec.lang.desugar.imported_models import mentions_crashes
 from pyspec.lang.desugar.infinite_sorts import list_infinite_sorts
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.desugar.namesakes import convert, find_namesake
-from pyspec.lang.desugar.obligations import Obligation, is_private, list_obligations
+from pyspec.lang.desugar.obligations import Obligation, ProofHypothesis, is_private, list_obligations
 from pyspec.lang.desugar.temporal_obligations import claim_assumptions, prepare_assumptions
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.text.messages import closest
@@ -96,8 +96,7 @@ def mapped_values(a: Abstract, below: Lowered, out: Lowered) -> list[c.Expr]:
 
 def _is_mapped(a: Abstract, full: str, out: Lowered) -> bool:
     """Whether the mapping, or a variable of the same name, gives an abstract variable a value."""
-    name = a.own_name(full)
-    return name in a.mapping or any(v.name == name for v in out.vars)
+    return a.own_name(full) in a.mapping or any(v.name == a.namesake(full) for v in out.vars)
 
 
 def _switched_off(var: c.Var, below: Lowered) -> c.Expr | None:
@@ -140,9 +139,7 @@ def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered
         value = check(given.value, env, want, what)
     except SpecError as wrong:
         try:
-            value = convert(
-                check(given.value, env, find_namesake(want, a.alias, out.names.types), what), want, given.span
-            )
+            value = convert(check(given.value, env, _find_own_type(want, a, out), what), want, given.span)
         except SpecError:
             raise wrong from None
     own = out.names.vars.keys() | forgeable(out).keys()
@@ -160,19 +157,25 @@ def _mapped(given: s.NamedArg, env: Env, want: t.Type, a: Abstract, out: Lowered
 def _by_name(a: Abstract, name: str, full: str, kind: t.Type, out: Lowered) -> c.Expr:
     """Map an abstract variable to this protocol's variable of the same name."""
     span = a.decl.span
-    same = next((v for v in out.vars if v.name == name), None)
+    same = next((v for v in out.vars if v.name == a.namesake(full)), None)
     if same is None:
         message = f"refines {a.alias}: the mapping gives no value for its `{name}`"
         raise error("E0422", message, span, f"add {name} = an expression of type {show(kind)}")
     mine = c.StateVar(value_type(same.type), same.name, span=span)
     if alike(same.type, kind):
         return mine
-    if alike(same.type, find_namesake(kind, a.alias, out.names.types)):
+    if alike(same.type, _find_own_type(kind, a, out)):
         return convert(mine, kind, span)
     if isinstance(kind, t.Set) and isinstance(same.type, t.Set) and _same_message(kind.item, same.type.item):
         return _resent(mine, same.type.item, kind, span)
     message = f"refines {a.alias}: its `{name}` is {article(kind)}, here it is {article(same.type)}"
     raise error("E0422", message, span, f"add {name} = an expression of type {show(kind)}")
+
+
+def _find_own_type(of: t.Type, a: Abstract, out: Lowered) -> t.Type:
+    types = out.names.types
+    own = {name.removeprefix(a.owner): kind for name, kind in types.items() if name.startswith(a.owner)}
+    return find_namesake(of, a.alias, types | own)
 
 
 def _same_message(one: t.Type, other: t.Type) -> bool:
@@ -203,7 +206,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     _leave_out_ghosts(a, below, out)
     mapping = _mapping(a, below, out)
     below.names.types |= {n: m.record for n, m in below.names.messages.items() if n not in out.names.messages}
-    _faults(a, below, out)
+    add_faults(a, below, out)
     prepare_assumptions(a, below, out)
     stems = _spell_variables(mapping)
     before = {n: c.Local(m.type, c.Binder(f"{stems[n]}_before"), span=span) for n, m in mapping.items()}
@@ -229,7 +232,8 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
         rewrite.begin()
         return rewrite.expr(e, {**mapping, **left}, {})
 
-    obligations, private = _set_apart([(text, mapped(e)) for text, e in required], a, below)
+    hypotheses = tuple(given.text for given in required if isinstance(given, ProofHypothesis))
+    obligations, private = _set_apart([(text, mapped(e)) for text, e in required], hypotheses, a, below)
     obligations += [(f"{a.own_name(n)} is a value of its type", e) for n, e in ranges.tests(mapping).items()]
     start = conj((*(e for _, e in obligations), _initial(below, mapped, mapping, span)), span)
     premises = tuple(premise.name for premise in a.decl.premises)
@@ -242,15 +246,18 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
     refines = c.Refines(
         a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts, ends=ends
     )
-    return [prop, *private, *temporal], dataclasses.replace(refines, infinite_sorts=list_infinite_sorts(a, below))
+    refines = dataclasses.replace(refines, infinite_sorts=list_infinite_sorts(a, below), hypotheses=hypotheses)
+    return [prop, *private, *temporal], refines
 
 
-def _set_apart(required: list[Obligation], a: Abstract, below: Lowered) -> tuple[list[Obligation], list[c.Property]]:
+def _set_apart(
+    required: list[Obligation], hypotheses: tuple[str, ...], a: Abstract, below: Lowered
+) -> tuple[list[Obligation], list[c.Property]]:
     """Separate the obligations from what stays an assumption about the abstract protocol's private constants."""
     obligations: list[Obligation] = []
     assumptions: list[c.Property] = []
     for text, predicate in required:
-        if is_private(predicate, a, below.names.consts, below.functions):
+        if text not in hypotheses and is_private(predicate, a, below.names.consts, below.functions):
             name = text.removeprefix("the assumption ").removesuffix(" holds").replace(" ", "_")
             assumptions.append(c.Property("assume", f"{a.alias}.{name}", predicate, span=a.decl.span))
         else:
@@ -298,7 +305,7 @@ def _loose(of: t.Type) -> t.Type:
     return type(of)(_loose(of.item)) if isinstance(of, t.Option | t.Set | t.Bag | t.Seq) else value_type(of)
 
 
-def _faults(a: Abstract, below: Lowered, out: Lowered) -> None:
+def add_faults(a: Abstract, below: Lowered, out: Lowered) -> None:
     """Add the fault actions that a proof of the abstract protocol covers, so that it can match faults here."""
     for role in below.names.roles.values():
         if _may_crash(role, a, below):

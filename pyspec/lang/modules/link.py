@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Collection
+from copy import copy
 from itertools import chain
 from pathlib import Path
 
-from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.library import home, list_module_files
 from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
@@ -20,6 +21,7 @@ from pyspec.base.text import Undecodable, decode, with_line_feeds
 from pyspec.lang import syntax as s
 from pyspec.lang.core.flaw_edits import AppliedEdit, explain_stale
 from pyspec.lang.modules import citations, terminals
+from pyspec.lang.modules.awaited import restore_calls
 from pyspec.lang.modules.bundled import find_unused
 from pyspec.lang.modules.edits import EditSelection, apply_edits, refuse_hiding
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
@@ -259,8 +261,10 @@ def _without_flaws_that_lack_a_model(decls: tuple[s.Decl, ...], main: s.File, fi
     return tuple(off.apply(d) for d in decls if not any(d is flaw for flaw in lacking.values()))
 
 
-def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...]) -> Abstract:
-    """Read the protocol that a `refines` names."""
+def _read_abstract(
+    d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.Decl, ...], chain: tuple[Span, ...] = ()
+) -> Abstract:
+    """Read the protocol that a `refines` names. `chain` has the lines `refines` that led to this one."""
     refined_path = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
     # What the refined protocol leaves out of its own imports was not asked of this one.
     apart = dataclasses.replace(files, unimported={}, unimported_flaws=[], shadowed={})
@@ -270,7 +274,26 @@ def _read_abstract(d: s.RefinesDecl, path: Path, files: Files, decls: tuple[s.De
     if scope := files.cited_scopes.get(d.span):
         citations.refuse_new_matches(d, other, tuple(decl for decl in decls if decl.span not in scope))
     _note_mapped_flaws(d, other, files)
-    return abstract(d, refined_path, other, decls)
+    linked = abstract(d, refined_path, other, decls)
+    if not (chain or linked.quorums or linked.computed):
+        # It has no hypothesis, so the chain is not read. Its claims are then incomplete.
+        unread = (
+            Diagnostic("E0888", "it refines another protocol", x.span) for x in other if isinstance(x, s.RefinesDecl)
+        )
+        return dataclasses.replace(linked, problems=tuple(unread))
+    # Two protocols may refine each other, so a line is followed only once.
+    chain = (*chain, d.span)
+    lines = [line for line in other if isinstance(line, s.RefinesDecl) and line.span not in chain]
+    # Only a departure from a hypothesis needs these. So their edits and their errors are none of this protocol's.
+    further = dataclasses.replace(apart, edits={}, selection=EditSelection(), prefixes=set(files.prefixes))
+    warnings = copy(files.imports.warnings)
+    try:
+        above = tuple(_read_abstract(line, refined_path, further, other, chain) for line in lines)
+    except SpecError as wrong:
+        return dataclasses.replace(linked, problems=tuple(wrong.diagnostics))
+    finally:
+        files.imports.warnings = warnings
+    return dataclasses.replace(linked, above=above)
 
 
 def _note_mapped_flaws(d: s.RefinesDecl, other: tuple[s.Decl, ...], files: Files) -> None:
@@ -308,6 +331,7 @@ def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> 
     citations.refuse_unknown_protocols(own, protocols)
     visible = tuple(d for imported in opened if not imported.line.alias for d in imported.decls)
     refuse_hiding(unedited, visible, files.selection)
+    own = restore_calls(own, visible, file.text)
     own = tuple(_inherit_edits(d, opened) if isinstance(d, s.FlawDecl) else d for d in own)
     parts: list[tuple[s.Decl, ...]] = []
     for imported in opened:

@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules.networks import DEFAULT, with_network
@@ -35,6 +35,8 @@ _LEFT_BEHIND = (
     s.ScenarioDecl,
     s.MachineDecl,
 )
+#: The kinds of properties that carry over to a refinement.
+INHERITED = ("invariant", "lemma", "initially", "step", "law")
 _TYPES = (s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.RoleDecl)
 _NOMINAL = (s.EnumDecl, s.UnionDecl, s.RecordDecl)
 _CONSTANTS = (s.ConstDeclaration, s.QuorumDecl)
@@ -76,6 +78,22 @@ class Abstract:
     settings: frozenset[str] = frozenset()
     model_settings: frozenset[str] = frozenset()
     computed: frozenset[str] = frozenset()
+    #: For `with_claims`: its declarations as written, the values that the mapping gives, and the shared names.
+    written: Decls = ()
+    given: Mapping[str, s.Expr] = dataclasses.field(default_factory=dict)
+    shared: frozenset[str] = frozenset()
+    claims: Decls = ()
+    #: The protocols that it refines in turn, or why one of them could not be read.
+    above: tuple[Abstract, ...] = ()
+    problems: tuple[Diagnostic, ...] = ()
+    #: The prefix of the refining protocol's names, if that is itself refined.
+    owner: str = ""
+    #: Whether a computed constant has got another default: see `_with_defaults`.
+    is_redefined: bool = False
+
+    def namesake(self, full: str) -> str:
+        """What a variable of the same name is called in the refining protocol."""
+        return full.replace(f"{self.alias}.", self.owner, 1)
 
     def own_name(self, full: str) -> str:
         """What something is called in the abstract protocol's own file."""
@@ -107,7 +125,74 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     decls = (Refined(span=d.span), *moved)
     by_models = frozenset(line.name for x in other if isinstance(x, s.ModelDecl) for line in x.settings)
     computed = frozenset(x.name for x in other if isinstance(x, s.ConstDeclaration) and _has_name(x.default))
-    return Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, by_models, computed)
+    linked = Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, by_models, computed)
+    return dataclasses.replace(linked, written=other, given=given, shared=frozenset(same))
+
+
+def with_claims(a: Abstract) -> Abstract:
+    """The abstract protocol with its safety claims, and with the protocols `above` it under its prefix too."""
+    false = _list_known_false(a)
+    above = [with_claims(top) for top in a.above if f"refines_{top.alias}" not in false]
+    above = [_with_defaults(top, a.written) for top in above]
+    change = _change(a.alias, (*a.written, *_list_declarations(above)), a.given, a.shared)
+    claims = (d for d in a.written if isinstance(d, s.PropertyDecl) and d.kind in INHERITED and d.name not in false)
+    moved = tuple(_move_under(top, a.alias, change) for top in above)
+    return dataclasses.replace(a, claims=tuple(map(change.apply, claims)), above=moved)
+
+
+def _list_known_false(a: Abstract) -> set[str]:
+    """The properties that it does not claim: every model expects a violation, or the mapping turns their flaw on."""
+    expected: dict[str, set[str]] = {}
+    false: set[str] = set()
+    for d in a.written:
+        if isinstance(d, s.ModelDecl):
+            expected[d.name] = {line.words[-1] for line in d.settings if line.kind == "violated"}
+            if d.base and not any(line.kind in ("violated", "count") for line in d.settings):
+                expected[d.name] = expected.get(d.base.name, set())
+        elif isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True):
+            false.update(claim.name for claim in d.violates)
+    if expected:
+        false |= set.intersection(*expected.values())
+    return false
+
+
+def _with_defaults(top: Abstract, middle: Decls) -> Abstract:
+    """Gives the constants of `top` the values from the default model of the protocol that refines it.
+
+    No model further down the chain can set them.
+    """
+    models = (d for d in middle if isinstance(d, s.ModelDecl))
+    model = min(models, key=lambda d: d.name != "ci", default=None)
+    if model is None:
+        return top
+    values = {line.name: line.value for line in model.settings if line.kind == "="}
+    decls = (
+        dataclasses.replace(d, default=values[d.name]) if isinstance(d, s.ConstDeclaration) and d.name in values else d
+        for d in top.decls
+    )
+    # The new default hides the definition from which the value may depart.
+    is_redefined = not top.computed.isdisjoint(top.own_name(name) for name in values if name != top.own_name(name))
+    return dataclasses.replace(top, decls=tuple(decls), is_redefined=is_redefined)
+
+
+def _list_declarations(chain: Iterable[Abstract]) -> Iterator[s.Decl]:
+    for top in chain:
+        yield from (*top.decls, *top.claims, *_list_declarations(top.above))
+
+
+def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
+    """A protocol further up a chain, renamed like the protocol `alias` below it."""
+    replaced = (Replaced(item.name, change.apply(item.decl), change.expr(item.by)) for item in top.replaced)
+    return dataclasses.replace(
+        top,
+        alias=f"{alias}.{top.alias}",
+        owner=f"{alias}.{top.owner}",
+        decls=tuple(d if isinstance(d, Refined) else change.apply(d) for d in top.decls),
+        claims=tuple(map(change.apply, top.claims)),
+        mapping={name: dataclasses.replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},
+        replaced=tuple(replaced),
+        above=tuple(_move_under(higher, alias, change) for higher in top.above),
+    )
 
 
 def _has_name(tree: object) -> bool:

@@ -314,7 +314,7 @@ class Refined(s.Decl):
 
 def _known(decls: tuple[s.Decl, ...]) -> tuple[s.Decl, ...]:
     """The declarations to enter: all of them, or those of the abstract protocol plus the ones it shares."""
-    at = next((i for i, d in enumerate(decls) if isinstance(d, Refined)), None)
+    at = max((i for i, d in enumerate(decls) if isinstance(d, Refined)), default=None)  # the top of a chain
     if at is None:
         return decls
     shared: list[s.Decl] = []

@@ -23,6 +23,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import DECLARATIONS
 from pyspec.lang.core.calls import cycles
+from pyspec.lang.core.shared_queues import list_shared_queues
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import locals_in
 from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
@@ -263,8 +264,16 @@ class Concretizer:
         if var.name not in self._vars:
             kind = self.type(var.type)
             capacity = self.given.capacity(self._declared.get(var.ages_of, var), self)
+            if capacity is not None and var.kind == "channel" and self._is_forged_into(var):
+                capacity += 1  # a search tries a second forged message there, which must not take a real one's room
             self._vars[var.name] = kind if capacity is None else with_capacity(kind, capacity)
         return self._vars[var.name]
+
+    def _is_forged_into(self, channel: core.Var) -> bool:
+        """Whether a channel holds both forged and real messages in this model."""
+        roles = (role for name, role in list_shared_queues(self.spec.vars, self.spec.actions) if name == channel.name)
+        budgets = (name for role in roles for name in (f"budget.{role}.byzantine", "budget.byzantine"))
+        return any(self.const(name) not in (-1, 0) for name in budgets if name in self._consts)
 
     # --------------------------------------------------------------------------------- expressions, statements
 

@@ -6,6 +6,8 @@ import dataclasses
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
@@ -23,8 +25,12 @@ from pyspec.model.instances.concrete import MOST_ELEMENTS, Concretizer, FoldedPa
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.given import Given, Override
+from pyspec.model.instances.hypotheses import holds_in_model
 from pyspec.model.instances.symmetry import symmetric_sorts
 from pyspec.model.instances.unroll import key_by_key
+
+if TYPE_CHECKING:
+    from pyspec.lang.desugar.departures import Departure
 
 #: The name of the empty model of a specification that declares none.
 NO_MODEL = "(none)"
@@ -61,6 +67,8 @@ class Instance:
     truncated: Mapping[tuple[Span, ty.Type | None], str] = field(
         default_factory=dict, compare=False, repr=False, kw_only=True
     )
+    #: The refinements that depart from a hypothesis with these values.
+    departures: tuple[Departure, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
     recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
 
@@ -119,6 +127,18 @@ class InstanceRecipe:
     #: Makes `spec` from its source, if that adds something such as a goal. A wider translation has a new source.
     load: Callable[[Source], core.Spec] | None = None
 
+    def for_abstract(self, abstract: core.Spec) -> InstanceRecipe:
+        """The same sizes and constants for a protocol that this one refines, which has other variables."""
+        from pyspec.lang.desugar.departures import COMMON_CAPACITIES, keep_values
+
+        overrides = {
+            name: value
+            for name, value in self.overrides.items()
+            if not name.startswith("capacity ") or name.removeprefix("capacity ") in COMMON_CAPACITIES
+        }
+        model = core.Model(self.model.name, keep_values(self.model.settings))
+        return dataclasses.replace(self, spec=abstract, model=model, overrides=overrides, changes=(), load=None)
+
     def make(self, shared: FoldedParts | None = None) -> Instance:
         """Makes the instance. Raises SpecError."""
         spec = self.spec
@@ -130,12 +150,18 @@ class InstanceRecipe:
         try:
             given = Given(spec, block, self.overrides, self.capped)
             make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
+            departures: list[Departure] = []
+            if any(refines.hypotheses for refines in spec.refines):
+                from pyspec.lang.desugar.departures import carry_claims
+
+                spec, departures = carry_claims(spec, partial(holds_in_model, make))
+                make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             with phase("putting the sizes and constants into the specification"):
                 instance = _instantiate(make, block, self.flaws, self.searched)
         except RecursionError:
             raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
         overridden = tuple(f"{name} = {value}" for name, value in self.overrides.items())
-        instance = dataclasses.replace(instance, overridden=overridden)
+        instance = dataclasses.replace(instance, overridden=overridden, departures=tuple(departures))
         for change in self.changes:
             instance = change(instance)
         object.__setattr__(instance, "recipe", self)
@@ -371,7 +397,9 @@ def _fold_refines(make: Concretizer, refines: core.Refines) -> core.Refines:
     steps = tuple((name, make.expr(expr)) for name, expr in refines.steps)
     obligations = tuple((text, make.expr(expr)) for text, expr in refines.obligations)
     ends = tuple((make.node(before), make.node(after)) for before, after in refines.ends)
-    return dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations, ends=ends)
+    folded = dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations, ends=ends)
+    # The hypotheses that are left hold with these values.
+    return dataclasses.replace(folded, claims=tuple(map(make.node, refines.claims)), hypotheses=(), restate=None)
 
 
 def _check_domains(spec: core.Spec) -> None:

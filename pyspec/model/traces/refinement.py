@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from pyspec.lang import core
+from pyspec.lang.desugar.completes import FALSE
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import show
 from pyspec.model.instances.evaluate import Scope, evaluate
@@ -21,6 +24,9 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
                 head = f"{refines.other} requires that {text}, which is false here:"
                 reasons = (line.replace(f"{refines.other}_", "") for line in because(obligation, after))
                 return [head, *(f"    {line}" for line in reasons)]
+        for claim in refines.claims:
+            if not _is_true(claim.body, after):
+                return [*_blame_claim(refines, claim, claim.body, after), "initially:", *_abstract(refines, after)]
         return [
             f"no initial state of {refines.other} looks like this:",
             *_abstract(refines, after),
@@ -38,6 +44,10 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
     scope = Scope(before.state, after.state, before.functions)
     for name, (first, second) in zip(old, refines.ends, strict=True):
         scope = scope.bind(**{first.name: old[name], second.name: new[name]})
+    if refines.claims and any(_is_true(step, scope) for _, step in refines.steps):
+        for claim in refines.claims:
+            if claim.second is not None and not _is_true(claim.second, scope):
+                return [*lines, *_blame_claim(refines, claim, _without_stutter(claim.second), scope)]
     nearest = [(*_nearest(expr, scope, ()), action) for action, expr in refines.steps]
     if not nearest:
         return [*lines, f"{refines.other} has no actions"]
@@ -52,6 +62,26 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
             return [*lines, f"{head}, which gives", f"    {_short(refines, name)} = {value}"]
     lines.append(f"{head}, where this is false:")
     return [*lines, *(f"    {line}" for line in (because(wrong, inner) if wrong is not None else []))]
+
+
+def _is_true(test: core.Expr, scope: Scope) -> bool:
+    try:
+        return bool(evaluate(test, scope))
+    except EvaluationError:
+        return False
+
+
+def _without_stutter(step: core.Expr) -> core.Expr:
+    """The claim in `unchanged or claim`. Constants may have folded it to false."""
+    return step.args[-1] if isinstance(step, core.Op) and step.op == "or" else FALSE
+
+
+def _blame_claim(refines: core.Refines, claim: core.Property, test: core.Expr, scope: Scope) -> Lines:
+    lines = [f"with this protocol's constants and quorums, {claim.name} (line {claim.span.line}) is false"]
+    if not isinstance(test, core.Lit):
+        with suppress(EvaluationError):
+            lines += [f"    {line.replace(f'{refines.other}_', '')}" for line in because(test, scope)]
+    return [*lines, *(f"in {refines.other} alone, {text}" for text in refines.unmet)]
 
 
 def _initially(prop: core.Property, scope: Scope) -> Lines:

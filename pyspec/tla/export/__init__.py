@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.source import NOWHERE
 from pyspec.lang import core
+from pyspec.lang.desugar.departures import carry_claims
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given, Override
+from pyspec.model.instances.hypotheses import holds_in_model
 from pyspec.model.instances.instance import instantiate
 from pyspec.tla.export.expressions import translate
 from pyspec.tla.export.files import Export, ExportedClaim, Omission, Writer
@@ -48,11 +52,20 @@ def _export_model(
 ) -> tuple[Export, Writer]:
     instance = instantiate(spec, model, overrides, flaws)
     concrete = Concretizer(spec, Given(spec, instance.model, overrides), flaws)
+    if instance.departures:
+        spec, _ = carry_claims(spec, partial(holds_in_model, concrete))
+        concrete = Concretizer(spec, concrete.given, flaws)
+    unmapped = [
+        Omission(f"some claims of {departure.other}", "they need a search of that protocol with these values", NOWHERE)
+        for departure in instance.departures
+        if departure.apart or departure.problem
+    ]
     try:
         if not instance.spec.vars:
             raise Unsupported("TLC needs at least one variable")
         module = Module(simplified(spec, instance), instance, concrete, translate)
         writer = Writer(module, instance.model.settings, symmetry, about)
+        writer.omitted += unmapped
         return writer.export(), writer
     except Unsupported as problem:
         raise error("E0040", f"{spec.name} cannot be exported: {problem.reason}", problem.span) from None

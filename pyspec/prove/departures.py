@@ -1,0 +1,163 @@
+"""Proves the claims of an abstract protocol again, where its own proof does not carry over to a refinement.
+
+That is so if the refinement departs from a hypothesis (`lang/desugar/departures.py`), or makes a sort infinite. The
+claims are tried in the abstract protocol with the refinement's constants, and then under the mapping, where the
+refinement's own lemmas help. A failure of both refutes nothing, so it leaves the refinement undecided.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from pyspec.base.deadline import OutOfTime
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.lang import core
+from pyspec.lang.core.binders import spell_binders
+from pyspec.lang.desugar.departures import (
+    Departure,
+    HypothesisTest,
+    bind_ends,
+    drop_hypotheses,
+    list_claimed,
+    list_unmet,
+    map_claims,
+    restate_abstract,
+)
+from pyspec.prove.conditions.beside import SideSolver
+from pyspec.prove.conditions.coverage import BEYOND_CAPACITY
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.conditions.options import Options
+from pyspec.prove.conditions.solve import LIKELY, QUICK
+from pyspec.prove.finite_sorts import demand_finite_sorts
+from pyspec.prove.result import ProofResult, PropertyProof
+
+Prover = Callable[[core.Spec, Options], ProofResult]
+#: A second proof may take as long as one obligation, or so many times as long as that of the refinement.
+PATIENCE = 5
+
+
+def is_provable(flaws: tuple[str, ...], options: Options, spec: core.Spec, hypothesis: core.Expr) -> bool:
+    """Whether a hypothesis holds for any size."""
+    assumptions = (prop for prop in spec.properties if prop.kind == "assume")
+    question = replace(spec, properties=(*assumptions, core.Property("initially", "hypothesis", hypothesis)))
+    until = cpu_time() + options.max_seconds / 4
+    with suppress(OutOfTime, SpecError), cpu_limit(until):
+        problem = Obligations(question, flaws=flaws)
+        solver = SideSolver(problem, (*QUICK, *LIKELY), options, until)
+        return all(solver.solve(obligation)[0].status == "proved" for obligation in problem.initial())
+    return False
+
+
+@dataclass(frozen=True)
+class RefinementProver:
+    """Completes a proof by `prove_as_is`. `prove_again` has the same setting, and heeds departures itself."""
+
+    prove_as_is: Prover
+    prove_again: Prover
+    holds: HypothesisTest
+    options: Options
+    is_any_size: bool
+
+    def prove(self, spec: core.Spec) -> ProofResult:
+        """The proof, in which a refinement is proved only if the claims of its abstract protocol carry over."""
+        started = cpu_time()
+        until = started + self.options.max_seconds
+        departing = []
+        for refines in list_claimed(spec):
+            unmet = list_unmet(spec, refines, self.holds)
+            if self.is_any_size:
+                unmet += tuple(f"{sort} is finite" for sort in refines.infinite_sorts)
+            if unmet:
+                departing.append((refines, unmet))
+                spec = drop_hypotheses(spec, refines)
+        result = self.prove_as_is(spec, replace(self.options, max_seconds=max(0.0, until - cpu_time())))
+        for refines, unmet in departing:
+            for claim in result.properties:
+                if claim.name == refines.name and claim.fate == "proved":
+                    result = self._carry_over(spec, refines, unmet, result, claim, until)
+        return replace(result, seconds=cpu_time() - started)
+
+    def _carry_over(
+        self,
+        spec: core.Spec,
+        refines: core.Refines,
+        unmet: tuple[str, ...],
+        result: ProofResult,
+        claim: PropertyProof,
+        until: float,
+    ) -> ProofResult:
+        is_infinite = self.is_any_size and bool(refines.infinite_sorts)
+        omission = Departure(refines.name, refines.other, unmet).skip_other_files()
+        carried = replace(result, skipped=(*result.skipped, omission))
+        unproved: list[str] = []
+        for variant, names in self._list_variants(spec, refines, unmet):
+            if not names:
+                if is_infinite:
+                    break  # it may match a step that no finite sort allows, and no claim shows that to be harmless
+                return carried
+            # The claims may well be false, so the user must not wait for the whole time limit.
+            seconds = min(max(0.0, until - cpu_time()) / 2, max(self.options.seconds, PATIENCE * result.seconds))
+            limits = replace(self.options, max_seconds=seconds, only=frozenset(names))
+            with suppress(SpecError):
+                again = self.prove_again(variant, limits)
+                proved = {prop.name for prop in again.properties if prop.fate == "proved"}
+                if proved.issuperset(names) and again.satisfiable:
+                    return _adopt(carried, claim, again)
+                unproved = unproved or [name for name in names if name not in proved]
+        if is_infinite:
+            return demand_finite_sorts(replace(spec, refines=(refines,)), result)
+        message = f"a proof of {refines.other} does not carry over: it may assume that {' and that '.join(unmet)}"
+        hint = f"add lemmas or an `assume` here, to prove {', '.join(unproved) or 'its claims'} without that"
+        if result.verdict in ("proved", "inductive"):
+            result = replace(result, verdict="undecided")
+        return _put(result, replace(claim, fate="undecided", problem=Diagnostic("E0888", message, refines.span, hint)))
+
+    def _list_variants(
+        self, spec: core.Spec, refines: core.Refines, unmet: tuple[str, ...]
+    ) -> Iterator[tuple[core.Spec, list[str]]]:
+        """Yields specifications that state all abstract claims, each with the names of those."""
+        try:
+            abstract = restate_abstract(spec, refines)
+        except SpecError:
+            return
+        yield abstract, [prop.name for prop in abstract.properties if prop.kind != "assume"]
+        mapped, claims, departures = map_claims(spec, refines, unmet, self.holds)
+        is_infinite_above = any(above.infinite_sorts for above in abstract.refines)
+        if is_infinite_above or any(departure.apart or departure.problem for departure in departures):
+            return
+        goals = []
+        for claim in claims:
+            body = bind_ends(refines, claim.second) if claim.kind == "step" and claim.second else claim.body
+            goals.append(core.Property(claim.kind, f"{claim.name}.{claim.kind}", spell_binders(body), span=claim.span))
+        own = (prop for prop in mapped.properties if prop.kind != "refines")
+        yield replace(mapped, properties=(*own, *goals)), [goal.name for goal in goals]
+
+
+def _adopt(result: ProofResult, claim: PropertyProof, again: ProofResult) -> ProofResult:
+    """Adds the obligations of the second proof to the refinement's, so that they are rechecked and exported too."""
+    own = {solved.part for prop in result.properties for solved in prop.obligations if solved.part}
+    obligations = list(claim.obligations)
+    for prop in again.properties:
+        for solved in prop.obligations:
+            if solved.status == "proved":
+                uses = tuple(label for label in solved.core if label in own)
+                name = f"{claim.name}: {solved.name}"
+                obligations.append(replace(solved, name=name, part=claim.name, prop=claim.name, core=uses))
+    needed = tuple(name for name in result.unused if name in again.used)
+    # The refinement itself shows that the mapped values stay within the abstract capacities.
+    omitted = (omission for omission in again.skipped if omission.claim != BEYOND_CAPACITY)
+    result = replace(
+        result,
+        axioms=tuple(dict.fromkeys((*result.axioms, *again.axioms))),
+        skipped=tuple(dict.fromkeys((*result.skipped, *omitted))),
+        used=(*result.used, *needed),
+        unused=tuple(name for name in result.unused if name not in needed),
+    )
+    return _put(result, replace(claim, obligations=tuple(obligations)))
+
+
+def _put(result: ProofResult, claim: PropertyProof) -> ProofResult:
+    return replace(result, properties=tuple(claim if old.name == claim.name else old for old in result.properties))

@@ -1,0 +1,183 @@
+"""A refinement may depart from what a proof of its abstract protocol assumes, if the abstract claims still hold."""
+
+from itertools import product
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from pyspec.cli.main import cli
+from pyspec.lang import load_spec
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import engine
+from pyspec.prove.engine import Options, prove
+from pyspec.tla.export import to_tla
+
+GATE = """const F: 1..2 = 1
+const NEED: int = {need}
+enum Door: shut, ajar
+var knocks: 0..4 = 0
+var door: Door = shut
+var asked: int = NEED
+action knock:
+    when knocks < 4
+    knocks += 1
+action admit:
+    when knocks >= NEED
+    door = ajar
+"""
+SAFE = "door == ajar implies knocks > F"
+#: Each holds if NEED > F. With the exit code of `check` otherwise.
+CLAIMS = {
+    "invariant": (f"invariant safe: {SAFE}", 1),
+    "lemma": (f"lemma safe: {SAFE}", 1),
+    "initially": ("initially safe: asked > F", 1),
+    "constant": ("invariant safe: NEED > F", 1),
+    "step": ("step safe: door' != door implies knocks > F", 1),
+    "taken": ("step safe: taken(admit) implies knocks > F", 1),
+    "enabled": ("invariant safe: enabled(admit) implies knocks > F", 1),
+    "assertion": (f"action audit:\n    assert {SAFE}\n    when knocks > 3", 1),
+    "loop": ("action audit:\n    for d in Door:\n        if d == door: assert d == shut or knocks > F", 1),
+    "law": ("law safe(n: 0..4): n >= NEED implies n > F", 3),
+    "ghost": ("    seen = knocks\nghost var seen: 0..4 = 4\ninvariant safe: seen > F", 3),
+}
+
+
+def write_chain(folder: Path, *texts: str) -> Path:
+    """Writes p0, p1, ..., of which each refines the one before it, and returns the last."""
+    for at, text in enumerate(texts):
+        if at and "refines p" not in text:
+            text += f"\nrefines p{at - 1}"
+        (folder / f"p{at}.pspec").write_text(f"protocol p{at}\n{text}\n")
+    return folder / f"p{len(texts) - 1}.pspec"
+
+
+def gate(need: str = "F + 1", more: str = "") -> str:
+    return GATE.format(need=need) + more
+
+
+def expect(code: int, *words: object) -> str:
+    result = CliRunner().invoke(cli, list(map(str, words)), standalone_mode=False, catch_exceptions=False)
+    assert result.return_value == code, result.output
+    return result.output
+
+
+@pytest.mark.parametrize(("kind", "between"), [*product(CLAIMS, (0, 1)), ("step", 2), ("ghost", 2)])
+def test_a_search_evaluates_the_abstract_claims(tmp_path, kind, between):
+    claim, code = CLAIMS[kind]
+    path = write_chain(tmp_path, gate(more=claim), *[gate()] * between, gate("F + 2"))
+    assert "what other files prove" in expect(0, "check", path)
+    assert "is false" in expect(code, "check", path, "-c", "NEED=1")
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("kind", CLAIMS)
+def test_a_proof_proves_them_again(tmp_path, kind):
+    high = gate(more=CLAIMS[kind][0])
+    assert prove(load_spec(write_chain(tmp_path, high, gate("F + 2"))), (), Options(threads=1)).verdict == "proved"
+    unsafe = prove(load_spec(write_chain(tmp_path, high, gate("F"))), (), Options(threads=1))
+    assert unsafe.verdict == "undecided"
+    assert "does not carry over" in unsafe.properties[0].problem.message
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("options", [(), ("-c", "F=2")])
+@pytest.mark.parametrize(("need", "code"), [("F + 2", 0), ("F", 3)])
+def test_a_proof_goes_up_a_chain(tmp_path, options, need, code):
+    expect(code, "prove", write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate(), gate(need)), *options)
+
+
+@pytest.mark.solver
+def test_the_lemmas_of_the_refinement_help(tmp_path):
+    high = gate(more="step safe: door == ajar implies knocks' > F")
+    expect(3, "prove", write_chain(tmp_path, high, gate("F + 2")))
+    expect(0, "prove", write_chain(tmp_path, high, gate("F + 2", f"lemma enough: {SAFE}")))
+
+
+@pytest.mark.solver
+def test_claims_are_proved_again_for_an_infinite_sort(tmp_path):
+    rest = "var done: bool = false\naction go:\n    when all k in K: exists j in K: j {} k\n    done = true\n"
+    for sign, claim, code in ((">=", "step stays: done implies done'", 0), (">", "invariant never: not done", 3)):
+        text = rest.format(sign)
+        path = write_chain(tmp_path, f"ordered sort K\n{text}{claim}", f"type K = int\n{text}")
+        expect(code, "prove", path, "--max-seconds", "1" if code else "20")
+
+
+@pytest.mark.parametrize("command", [("simulate", "--runs", "20"), ("check", "--property", "refines_p0")])
+def test_the_claims_are_a_part_of_the_refinement(tmp_path, command):
+    path = write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate())
+    expect(0, *command, path, "--engine", "python", "-c", "NEED=3")
+    expect(1, *command, path, "--engine", "python", "-c", "NEED=1")
+
+
+@pytest.mark.compiler
+def test_the_native_engine_evaluates_them(tmp_path):
+    path = write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate(), gate("F"))
+    assert [prop.verdict for prop in engine.check(instantiate(load_spec(path)), draft=True).properties] == ["violated"]
+
+
+@pytest.mark.parametrize(
+    "unclaimed",
+    [
+        "liveness opens: eventually door == ajar\nreachable early: door == ajar and knocks == 2\ndeadlock free",
+        "invariant closed: door == shut\nmodel ci: expect violated closed",
+    ],
+)
+def test_what_never_carries_over_is_not_demanded(tmp_path, unclaimed):
+    expect(0, "check", write_chain(tmp_path, gate(more=unclaimed), gate("F + 2")))
+
+
+def test_a_definition_that_is_also_assumed_is_demanded(tmp_path):
+    expect(1, "check", write_chain(tmp_path, gate(more="assume exact: NEED == F + 1"), gate("F + 2")))
+
+
+@pytest.mark.parametrize(("need", "code"), [(3, 0), (1, 1)])
+def test_a_model_may_set_a_constant_of_the_abstract_protocol(tmp_path, need, code):
+    high = gate(more=f"invariant safe: {SAFE}")
+    low = gate(str(need)).replace("NEED", "MINE").replace("F:", "G:") + f"model ci: p0.NEED = {need}"
+    expect(code, "check", write_chain(tmp_path, high, low))
+
+
+def test_a_change_at_the_top_of_a_chain_ends_a_cached_pass(tmp_path):
+    expect(0, "check", write_chain(tmp_path, gate(), gate(), gate("F")))
+    expect(1, "check", write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate(), gate("F")))
+
+
+@pytest.mark.parametrize(("kind", "is_whole"), [("invariant", True), ("ghost", False)])
+def test_an_export_has_the_claims_or_says_that_it_lacks_them(tmp_path, kind, is_whole):
+    export = to_tla(load_spec(write_chain(tmp_path, gate(more=CLAIMS[kind][0]), gate(), gate("F"))))
+    assert bool(export.omitted) != is_whole
+    assert ("> F" in export.files["p2.tla"]) == is_whole
+
+
+def test_only_a_departure_needs_the_top_of_a_chain(tmp_path):
+    path = write_chain(tmp_path, "???", gate(), gate())
+    expect(0, "check", path)
+    expect(3, "check", path, "-c", "NEED=3")
+
+
+def test_two_protocols_may_refine_each_other(tmp_path):
+    expect(0, "check", write_chain(tmp_path, gate(more="refines p1"), gate("F + 2")))
+
+
+COPIES = """quorum Q of Node
+message Saved from Node
+var acked: bool = false
+role Node:
+    stable saved: bool = false
+    action save:
+        saved = true
+        send Saved
+action ack(q in Q):
+    when all n in q: exists m in network.Saved: m.from == n
+    acked = true
+"""
+
+
+@pytest.mark.parametrize("between", [0, 1])
+@pytest.mark.parametrize(("quorums", "code"), [("{{a, b}, {b, c}}", 0), ("{{a}}", 1)])
+def test_listed_quorums(tmp_path, quorums, code, between):
+    high = f"{COPIES}invariant twice: acked implies len({{n for n in Node where n.saved}}) > 1"
+    low = f"{COPIES}model ci: Node = {{a, b, c}}, Q = {quorums}, crashes <= 1"
+    report = expect(code, "check", "--json", write_chain(tmp_path, high, *[COPIES] * between, low))
+    assert code or "p0.twice" in report
