@@ -117,13 +117,21 @@ def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedC
 def _add_departures(
     instance: Instance, result: CheckResult, checked: list[CheckedClaim], skipped: list[SkippedClaim]
 ) -> None:
-    if instance.departures:
-        from pyspec.check.departures import decide_departures
-
-        failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
-        scope = decide_departures(instance, checked, failed, scope_of_search)
-        checked += scope.checked
-        skipped += scope.skipped
+    """Adds the abstract claims that stand in for a hypothesis, for each refinement that was checked."""
+    failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
+    passed = {claim.claim: claim for claim in checked if claim.claim not in failed}
+    checked += result.checked_apart
+    decided = {claim.claim for claim in result.checked_apart}
+    for departure in instance.departures:
+        if departure.claim not in passed:
+            continue
+        checked += [replace(passed[departure.claim], claim=name) for name in departure.mapped]
+        if departure.problem:
+            skipped.append(SkippedClaim(f"the claims of {departure.other} with these values", departure.problem))
+        if departure.apart is not None:
+            reason = f"no search of {departure.other} with these values has shown it"
+            skipped += [SkippedClaim(p.name, reason) for p in departure.apart.properties if p.name not in decided]
+        skipped.append(departure.skip_other_files())
 
 
 def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:

@@ -20,6 +20,8 @@ from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.check import search as interpreter
 from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
 from pyspec.check.plan.capacities import SavedCapacities
+from pyspec.check.plan.departures import SAMPLED_STATES, search_abstracts
+from pyspec.check.plan.ledger import Ledger
 from pyspec.check.plan.rounds import Attempt, SearchRounds
 from pyspec.check.room import FixedRoom, SearchedInstance
 from pyspec.check.small_models import check_if_small
@@ -94,7 +96,17 @@ def walk(
             _require_fallback(problem, asked, engines)
             return warn_of_fallback(interpret(), problem)
 
-    return repeat(instance, walk_once, options)
+    return sample_abstracts(repeat(instance, walk_once, options))
+
+
+def sample_abstracts(sampled: SearchedInstance) -> SearchedInstance:
+    """Adds to a sample of runs the claims of refined protocols that no mapping shows."""
+    if not sampled.instance.departures:
+        return sampled
+    ledger = Ledger(sampled.result)
+    limits = SearchOptions(max_states=SAMPLED_STATES)
+    search_abstracts(ledger, sampled.instance, lambda abstract: search(abstract, limits).result, is_sample=True)
+    return SearchedInstance(ledger.result, sampled.instance)
 
 
 def repeat(instance: Instance, attempt: Attempt, options: SearchOptions = USUAL) -> SearchedInstance:

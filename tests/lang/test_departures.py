@@ -104,10 +104,12 @@ def test_claims_are_proved_again_for_an_infinite_sort(tmp_path):
 
 
 @pytest.mark.parametrize("command", [("simulate", "--runs", "20"), ("check", "--property", "refines_p0")])
-def test_the_claims_are_a_part_of_the_refinement(tmp_path, command):
-    path = write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate())
+@pytest.mark.parametrize("kind", ["invariant", "ghost"])
+def test_the_claims_are_a_part_of_the_refinement(tmp_path, command, kind):
+    claim, code = CLAIMS[kind]
+    path = write_chain(tmp_path, gate(more=claim), gate())
     expect(0, *command, path, "--engine", "python", "-c", "NEED=3")
-    expect(1, *command, path, "--engine", "python", "-c", "NEED=1")
+    expect(code, *command, path, "--engine", "python", "-c", "NEED=1")
 
 
 @pytest.mark.compiler

@@ -8,7 +8,8 @@ The stages, in order:
 4. `between_ticks.py` decides those claims, and what holds on ticks, for continuous time.
 5. `forged_ahead.py` covers the queues that hold both forged and real messages.
 6. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
-7. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
+7. `departures.py` searches a refined protocol for the claims that its mapping does not show.
+8. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures.
 
@@ -20,6 +21,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Literal
 
 if TYPE_CHECKING:
@@ -81,6 +83,11 @@ def decide(
         from pyspec.check.plan.recheck import recheck
 
         recheck(ledger, engines.interpret)
+    if instance.departures:
+        from pyspec.check.plan.departures import MOST_STATES, search_abstracts
+
+        most = options.max_states or MOST_STATES
+        search_abstracts(ledger, ledger.instance, partial(ledger.search, only=None, max_states=most, recheck=False))
     if any(prop.trace and prop.trace.loop_start is not None for prop in ledger.result.properties):
         from pyspec.check.plan.fairness_advice import advise_fairness
 

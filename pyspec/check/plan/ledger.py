@@ -83,7 +83,13 @@ ENDINGS: Mapping[str, MergeRule] = {
     "stopped_by": _take_first_known,
 }
 #: Stages state these with `Ledger.state`, since they are about the check and not about one search.
-STATED: Mapping[str, MergeRule] = {"beyond": max, "notes": unite, "compared": unite, "covers_forgeries": take_either}
+STATED: Mapping[str, MergeRule] = {
+    "beyond": max,
+    "notes": unite,
+    "compared": unite,
+    "checked_apart": unite,
+    "covers_forgeries": take_either,
+}
 _COUNTS = ("distinct", "generated", "depth", "actions", "symmetry", "partial", "sample")
 _OF_MAIN = (
     *("protocol", "model", "flaws", "widened", "assess"),

@@ -125,6 +125,8 @@ class CheckResult:
     untimely: tuple[SkippedClaim, ...] = field(default=(), kw_only=True)
     omitted: tuple[SkippedClaim, ...] = field(default=(), kw_only=True)  # the stages of the plan that were left out
     compared: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)  # the searches without shortcuts that agree
+    #: The claims of refined protocols that a search of those has shown.
+    checked_apart: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)
     #: Whether the verdicts stand with any number of forged messages ahead of a real one.
     covers_forgeries: bool = field(default=False, kw_only=True)
     #: The actions that never fire; None unless some search saw every state.
