@@ -78,6 +78,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
         if prop.stranded:
             states = f"{prop.name} in {plural(prop.stranded, 'state')}"
             skipped.append(SkippedClaim(states, "on no fair behaviour within the model's limit", excused=True))
+    _add_departures(instance, result, checked, skipped)
     if result.distinct:
         shown = "; only what the view shows" if result.viewed else ""
         checked.append(CheckedClaim(EVALUATION, evidence, extent + shown))
@@ -96,7 +97,8 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     skipped += _unused_parts(instance)
     skipped += _list_idle_roles(instance, result)
     skipped += list_untried_values(instance, searched)
-    skipped += list_untried_forgeries(instance)
+    if not result.covers_forgeries:
+        skipped += list_untried_forgeries(instance)
     skipped += result.untimely
     skipped += result.omitted
     return VerdictScope(
@@ -109,6 +111,26 @@ def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedC
     passed = {prop.name for prop in result.properties if prop.verdict == "holds" or prop.method == "sampled"}
     settled = [omission for omission in list_settled(instance) if omission.claim in passed]
     return {omission.claim: omission for omission in (*settled, *list_vacuous(instance.spec))}
+
+
+def _add_departures(
+    instance: Instance, result: CheckResult, checked: list[CheckedClaim], skipped: list[SkippedClaim]
+) -> None:
+    """Adds the abstract claims that stand in for a hypothesis, for each refinement that was checked."""
+    failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
+    passed = {claim.claim: claim for claim in checked if claim.claim not in failed}
+    checked += result.checked_apart
+    decided = {claim.claim for claim in result.checked_apart}
+    for departure in instance.departures:
+        if departure.claim not in passed:
+            continue
+        checked += [replace(passed[departure.claim], claim=name) for name in departure.mapped]
+        if departure.problem:
+            skipped.append(SkippedClaim(f"the claims of {departure.other} with these values", departure.problem))
+        if departure.apart is not None:
+            reason = f"no search of {departure.other} with these values has shown it"
+            skipped += [SkippedClaim(p.name, reason) for p in departure.apart.properties if p.name not in decided]
+        skipped.append(departure.skip_other_files())
 
 
 def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:
@@ -155,6 +177,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
             skipped.append(SkippedClaim(prop.name, "no run reached it; `pyspec check` decides it", excused=True))
         else:
             checked.append(_checked(prop, instance, evidence, extent))
+    _add_departures(instance, result, checked, skipped)
     checked.append(CheckedClaim(EVALUATION, evidence, extent))
     if result.limited and not any(action.fired for action in result.actions):
         skipped.append(SkippedClaim("every step", "no run took one, since runs began beyond the limit"))
@@ -349,12 +372,17 @@ def list_overridden_budgets(instance: Instance) -> Iterator[SkippedClaim]:
             yield SkippedClaim(f"{fault} = {common}", reason)
 
 
+def list_forged_queues(instance: Instance) -> list[tuple[str, str]]:
+    """The queues in which forged messages could stand before a real one, each with the role that forges."""
+    shared = list_shared_queues(instance.spec.vars, instance.spec.actions)
+    return [(queue, role) for queue, role in shared if _count_byzantine(instance, role)]
+
+
 def list_untried_forgeries(instance: Instance) -> Iterator[SkippedClaim]:
-    """The queues in which any number of forged messages could stand before a real one. A search tries two."""
-    for queue, role in list_shared_queues(instance.spec.vars, instance.spec.actions):
-        if _count_byzantine(instance, role):
-            reason = f"an action also sends there for a Byzantine {role}; let only {role} itself send, or use a bag"
-            yield SkippedClaim(f"more than two forged messages in {queue}", reason)
+    """What a search leaves out of those queues, unless `plan/forged_ahead.py` covers it."""
+    for queue, role in list_forged_queues(instance):
+        reason = f"an action also sends there for a Byzantine {role}; let only {role} itself send, or use a bag"
+        yield SkippedClaim(f"more than two forged messages in {queue}", reason)
 
 
 def _list_idle_roles(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:
