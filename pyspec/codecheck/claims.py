@@ -208,6 +208,8 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
             continue
         if fault in DISK_FAULTS and reach.out_of_reach:
             yield SkippedClaim(fault, f"out of reach: {name_files(sorted(reach.out_of_reach))}", excused)
+        elif fault == "demotion" and totals.demoted is not None:
+            yield SkippedClaim(fault, "a run failed with it, which counts only with faults={'demotion': True}", True)
         elif reach.effects[fault]:
             yield CheckedClaim(fault, "sampled", f"took effect {plural(reach.effects[fault], 'time')}")
         else:

@@ -509,6 +509,10 @@ class Run(RunRecord):
             if isinstance(problem, AssertionError) or type(problem).__name__ == "Failed":
                 reason = describe(problem, format_frames(problem))
                 self.failure = Failure("assertion", len(self.steps) - 1, reason, in_finish=name == "finish")
+            elif isinstance(problem, Exception) and self.services.has_unasked_demotion:
+                # It may have missed a refused write. If the method is wrong, it also raises without the demotion.
+                reason = describe(problem, format_frames(problem))
+                self.failure = Failure("exception", len(self.steps) - 1, reason, in_finish=name == "finish")
             elif isinstance(problem, Exception | SystemExit):
                 raise self.adapter.raised(name, problem) from None
             else:

@@ -161,6 +161,12 @@ def findings(
         )
         for (what, place), times in tolerated
     ]
+    schedules = [totals.tolerated_in[warning] for warning, _ in tolerated]
+    if totals.demoted is not None:
+        reason = totals.demoted.failure.reason[0] if totals.demoted.failure else "`finish` did not hold"
+        message = f"the program does not survive the demotion of a Redis master: {reason}"
+        warnings.append(Diagnostic("W0883", message, adapter.place, severity="warning"))
+        schedules.append(totals.demoted.schedule)
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
@@ -194,7 +200,7 @@ def findings(
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
-        warning_schedules=tuple(totals.tolerated_in[warning] for warning, _ in tolerated),
+        warning_schedules=tuple(schedules),
         counterexample=found,
         scope=scope,
         fault_counts=counts,

@@ -75,6 +75,12 @@ class Trial:
     reach: Reach
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
     sightings: dict[Sought, float] = field(default_factory=dict)
+    demoted: Trial | None = None  # the same run with demotions that the test has not asked for, if that failed
+
+    @property
+    def has_trouble(self) -> bool:
+        """Whether the run stands in the way of a pass."""
+        return self.failure is not None or self.reach.judged["unsettled"] > 0
 
     @classmethod
     def of(cls, run: FinishedRun | Run) -> Trial:
@@ -117,6 +123,7 @@ class Totals:
     failed: Trial | None = None
     last_run: float = math.inf  # after a failure: the number of runs with which the search ends
     shortest_undecided: Trial | None = None
+    demoted: Trial | None = None  # the first, as in `Trial`
     liveliest: Trial | None = None  # the accepted run in which the views changed most
 
     @property
@@ -137,6 +144,7 @@ class Totals:
             if known is None or len(trial.schedule.events) < len(known.events):
                 self.tolerated_in[warning] = trial.schedule
         self.reach.add(trial.reach)
+        self.demoted = self.demoted or trial.demoted
         if trial.failure is None:
             if self.liveliest is None or trial.changes > self.liveliest.changes:
                 self.liveliest = trial
@@ -183,7 +191,22 @@ def attempt(cls: type, plan: Plan) -> Trial:
     if (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed:
         determinism.require_repeatable(finished)
     trial = Trial.of(finished.check(effort=EFFORT))
+    if trial.has_trouble and trial.reach.effects["demotion"]:
+        return _judge_without_demotions(run, trial)
     return replace(trial, sightings=find_sightings(finished, plan.sought))
+
+
+def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
+    """Repeats a run without the demotions that the test has not asked for. A failure that needs one only warns."""
+    events = tuple(
+        event
+        for event in trial.schedule.events
+        if event.action != "demote" or run.services.must_survive_demotion(*event.arguments)
+    )
+    if events == trial.schedule.events:
+        return trial
+    again = Trial.of(execute_apart(Run(run.adapter, replace(trial.schedule, events=events))).check(effort=EFFORT))
+    return again if again.has_trouble else replace(again, demoted=trial)
 
 
 def search(

@@ -47,12 +47,19 @@ class RunningServices:
 
     @property
     def has_stranded_client(self) -> bool:
-        """Whether a client has gone on writing to an old master, and should have known better.
+        """Whether a client has gone on writing to an old master, and should have known better."""
+        return any(one.has_stranded_client and self.must_survive_demotion(name) for name, one in self.by_name.items())
 
-        Behind one address, most programs leave it to the server to close their connections, so a test must ask.
-        """
-        is_asked = "demotion" in self._adapter.named_faults
-        return any(one.has_stranded_client and (is_asked or one.announces_master) for one in self.by_name.values())
+    @property
+    def has_unasked_demotion(self) -> bool:
+        """Whether a client has met a demotion that the program need not survive."""
+        return any(
+            one.effects["demotion"] and not self.must_survive_demotion(name) for name, one in self.by_name.items()
+        )
+
+    def must_survive_demotion(self, name: str) -> bool:
+        """Behind one address, most programs leave it to the server to close their connections, so a test must ask."""
+        return "demotion" in self._adapter.named_faults or self.by_name[name].announces_master
 
     def start(self, name: str) -> SimulatedService:
         """Starts a service on its node."""

@@ -11,9 +11,10 @@ import pymongo
 import pytest
 import redis
 
+from pyspec.codecheck import campaign
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.search import Plan, Totals, attempt, prepared
 from pyspec.services import MongoDB, Redis
 from tests.codecheck.conftest import plain
 from tests.codecheck.services.driving import drive, driven, inject
@@ -277,3 +278,49 @@ def test_the_password_of_a_real_mongodb(tmp_path):
 def test_a_wrong_deployment(make):
     with pytest.raises(ValueError, match="must be"):
         make()
+
+
+def make_worker(caught, **options):
+    """The worker survives lost connections. It either ends at a demotion, or retries at the old master for ever."""
+
+    def work(cache):
+        while True:
+            try:
+                cache.blpop("jobs", timeout=4)
+                cache.set("heartbeat", 1, ex=10)
+            except caught:
+                time.sleep(4)
+
+    members = {
+        "start": lambda self, me: [me.run_as_main(lambda: work(redis.Redis()))],
+        "finish": lambda self, nodes: self.services["c"].read()["heartbeat"],
+    }
+    return plain(members, **{"services": {"c": "redis"}, "faults": None, **options})
+
+
+def attempt_demotion(cls, moment=2):
+    schedule = Schedule(0, 1, 6, (Event(moment, "demote", ("c",)),))
+    totals = Totals()
+    totals.add(attempt(cls, Plan(2, schedule, start=6, seed=0, budget=0)))
+    return campaign.conclude(prepared(cls), totals, (1,))
+
+
+@pytest.mark.parametrize("caught", [redis.ConnectionError, redis.RedisError])
+def test_a_failure_that_needs_a_demotion_only_warns(caught):
+    cls = make_worker(caught)
+    # At the earlier moment it has connected, and is not yet blocked.
+    found = attempt_demotion(cls, 2 if caught is redis.ConnectionError else 0.03)
+    assert found.verdict == "passed" and found.warnings[0].code == "W0883"
+    assert "a run failed" in {one.claim: one.reason for one in found.scope.skipped}["demotion"]
+    assert campaign.replay(prepared(cls), found.warning_schedules[0]).verdict == "failed"
+
+
+@pytest.mark.parametrize("options", [{"faults": {"demotion": True}}, {"services": {"c": Redis(sentinel="main")}}])
+def test_a_failure_that_needs_a_demotion_counts_if_the_test_asks(options):
+    assert "UNBLOCKED" in attempt_demotion(make_worker(redis.ConnectionError, **options)).counterexample.reason[0]
+
+
+def test_a_demotion_excuses_no_other_failure():
+    cls = make_worker(redis.ConnectionError)
+    cls.finish = lambda self, nodes: pytest.fail("another bug")
+    assert "another bug" in attempt_demotion(cls).counterexample.reason[0]
