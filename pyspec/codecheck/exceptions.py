@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import dis
 import errno
 import re
 import sys
@@ -91,7 +92,25 @@ def is_mistake_with_service(problem: BaseException, ignore: tuple[type[BaseExcep
     if is_expected(problem, ignore) or reports_failover(problem):
         return False
     reply = _find_error_reply(problem)
-    return isinstance(problem, KeyError) or (reply is not None and not is_expected(reply, ignore))
+    if reply is not None and not is_expected(reply, ignore):
+        return True
+    return isinstance(problem, KeyError) and not _is_raised_on_purpose(problem)
+
+
+def _is_raised_on_purpose(problem: BaseException) -> bool:
+    """Whether an exception began at a `raise` of the user's, which refuses a request, and not at a failed lookup."""
+    origin = problem.__traceback__
+    if origin is None:
+        return False
+    while origin.tb_next is not None:
+        origin = origin.tb_next
+    code = origin.tb_frame.f_code
+    is_lookup = code.co_name in ("__getitem__", "__delitem__", "__missing__")
+    return (
+        is_user_code(code.co_filename)
+        and not is_lookup
+        and dis.opname[code.co_code[origin.tb_lasti]] == "RAISE_VARARGS"
+    )
 
 
 def reports_failover(problem: BaseException) -> bool:

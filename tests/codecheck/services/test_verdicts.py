@@ -109,6 +109,15 @@ def test_an_error_reply_that_the_program_turns_into_a_refusal_is_handled():
     assert run_one_call(plain({"client": client}, services=CACHE)).failure is None
 
 
+def test_a_key_error_that_the_program_raises_itself_is_a_refusal():
+    def client(self, node, random):
+        if not redis.Redis().exists("ann"):
+            raise KeyError("no such user")
+
+    run = run_one_call(plain({"client": client}, services=CACHE))
+    assert run.failure is None and "a client call raised KeyError" in str(run.tolerated)
+
+
 REFUSING = """
 import pyspec
 
