@@ -27,7 +27,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
         *_judge_functions(totals, is_replay),
-        *_judge_python(totals),
+        *_judge_python(adapter, totals),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
     deployments = (
@@ -190,14 +190,15 @@ def _judge_functions(totals: Totals, is_replay: bool) -> Iterator[Claim]:
         yield SkippedClaim(claim, "never called in the sample of runs whose lines were traced", excused=True)
 
 
-def _judge_python(totals: Totals) -> Iterator[Claim]:
-    # Never excused, even in a replay: the same runs may fail with another Python.
-    if totals.reach.has_real_sqlite:
+def _judge_python(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
+    if uses := totals.reach.real_sqlite_uses:
+        # Even a replay is not excused if the same run may fail with another Python.
+        matters = "other" in uses or ("own disk" in uses and not adapter.faults.isdisjoint(DISK_FAULTS))
         reason = (
             f"the Python in {sys.base_prefix} hides SQLite's C functions, as those that uv installs do; "
             "use that of Debian or pyenv"
         )
-        yield SkippedClaim("SQLite's commits, races and clock", reason)
+        yield SkippedClaim("SQLite's commits, races and clock", reason, excused=not matters)
 
 
 def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:

@@ -14,6 +14,7 @@ from pyspec.inference.gaps import ViewGap
 from pyspec.inference.guesses import GuessReport
 from pyspec.inference.patterns import is_exact
 from pyspec.judge.record import LeniencyTally
+from pyspec.sim.records import SqliteUse
 
 
 @dataclass
@@ -45,7 +46,7 @@ class Reach:
     shared_variables: set[str] = field(default_factory=set)  # those that any node has changed
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
     called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
-    has_real_sqlite: bool = False  # as in `Simulation`
+    real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
     gaps: set[ViewGap] = field(default_factory=set)
@@ -90,7 +91,7 @@ class Reach:
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
             default_commits=sim.default_commits,
-            has_real_sqlite=sim.has_real_sqlite,
+            real_sqlite_uses=sim.real_sqlite_uses,
             has_threads=sim.has_threads,
             uncompared=uncompared,
             has_processes=bool(run.transcript.languages),
@@ -106,7 +107,7 @@ class Reach:
         self.viewed |= other.viewed
         self.out_of_reach |= other.out_of_reach
         self.default_commits |= other.default_commits
-        self.has_real_sqlite |= other.has_real_sqlite
+        self.real_sqlite_uses |= other.real_sqlite_uses
         self.has_threads |= other.has_threads
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes

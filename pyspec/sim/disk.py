@@ -19,7 +19,7 @@ from itertools import pairwise
 from random import Random
 from typing import Literal, NamedTuple
 
-from pyspec.sim.records import DiskMark
+from pyspec.sim.records import DiskMark, SqliteUse
 from pyspec.sim.scheduler import Scheduler
 
 WRITEBACK_SECONDS = 60.0  #: changes older than this are durable without a sync
@@ -107,7 +107,7 @@ class Disk:
         self.default_commits: set[str] = set()  #: those that committed with `synchronous=FULL, journal_mode=DELETE`
         self.loses_default_commits = False
         self.has_databases = False
-        self.has_real_sqlite = False  #: see `Simulation.has_real_sqlite`
+        self.real_sqlite_uses: set[SqliteUse] = set()  #: see `Simulation.real_sqlite_uses`
         self.has_unobserved_writers = False
         self.is_written = False  #: whether a program has changed anything
         self.operations = 0  #: those at which a kill can fall

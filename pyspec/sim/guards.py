@@ -95,7 +95,7 @@ def _note_writer(process: Process, event: str, args: tuple[Any, ...]) -> None:
         if event == "mmap.__new__":
             note_memory_map(process, args[0], args[2])
         elif not sqlite.is_simulated(process):
-            sqlite.note_real_connection(process)
+            sqlite.note_real_connection(process, args[0])
             note_database(process, args[0])
 
 

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
+#: Of SQLite: a database in memory, one on the node's disk, or another use of the VFS, such as its clock.
+SqliteUse = Literal["memory", "own disk", "other"]
 Kind = Literal["start", "timer", "message", "client", "network", "crash"]
 #: Where an unhandled exception arose, if in a job of a thread pool. The future of a discarded job was never kept.
 Origin = Literal["job", "discarded job"]

@@ -36,6 +36,7 @@ from pyspec.sim.records import (
     EndlessStep,
     ProgramError,
     SimulationError,
+    SqliteUse,
     Step,
     Transmission,
 )
@@ -214,7 +215,12 @@ class Simulation:
     @property
     def has_real_sqlite(self) -> bool:
         """Whether a node has used SQLite with the real disk and clock, because this Python hides its C functions."""
-        return any(machine.disk.has_real_sqlite for machine in self._machines.values())
+        return bool(self.real_sqlite_uses)
+
+    @property
+    def real_sqlite_uses(self) -> set[SqliteUse]:
+        """What the nodes have used that SQLite for."""
+        return {use for machine in self._machines.values() for use in machine.disk.real_sqlite_uses}
 
     @property
     def default_commits(self) -> set[str]:

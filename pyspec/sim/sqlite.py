@@ -21,6 +21,7 @@ from typing import Any
 from pyspec.sim import sqlite_api as api
 from pyspec.sim.disk import File
 from pyspec.sim.process import CURRENT, Halt, Process
+from pyspec.sim.records import SqliteUse
 from pyspec.sim.shared_files import note_use
 
 #: With a rollback journal, SQLite syncs it twice for a commit if `synchronous` is FULL or EXTRA, and once if NORMAL.
@@ -55,11 +56,18 @@ def is_simulated(process: Process) -> bool:
     return process.machine.version > 1 and _make_shim() is not None
 
 
-def note_real_connection(process: Process) -> None:
+def note_real_connection(process: Process, path: Any) -> None:
     """Record a connection without the simulated VFS, if this Python is to blame and not an early model."""
     if process.machine.version > 1:
-        process.disk.has_real_sqlite = True
+        process.disk.real_sqlite_uses.add(_classify_database(process, os.fsdecode(path)))
         process.disk.unobserved_writer = "written by C code, such as the SQLite whose functions this Python hides"
+
+
+def _classify_database(process: Process, name: str) -> SqliteUse:
+    if name in ("", ":memory:"):
+        return "memory"
+    is_own = os.path.abspath(name.removeprefix("file:")).startswith(process.disk.root + os.sep)
+    return "own disk" if is_own else "other"
 
 
 @cache

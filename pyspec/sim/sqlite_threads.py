@@ -6,6 +6,7 @@ A connection belongs to the thread that opened it, unless `check_same_thread` is
 from __future__ import annotations
 
 import gc
+import re
 import threading
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -20,6 +21,11 @@ from pyspec.sim.threads import real_main_thread
 
 _CHECKED_SPECIAL_METHODS = ("__exit__", "__next__")
 _STATEMENTS = ("execute", "executemany", "executescript")
+#: SQL that may read the clock or random numbers, or open another file.
+_NEEDS_VFS = re.compile(
+    r"\b((date|time|datetime|julianday|unixepoch|strftime|timediff|random|randomblob)\W*\(|current_(date|time)|attach\b)",
+    re.IGNORECASE,
+)
 _UNCHECKED_METHODS = ("interrupt", "iterdump", "setinputsizes", "setoutputsize")
 
 
@@ -83,6 +89,9 @@ def _execute(real: Callable[..., object], threads: Threads, subject: Any, /, *ar
     connection = subject
     if isinstance(subject, sqlite3.Cursor):
         connection = vars(sqlite3.Cursor)["connection"].__get__(subject)
+    real_uses = threads.process.disk.real_sqlite_uses
+    if real_uses and args and _NEEDS_VFS.search(str(args[0])):
+        real_uses.add("other")
     if connection is not None and not connection.in_transaction:
         for path in list(threads.process.databases):
             take_turns(threads.process, path)

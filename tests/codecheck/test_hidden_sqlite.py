@@ -1,4 +1,4 @@
-"""With a Python that hides SQLite's C functions, a program that uses SQLite does not pass."""
+"""With a Python that hides SQLite's C functions, a program that needs their simulation does not pass."""
 
 import _sqlite3
 import ctypes
@@ -28,7 +28,7 @@ def test_the_verdict_is_unknown_and_names_this_python(path, faults, tmp_path):
 
     def client(self, me, random):
         with closing(sqlite3.connect(path.format(own=me.folder, shared=tmp_path), uri=True)) as database:
-            database.execute("create table if not exists entries (n)")
+            database.execute("create table if not exists entries (n, made default current_timestamp)")
 
     findings = checked(plain({"client": client}, faults=faults))
     assert findings.verdict == "unknown"
@@ -38,7 +38,7 @@ def test_the_verdict_is_unknown_and_names_this_python(path, faults, tmp_path):
 
 
 def test_a_database_that_a_loaded_module_opens(tmp_path, monkeypatch):
-    (tmp_path / "opens_database.py").write_text("import sqlite3\nsqlite3.connect(':memory:').close()")
+    (tmp_path / "opens_database.py").write_text("import sqlite3\nsqlite3.connect(':memory:').execute('select time()')")
     monkeypatch.syspath_prepend(tmp_path)
 
     def client(self, me, random):
@@ -49,3 +49,22 @@ def test_a_database_that_a_loaded_module_opens(tmp_path, monkeypatch):
 
 def test_a_program_without_a_database_passes():
     assert checked(plain({"client": lambda self, me, random: None})).verdict == "passed"
+
+
+@pytest.mark.parametrize(
+    ("path", "faults", "verdict"),
+    [
+        (":memory:", None, "passed"),
+        ("{own}/db", {"crash": False}, "passed"),
+        ("{own}/db", None, "unknown"),
+        ("file:{own}/db?mode=rwc", None, "unknown"),
+        ("{shared}/db", [], "unknown"),
+        ("file:{shared}/db", [], "unknown"),
+    ],
+)
+def test_a_database_without_clock_disk_faults_and_rivals_needs_no_simulation(path, faults, verdict, tmp_path):
+    def client(self, me, random):
+        with closing(sqlite3.connect(path.format(own=me.folder, shared=tmp_path), uri=True)) as database:
+            database.execute("create table if not exists entries (n)")
+
+    assert checked(plain({"client": client}, faults=faults)).verdict == verdict
