@@ -95,6 +95,7 @@ def implements(
     timer_only: Sequence[str] | str = (),
     services: Mapping[str, str | Deployment] | None = None,
     rule_out: Sequence[str] | str = (),
+    isolate: bool | None = None,
     **settings: Any,
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
@@ -138,6 +139,7 @@ def implements(
         timer_only,
         services,
         rule_out,
+        isolate,
     )
     if isinstance(spec, type):
         raise declared.invalid("`pyspec.implements` needs parentheses", 'write @pyspec.implements("my.pspec")')

@@ -69,6 +69,7 @@ class Declaration:
     timer_only: Any = ()
     services: Any = None
     rule_out: Any = ()
+    isolate: Any = None
 
     def invalid(self, message: str, hint: str | None = None) -> SpecError:
         """Returns the error for a wrong argument."""
@@ -94,6 +95,7 @@ class Adapter:
     isolation: RunIsolation = field(default_factory=RunIsolation, repr=False, compare=False)
     timer_only: frozenset[str] = frozenset()  # actions of the specification
     services: Mapping[str, Deployment] = field(default_factory=dict)
+    isolate: bool = True  # whether each run has its own variables, and each node its own imports and environment
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -131,6 +133,11 @@ def is_adapter(value: object) -> bool:
     return isinstance(value, type) and isinstance(getattr(value, ATTRIBUTE, None), Declaration)
 
 
+def asks_for_isolation(cls: type) -> bool:
+    """Returns whether the decorator of an adapter lacks `isolate=False`."""
+    return getattr(cls, ATTRIBUTE).isolate is not False
+
+
 def prepare(cls: type) -> Adapter:
     """Validates a decorated class and loads its specification. Raises SpecError."""
     given: Declaration = getattr(cls, ATTRIBUTE)
@@ -142,6 +149,9 @@ def prepare(cls: type) -> Adapter:
         raise SpecError(spec.origin.omissions)
     if spec is not None and not spec.messages and (method := getattr(cls, "view_message", None)):
         raise error("E0872", f"{spec.name} declares no message for `view_message`", _place_of(method, given.place))
+    given = _prefer_constants(given, spec)
+    if not isinstance(given.isolate, bool | None):
+        raise given.invalid(f"isolate= must be True or False, not {given.isolate!r}")
     if "late_sends" in _read_ruled_out(given) and not hasattr(cls, "view_message"):
         raise given.invalid("late sends can be ruled out only with a method `view_message`")
     roles = _roles(given, spec)
@@ -162,7 +172,18 @@ def prepare(cls: type) -> Adapter:
         assumptions=VerdictScope() if checker is None else _check_assumptions(checker),
         timer_only=_read_timer_actions(given, spec),
         services=services,
+        isolate=given.isolate is not False,
     )
+
+
+def _prefer_constants(given: Declaration, spec: core.Spec | None) -> Declaration:
+    """Lets a newer argument set the constant or sort of its name, as it did before it was an argument."""
+    names = {*spec.sorts, *(decl.name for decl in spec.consts)} if spec else set()
+    if "isolate" in names and given.isolate is not None:
+        given = replace(given, settings={**given.settings, "isolate": given.isolate}, isolate=None)
+    if "rule_out" in names and not _names_leniencies(given.rule_out):
+        given = replace(given, settings={**given.settings, "rule_out": given.rule_out}, rule_out=())
+    return given
 
 
 def _place_of(function: object, default: Span) -> Span:
@@ -307,11 +328,15 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
         raise error(first.code, first.message, given.place, first.hint) from None
 
 
+def _names_leniencies(value: object) -> bool:
+    names = (value,) if isinstance(value, str) else value
+    return isinstance(names, list | tuple | set) and all(name in list(LENIENCIES) for name in names)
+
+
 def _read_ruled_out(given: Declaration) -> frozenset[str]:
-    names = (given.rule_out,) if isinstance(given.rule_out, str) else given.rule_out
-    if not isinstance(names, list | tuple | set) or not all(name in list(LENIENCIES) for name in names):
+    if not _names_leniencies(given.rule_out):
         raise given.invalid(f"rule_out= cannot be {given.rule_out!r}", f"list some of {', '.join(LENIENCIES)}")
-    return frozenset(names)
+    return frozenset([given.rule_out] if isinstance(given.rule_out, str) else given.rule_out)
 
 
 def _read_timer_actions(given: Declaration, spec: core.Spec | None) -> frozenset[str]:

@@ -8,7 +8,7 @@ from functools import partial
 from typing import NamedTuple
 
 from pyspec.base.processes import ChildDied
-from pyspec.codecheck import determinism
+from pyspec.codecheck import determinism, earlier_runs
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.findings import Counterexample, Findings, counterexample, findings
@@ -96,8 +96,13 @@ def conclude(
 ) -> Findings:
     """Shrinks and explains the failure of a search, or else its shortest undecided run. Raises SpecError."""
     trial = totals.failed or totals.shortest_undecided
-    found = None if trial is None else _explained(adapter, trial, on_shrink)
-    return findings(adapter, totals, timescales, found)
+    if trial is None:
+        return findings(adapter, totals, timescales, None)
+    notes: list[str] = []
+    if totals.failed is not None:  # before shrinking, which a file that outlives its run would mislead
+        notes = earlier_runs.explain_failure(adapter, trial.schedule, has_own_state=bool(trial.reach.own_state))
+    found = _explained(adapter, trial, on_shrink)
+    return findings(adapter, totals, timescales, replace(found, reason=(*found.reason, *notes)))
 
 
 def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object] | None) -> Counterexample:

@@ -74,6 +74,12 @@ def name_files(files: list[str], most: int = MOST_FILES) -> str:
 
 
 def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
+    if not adapter.isolate:
+        yield (
+            "it does no harm that runs share their variables, and nodes their environment "
+            "and all packages but those that me.load names (isolate=False)"
+        )
+        return
     if copied := ", ".join(sorted(totals.reach.copied_packages)):
         yield (
             f"a node keeps state only in its own copies of {copied}; "
@@ -81,6 +87,8 @@ def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
         )
     if len(adapter.nodes) > 1 and totals.reach.shared_variables:
         yield f"it does no harm that nodes share {name_files(sorted(totals.reach.shared_variables))}"
+    if changed := name_files(sorted(totals.reach.changed_variables)):
+        yield f"no run counts on what an earlier one left in {changed}, which only isolate=False keeps"
     if adapter.isolation.has_real_threads:
         yield "no run leaves state for the next; they share a process, because the import has started a real thread"
     if adapter.isolation.ready_copies.modules:

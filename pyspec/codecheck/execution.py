@@ -6,7 +6,7 @@ import asyncio
 import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
 from random import Random
@@ -26,7 +26,7 @@ from pyspec.codecheck.messages import MessageReader
 from pyspec.codecheck.record import INSTANT, Failure, RunRecord, Signature
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
-from pyspec.codecheck.shared_state import SharedVariables, find_real_times
+from pyspec.codecheck.shared_state import SharedVariables, find_real_times, noting_changed_variables
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
@@ -78,6 +78,8 @@ class Run(RunRecord):
             unpreempted=adapter.own_code,
             sqlite_rollback="sqlite_rollback" in adapter.faults,
         )
+        if not adapter.isolate:
+            self.sim.share_interpreter()
         self.sim.record_transmissions()
         if tracer is not None and adapter.services:
             self.sim.record_sending_lines()
@@ -86,6 +88,8 @@ class Run(RunRecord):
         self.losses = self.sim.losses
         self.shared: SharedVariables | None = None
         self.real_times: set[str] = set()
+        self.changed_variables: set[str] = set()  # which the next run will not see
+        self.collecting_variables: set[str] = set()  # those that `finish` or `close` has changed
         self._views: dict[str, View] = {node: {} for node in adapter.nodes}
         self._snapshots: dict[str, Any] = {}
         self._times: set[float] = set()
@@ -109,10 +113,15 @@ class Run(RunRecord):
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
-        if not self.adapter.services:
-            return self._execute(attach)
-        with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
-            return self._execute(attach)
+        with self._noting_variables(self.changed_variables):
+            if not self.adapter.services:
+                return self._execute(attach)
+            with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
+                return self._execute(attach)
+
+    def _noting_variables(self, changed: set[str]) -> AbstractContextManager[None]:
+        is_watched = self.tracer is not None and self.adapter.isolation.forks
+        return noting_changed_variables(changed) if is_watched else nullcontext()
 
     def _execute(self, attach: Callable[[], None] | None) -> Run:
         self._instance = self._call("__init__", self.adapter.cls)
@@ -147,7 +156,8 @@ class Run(RunRecord):
             raise error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place) from None
         finally:
             if self.adapter.has("close"):
-                self._call("close", self._instance.close)
+                with self._noting_variables(self.collecting_variables):
+                    self._call("close", self._instance.close)
         if self.messages is not None:
             self.messages.add_beginnings(self.observations)
             self.completed_at = self.messages.completed_at
@@ -269,7 +279,8 @@ class Run(RunRecord):
                 self._read_held_errors()
             if self.failure is not None or not self.settles:
                 return
-            self._assert("finish", self._instance.finish)
+            with self._noting_variables(self.collecting_variables):
+                self._assert("finish", self._instance.finish)
             if self.failure is None or self._is_released_form:
                 return
             if self.sim.now >= periods[-1][1]:

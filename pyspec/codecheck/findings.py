@@ -174,6 +174,12 @@ def findings(
         message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
         hint = "import the program only in `start`, with me.load"
         warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
+    if found is None and totals.reach.collecting_variables:
+        message = (
+            f"a run ends by changing {name_files(sorted(totals.reach.collecting_variables))}, which no later run sees"
+        )
+        hint = "to collect results across runs, use a file, or pass isolate=False to `implements`"
+        warnings.append(Diagnostic("W0884", message, adapter.place, hint, "warning"))
     if found is None and totals.reach.real_times:
         message = f"{name_files(sorted(totals.reach.real_times))} came from the real clock, which is years ahead"
         warnings.append(Diagnostic("W0882", message, adapter.place, "read the clock in `start`", "warning"))

@@ -8,6 +8,7 @@ from __future__ import annotations
 import _thread
 import gc
 import marshal
+import math
 import os
 import pickle
 import sys
@@ -34,6 +35,7 @@ class RunIsolation:
     forks: bool = False
     has_real_threads: bool = False  # the import has started some that the program needs, and a fork would lack
     ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
+    began: float = math.inf  # by the real clock: files that have changed since then are those of runs
 
     @property
     def has_own_interpreter(self) -> bool:

@@ -44,6 +44,9 @@ class Reach:
     copied_packages: set[str] = field(default_factory=set)  # as in `Simulation`
     contested: set[str] = field(default_factory=set)  # the shared variables that several nodes have changed
     shared_variables: set[str] = field(default_factory=set)  # those that any node has changed
+    changed_variables: set[str] = field(default_factory=set)  # as in `Run`
+    collecting_variables: set[str] = field(default_factory=set)  # likewise, without those that were only reset
+    own_state: set[str] = field(default_factory=set)  # the packages and environment variables that nodes did not share
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
     called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
     real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
@@ -85,6 +88,9 @@ class Reach:
             contested={name for name, nodes in writers.items() if len(nodes) > 1},
             shared_variables=set(writers),
             called={(file, function) for file, function in traced if is_user_code(file)},
+            changed_variables=run.changed_variables,
+            collecting_variables=run.collecting_variables & run.changed_variables,
+            own_state=sim.copied_packages | {f"${name}" for name in sim.changed_variables},
             real_times=run.real_times,
             judged=run.judged,
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
@@ -125,6 +131,9 @@ class Reach:
         self.copied_packages |= other.copied_packages
         self.contested |= other.contested
         self.shared_variables |= other.shared_variables
+        self.changed_variables |= other.changed_variables
+        self.collecting_variables |= other.collecting_variables
+        self.own_state |= other.own_state
         self.real_times |= other.real_times
         self.called |= other.called
         self.leniencies.add(other.leniencies)

@@ -6,9 +6,10 @@ import sys
 import time
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from datetime import UTC, datetime
-from itertools import islice
-from types import FunctionType, ModuleType
+from itertools import count, islice
+from types import FunctionType, GeneratorType, ModuleType
 from typing import Any
 
 from pyspec.base.user_modules import is_user_module
@@ -22,6 +23,7 @@ MOST_COMPARISONS = 300_000  # in one run, which then takes a second more
 NEAR = 2 * 86_400  # seconds; more than any time zone adds
 DEPTH = 3  # an object, its table, and a list in that
 MOST_ITEMS = 20  # of a container, beyond which only its size is compared
+_ITERATORS = (type(iter([])), type(iter(())), type(iter(range(0))))
 
 
 class SharedVariables:
@@ -73,14 +75,25 @@ class SharedVariables:
 def find_real_times(instance: object) -> Iterator[str]:
     """Yields the variables that hold a time near the real one. Call it just before the simulation."""
     now = time.time()
-    holders = dict(
-        pair for module in filter(is_user_module, list(sys.modules.values())) for pair in _list_holders(module)
-    )
-    for prefix, holder in (*holders.items(), ("self", instance)):
+    for prefix, holder in (*_find_user_holders().items(), ("self", instance)):
         for name, value in getattr(holder, "__dict__", {}).items():
             seconds = value.replace(tzinfo=UTC).timestamp() if type(value) is datetime else value
             if type(seconds) in (int, float) and now - NEAR < seconds < now + NEAR:
                 yield f"{prefix}.{name}"
+
+
+@contextmanager
+def noting_changed_variables(changed: set[str]) -> Iterator[None]:
+    """Adds the variables of the user's modules and classes that a block changes."""
+    holders = _find_user_holders()
+    earlier = _summarize_all(holders)
+    yield
+    changed.update(name for name, value in _summarize_all(holders).items() if value != earlier.get(name))
+
+
+def _find_user_holders() -> dict[str, object]:
+    modules = filter(is_user_module, list(sys.modules.values()))
+    return dict(pair for module in modules for pair in _list_holders(module))
 
 
 def _list_holders(module: ModuleType) -> Iterator[tuple[str, object]]:
@@ -104,6 +117,12 @@ def _summarize(value: Any, depth: int) -> object:
     kind = type(value)
     if kind in ATOMS:
         return (value,)  # in a tuple, NaN equals itself
+    if kind is count:
+        return repr(value)
+    if kind in _ITERATORS:
+        return value.__length_hint__()
+    if depth and kind is GeneratorType:
+        return value.gi_frame and (value.gi_frame.f_lasti, _summarize(dict(value.gi_frame.f_locals), 1))
     if depth and issubclass(kind, dict):
         return dict.__len__(value), [_summarize(item, depth - 1) for item in [*islice(dict.values(value), MOST_ITEMS)]]
     if depth and kind in (list, set, deque):

@@ -22,7 +22,7 @@ def exchange_environment(process: Process) -> None:
 def _note_change(real: Callable[..., None], process: Process, name: str | bytes, *value: object) -> None:
     """`os.environ` calls this before it changes its own table, which therefore still has the shared value."""
     real(name, *value)
-    if process.machine.version >= 5 and not process.quiet:
+    if process.machine.is_isolated and not process.quiet:
         key = os.fsencode(name)
         process.other_environment.setdefault(key, os.environb.get(key))
 

@@ -28,7 +28,7 @@ class Node(Process):
     def __init__(self, machine: Machine, seed: str, network: Network, machines: Mapping[str, Machine]) -> None:
         super().__init__(machine, seed)
         self.network, self.machines = network, machines
-        self.packages = PrivatePackages(self.private_packages, machine.version)
+        self.packages = PrivatePackages(self.private_packages, machine.is_isolated)
         self.own_globals = OwnGlobals(machine.version)
         self.host = Host(self)
         self.links_up: set[str] = set()

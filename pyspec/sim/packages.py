@@ -45,9 +45,9 @@ def list_copied_packages() -> set[str]:
 class PrivatePackages:
     """The modules of one process, which take the place of the shared ones in `sys.modules` while it runs."""
 
-    def __init__(self, names: set[str], version: int) -> None:
+    def __init__(self, names: set[str], follows_imports: bool) -> None:
         self._names = names
-        self._follows_imports = version >= 5
+        self._follows_imports = follows_imports
         self.libraries: set[str] = set()  #: the installed packages among the names that `load` was not given
         self.is_aside = False  #: a shared module is being imported
         self.ready: dict[str, ModuleType] = {}  #: libraries that were imported ahead, until `load` takes them

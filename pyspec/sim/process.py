@@ -54,6 +54,8 @@ class Machine(Gate):
         self.version = version  #: of the model
         #: Whether Python's rules for threads, and those of Linux for descriptors and socket options, apply.
         self.is_strict = version >= 3
+        #: Whether a process has its own environment, and its own copy of what a loaded package imports.
+        self.is_isolated = version >= 5
         #: By the name of a fault: how often it changed what a program met. Only such a fault counts as checked.
         self.effects: Counter[str] = Counter()
         self.wall_offset = EPOCH - UPTIME  #: from the monotonic clock to the wall clock

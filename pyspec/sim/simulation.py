@@ -257,6 +257,11 @@ class Simulation:
         """What each step has sent since `record_transmissions`, by its index."""
         return self._network.transmissions or {}
 
+    def share_interpreter(self) -> None:
+        """Let the nodes share the environment, and all packages that `load` does not name. Call it before `with`."""
+        for machine in self._machines.values():
+            machine.is_isolated = False
+
     def record_transmissions(self) -> None:
         """Keep all that is sent from now on."""
         self._network.transmissions = {}

@@ -33,6 +33,7 @@ from tests.codecheck.latch import Latch, adapter
         ({"faults": ["crashes"]}, "did you mean 'crash'"),
         ({"faults": "crash"}, "faults= must be"),
         ({"flaws": ["reset"]}, "reset"),
+        ({"isolate": "no"}, "True or False"),
         ({"ignore": ["KeyError"]}, "exception classes"),
         ({"Values": 2}, "Values"),
         ({"spec": None, "node": 3}, "node= is no option"),

@@ -224,3 +224,72 @@ def test_a_program_that_needs_a_thread_from_its_import_is_not_forked(refine):
     """
     result = refine(source)
     assert result.ok and "real thread" in result.checks[0].assumed[0]
+
+
+NUMBERED = """
+    import itertools, os, tempfile
+    FOLDER = tempfile.mkdtemp()
+    numbers = itertools.count()
+    @pyspec.implements(nodes=1, timescale=1, faults=[], isolate={isolate})
+    class TestJournal:
+        def __init__(self):
+            self.path = os.path.join(FOLDER, "journal%d" % {number})
+        def start(self, me):
+            with open(self.path, "{mode}") as file:
+                file.write("x")
+            return me
+        def check(self, nodes):
+            with open(self.path) as file:
+                assert file.read() == "{wanted}"
+"""
+
+
+def write_journal(isolate=True, number="next(numbers)", mode="a", wanted="x"):
+    return NUMBERED.format(isolate=isolate, number=number, mode=mode, wanted=wanted)
+
+
+@pytest.mark.parametrize("mode", ["a", "x"])
+def test_a_test_that_numbers_its_files_is_told_so(refine, mode):
+    result = refine(write_journal(mode=mode))
+    assert result.exit_code == 2
+    assert all(text in result.text for text in ("E0878", "journal0", "adapter.numbers", "isolate=False"))
+
+
+def test_without_isolation_a_run_sees_all_earlier_ones(refine):
+    result = refine(write_journal(isolate=False), jobs=2)
+    assert result.ok and "isolate=False" in result.checks[0].assumed[0]
+
+
+@pytest.mark.parametrize(("source", "names_file"), [({"number": 0}, True), ({"mode": "w", "wanted": "y"}, False)])
+def test_a_failure_that_isolation_does_not_cause_stays_one(refine, source, names_file):
+    result = refine(write_journal(**source))
+    assert result.exit_code == 1 and ("journal0, which an earlier run left" in result.text) == names_file
+
+
+def test_a_pass_warns_of_results_that_no_later_run_sees(refine):
+    source = """
+        totals, scratch = [], []
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestTotals:
+            def start(self, me):
+                scratch.append(1)
+                return me
+            def close(self):
+                totals.append(scratch.pop())
+    """
+    assert "W0884: a run ends by changing adapter.totals, which" in refine(source, runs=2).text
+
+
+@pytest.mark.parametrize("isolate", [True, False])
+def test_nodes_share_what_their_package_imports_only_without_isolation(write, refine, isolate):
+    write(shop="import storage", storage="")
+    source = f"""
+        @pyspec.implements(nodes=2, timescale=1, faults=[], isolate={isolate})
+        class TestShop:
+            def start(self, me):
+                return me.load("shop")
+            def finish(self, nodes):
+                assert nodes["n1"] is not nodes["n2"] and nodes["n1"].storage is nodes["n2"].storage
+    """
+    result = refine(source, runs=1)
+    assert "passes if nodes share storage," in result.text if isolate else result.ok

@@ -158,3 +158,10 @@ def test_a_program_that_obeys_a_limit_in_some_runs_only_is_no_pass(spec):
             return {"x": node["x"], "y": 0}
 
     assert [claim.claim for claim in checked(Program, 12).scope.unexcused] == ["the limit LIMIT"]
+
+
+@pytest.mark.parametrize("name", ["rule_out", "isolate"])
+def test_a_constant_may_have_the_name_of_a_newer_argument(spec, name):
+    spec.write_text(QUOTA.replace("LIMIT", name))
+    has_failed, scope = run_program(spec, {name: 5}, rise(5))
+    assert not has_failed and scope.is_complete

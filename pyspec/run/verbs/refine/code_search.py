@@ -20,8 +20,8 @@ from pyspec.base.processes import ChildDied, call_with_progress, worker_pool
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.base.words import count, duration, plural
-from pyspec.codecheck import campaign
-from pyspec.codecheck.adapter import Adapter, is_adapter
+from pyspec.codecheck import campaign, earlier_runs
+from pyspec.codecheck.adapter import Adapter, asks_for_isolation, is_adapter
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
@@ -32,6 +32,7 @@ GRACE = 5.0  # seconds after the time limit, in which the checker may still deci
 #: Libraries that were imported ahead can cause these errors: a method raises, or a run differs from its repetition,
 #: which imports them itself. The search then begins again without them.
 _OF_EARLY_IMPORTS = ("E0873", "E0875")
+_OF_EARLIER_RUNS = _OF_EARLY_IMPORTS  # a file that a run has left can cause the same
 
 
 @dataclass(frozen=True)
@@ -55,17 +56,18 @@ class Job:
             raise error("E0870", "a schedule is for one class, and the file has several", Span(self.file), hint)
         seconds = self.seconds and self.seconds / len(classes)
         results = {}
-        for name, cls in classes.items():
+        # Those that leave their state in this process come last.
+        for name, cls in sorted(classes.items(), key=lambda item: not asks_for_isolation(item[1])):
             check = partial(self._check, cls, seconds)
             place = prepared(cls).place
             try:
-                if len(classes) == 1 or has_real_threads():
+                if len(classes) == 1 or has_real_threads() or not prepared(cls).isolate:
                     results[name] = check(progress)
                 else:  # what is imported ahead for one class must not count as shared for the next
                     results[name] = call_with_progress(check, progress, reraise=(BaseException,))
             except ChildDied as death:
                 raise error("E0876", f"the process that ran the program died ({death})", place) from None
-        return results
+        return {name: results[name] for name in classes}
 
     def _classes(self) -> dict[str, type]:
         try:
@@ -94,7 +96,7 @@ class Job:
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
         # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
         form = FORM if schedule is None else max(schedule.form, 4)
-        adapter.isolation.forks = form >= 5 and adapter.has_lines and not has_real_threads()
+        adapter.isolation.forks = form >= 5 and adapter.isolate and adapter.has_lines and not has_real_threads()
         adapter.isolation.has_real_threads = has_real_threads()
         with binding_simulated_functions(form):  # once here, and not in each fork
             if schedule is None:
@@ -119,6 +121,15 @@ class _AdapterSearch:
 
     def carry_out(self) -> Findings:
         """Probes, searches and concludes. Raises SpecError."""
+        self._adapter.isolation.began = time.time()
+        try:
+            return self._probe_and_search()
+        except SpecError as problem:
+            if problem.diagnostics[0].code not in _OF_EARLIER_RUNS:
+                raise
+            raise earlier_runs.explain_error(self._adapter, problem) from None
+
+    def _probe_and_search(self) -> Findings:
         with _silenced():
             probed = campaign.probe(self._adapter)
         ready_copies = self._adapter.isolation.ready_copies.modules
@@ -134,7 +145,8 @@ class _AdapterSearch:
     def _search(self, timescales: tuple[float, ...], failed_probe: Trial | None) -> Findings:
         adapter = self._adapter
         deadline = self._began + self._seconds + GRACE
-        with _workers(adapter.cls, min(self._job.jobs, self._most_runs or LAG, LAG)) as start:
+        jobs = self._job.jobs if adapter.isolate else 1  # each worker would count its own runs
+        with _workers(adapter.cls, min(jobs, self._most_runs or LAG, LAG)) as start:
             totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline)
         if totals.failed is None and failed_probe is not None:
             totals.add(failed_probe)
