@@ -6,6 +6,7 @@ import pytest
 
 import pyspec
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import library
 from pyspec.conform.verdict.session import make_mapping
 from tests.codecheck.conftest import checked
 
@@ -165,3 +166,17 @@ def test_a_constant_may_have_the_name_of_a_newer_argument(spec, name):
     spec.write_text(QUOTA.replace("LIMIT", name))
     has_failed, scope = run_program(spec, {name: 5}, rise(5))
     assert not has_failed and scope.is_complete
+
+
+@pytest.mark.parametrize(
+    ("model", "verdict"), [("", "accepted"), ("TIMEOUT = 2", "rejected"), ("bounds = []", "rejected")]
+)
+def test_a_default_of_the_library_grows_with_a_log(tmp_path, model, verdict):
+    log = tmp_path / "log.jsonl"
+    events = [*["tick"] * 5, "become_leader", "ask", "extend_lease"]
+    log.write_text("".join(json.dumps({"event": event, "node": "a", "lease": 5}) + "\n" for event in events))
+    rules = "".join(f'[[event]]\nname = "{event}"\naction = "{event}"\n' for event in dict.fromkeys(events))
+    text = f'[log]\nnode = "node"\n[model]\n{model}\n{rules}after = {{"self.lease" = "lease"}}\n'
+    result = make_mapping(library()["raft_leases"], text).validate([log])
+    assert result.verdict == verdict
+    assert ("beyond TIMEOUT = 2" in str(result.scope.assumed)) == (verdict == "accepted")

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base.diagnostics import error
+from pyspec.base.library import name_in_library
 from pyspec.conform.log.decode import NONE, mentioned
 from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import Line, Record, getter, tester
@@ -295,12 +296,16 @@ class _Sizer:
         names = [decl.name for decl in integers if decl.name not in self.given and not decl.is_budget]
         own = evaluate_constants(self.spec, TraceConstants(model, self._list_values(), flaws, frozenset()), names)
         in_model = {setting.name for setting in model.settings}
+        # The library's default says nothing of the user's system, and its marks are not the user's.
+        open_to_guess = found.unmarked
+        if self.named_bounds is None:
+            open_to_guess |= {decl.name for decl in integers if name_in_library(decl.span.file)}
         for name in names:
             needed = self._needed(name) or 0
             if name in in_model:
                 may_grow = name in bounds and needed <= MOST_ENUMERATED
             else:
-                may_grow = name in bounds or name in found.unmarked
+                may_grow = name in bounds or name in open_to_guess
             if name in bounds and name not in self.typed.enumerated:
                 self.values[name] = max(FAR, own.get(name, 0))
                 self.notes.append(f"{name} without limit")
