@@ -1,64 +1,77 @@
-"""Says what the fixtures of a `pyspec.implements` class cannot do, since its search runs in a new process."""
+"""Watches the fixtures of `pyspec.implements` classes, whose searches run in other processes."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Generator, Iterator
-from types import ModuleType
+from collections.abc import Generator
+from contextlib import ExitStack
 from typing import Any
 
 import pytest
 
 from pyspec.base.user_modules import is_user_module
-
-_REACH = "only changes of the environment and of files reach the search's process"
-
-
-def is_search(item: pytest.Item) -> bool:
-    """Returns whether a test is the search of an adapter."""
-    is_adapter = hasattr(getattr(item, "cls", None), "__pyspec_implements__")
-    return is_adapter and item.name.partition("[")[0] == "test_implements"
+from pyspec.codecheck.fixtures.packing import pack_effects
+from pyspec.codecheck.fixtures.places import TEST_CLASS, TEST_INSTANCE, TEST_MODULE, FixtureEffects
+from pyspec.codecheck.fixtures.watching import ChangeWatch
+from pyspec.run.reports.paths import shown
 
 
 class FixtureWatch:
-    """A plugin that refuses a fixture which is seen to assign a variable of the test, and warns of the others."""
+    """A plugin that notes what the user's fixtures and `mock.patch` decorators change in memory."""
 
     def __init__(self, searches: list[Any]) -> None:
-        self._holders = {item: set(_list_holders(item)) for item in searches}
+        self._searches = set(searches)
         self._names = {name for item in searches for name in item.fixturenames}
-        self._assigned: dict[str, list[tuple[Any, str]]] = {}  # by each of the user's fixtures, when it last ran
+        self._names_asked = {
+            name for item in searches for mark in item.iter_markers("usefixtures") for name in mark.args
+        }
+        self._watched: set[Any] = set()
+        self._changes = ChangeWatch()
+        self._decorators = ExitStack()
+        self._item: Any = None  # the search that is being set up or run
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        """Notes whose fixtures follow."""
+        self._item = item if item in self._searches else None
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_fixture_setup(self, fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, object, object]:
-        """Compares the variables before and after a fixture."""
-        is_for_search = fixturedef.scope != "function" or request.node in self._holders
+    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
+        """Watches a fixture of a search. Its first run counts also for another test, since it may undo nothing."""
         is_users = fixturedef.baseid or is_user_module(sys.modules.get(fixturedef.func.__module__))
-        if not (is_for_search and is_users and fixturedef.argname in self._names):
+        is_wanted = fixturedef.argname in (self._names if is_users else self._names_asked)
+        is_repeated = fixturedef.scope == "function" and fixturedef in self._watched
+        if not is_wanted or (is_repeated and self._item is None):
             return (yield)
-        before = {holder: dict(vars(holder)) for holder in set().union(*self._holders.values())}
-        result = yield
-        self._assigned[fixturedef.argname] = [
-            (holder, name)
-            for holder, earlier in before.items()
-            for name, value in vars(holder).items()
-            if value is not earlier.get(name) and type(value) is not ModuleType and not name.startswith("__")
-        ]
-        return result
+        self._watched.add(fixturedef)
+        with self._changes.watching(self._list_roots().values()):
+            return (yield)
 
-    def pytest_runtest_call(self, item: Any) -> None:
-        """Refuses or warns before a search begins."""
-        if item not in self._holders:
-            return
-        asked = {name for mark in item.iter_markers("usefixtures") for name in mark.args}
-        for fixture in sorted(asked | self._assigned.keys() & item.fixturenames):
-            for holder, name in self._assigned.get(fixture, ()):
-                if holder in self._holders[item]:
-                    pytest.fail(f"the fixture {fixture} changed {holder.__name__}.{name}, but {_REACH}", pytrace=False)
-            item.warn(UserWarning(f"of the fixture {fixture}, {_REACH}"))
+    @pytest.hookimpl(wrapper=True)
+    def pytest_pyfunc_call(self) -> Generator[None, object, object]:
+        """Watches the decorators of a search, until it collects the effects."""
+        with self._decorators:
+            if self._is_decorated():
+                self._decorators.enter_context(self._changes.watching(self._list_roots().values()))
+            return (yield)
 
+    def collect_effects(self) -> FixtureEffects | None:
+        """Returns what the current search must see; None if it has no fixtures."""
+        self._decorators.close()
+        item = self._item
+        if item is None:
+            return None
+        if not self._is_decorated() and not any(fixture.argname in item.fixturenames for fixture in self._watched):
+            return None
+        test = f"{shown(str(item.path))}::{item.nodeid.partition('::')[2]}"
+        return pack_effects(test, self._changes, self._list_roots(), list(item.config.pluginmanager.get_plugins()))
 
-def _list_holders(item: Any) -> Iterator[object]:
-    """Yields the classes of a test, its module, and the user's modules that it imports."""
-    yield from item.cls.__mro__
-    yield item.module
-    yield from filter(is_user_module, vars(item.module).values())
+    def _is_decorated(self) -> bool:
+        return self._item is not None and hasattr(self._item.function, "__wrapped__")
+
+    def _list_roots(self) -> dict[str, object]:
+        item = self._item
+        if item is None:
+            return {}
+        module = sys.modules.get(item.cls.__module__, item.module)
+        return {TEST_MODULE: module, TEST_CLASS: item.cls, TEST_INSTANCE: item.instance}

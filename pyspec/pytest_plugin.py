@@ -24,7 +24,6 @@ from pyspec import run
 from pyspec.base import system
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.library import library
-from pyspec.pytest_fixtures import FixtureWatch, is_search
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.schema import ModelReport, Report
@@ -32,6 +31,7 @@ from pyspec.run.reports.schema import ModelReport, Report
 if TYPE_CHECKING:
     from pyspec.lang import core
 
+_FIXTURES = pytest.StashKey[Any]()  # a `FixtureWatch`, which only POSIX systems can import
 #: The models of the specifications collected; None once one of them could not be read.
 MODELS = pytest.StashKey[set[str] | None]()
 
@@ -43,6 +43,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--pspec-max-seconds", type=float, metavar="S", help="stop each search after S seconds")
     group.addoption("--pspec-seed", type=int, default=0, metavar="N", help="the seed of `pyspec.implements` tests")
     group.addoption("--pspec-runs", type=int, metavar="N", help="the number of runs of `pyspec.implements` tests")
+    group.addoption("--pspec-replay", metavar="FILE", help="run one saved schedule of a `pyspec.implements` test")
     group.addoption("--pspec-strict", action="store_true", help="warnings and actions that never fire are failures")
     group.addoption("--no-pspec", action="store_true", help="do not collect .pspec files")
     parser.addini(
@@ -81,8 +82,16 @@ class AdapterClass(pytest.Class):
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Watches the fixtures, if there are adapters."""
-    if searches := list(filter(is_search, session.items)):
-        session.config.pluginmanager.register(FixtureWatch(searches))
+    if system.is_posix() and (searches := list(filter(_is_search, session.items))):
+        from pyspec.pytest_fixtures import FixtureWatch
+
+        session.config.stash[_FIXTURES] = FixtureWatch(searches)
+        session.config.pluginmanager.register(session.config.stash[_FIXTURES])
+
+
+def _is_search(item: pytest.Item) -> bool:
+    is_adapter = hasattr(getattr(item, "cls", None), "__pyspec_implements__")
+    return is_adapter and item.name.partition("[")[0] == "test_implements"
 
 
 def run_adapter(cls: type, config: pytest.Config) -> None:
@@ -91,11 +100,17 @@ def run_adapter(cls: type, config: pytest.Config) -> None:
         system.require_posix("`pyspec.implements`")
     except SpecError as refusal:
         raise pytest.fail.Exception(str(refusal), pytrace=False) from None
-    result = run.refine(
+    fixtures = config.stash[_FIXTURES].collect_effects() if _FIXTURES in config.stash else None
+    from pyspec.run.verbs.refine import refine_for_pytest
+
+    replay = config.getoption("--pspec-replay", None)
+    result = refine_for_pytest(
         cls,
+        fixtures,
         seed=config.getoption("--pspec-seed", 0),
         runs=config.getoption("--pspec-runs", None),
         seconds=config.getoption("--pspec-max-seconds", None) or None,
+        replay=str(config.invocation_params.dir / replay) if replay else None,  # a fixture may change the folder
     )
     found = [warning for check in result.checks for warning in check.findings.warnings]
     if not result.ok or (found and config.getoption("--pspec-strict", False)):

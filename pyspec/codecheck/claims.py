@@ -28,6 +28,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_faults(adapter, totals, is_replay),
         *_judge_functions(totals, is_replay),
         *_judge_python(adapter, totals),
+        *(SkippedClaim(f"the patch of {name}", why, excused=True) for name, why in totals.reach.missed_patches.items()),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
     deployments = (
@@ -39,6 +40,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
             *(f"the flaw {flaw} is tolerated" for flaw in flaws),
             *deployments,
             *_describe_sharing(adapter, totals),
+            *_describe_fixtures(adapter, totals),
             *totals.reach.leniencies.describe(),
         ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
@@ -93,6 +95,13 @@ def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
         yield "no run leaves state for the next; they share a process, because the import has started a real thread"
     if adapter.isolation.ready_copies.modules:
         yield "libraries act the same if they are imported before the program, as they did in the runs compared"
+
+
+def _describe_fixtures(adapter: Adapter, totals: Totals) -> Iterator[str]:
+    if (fixtures := adapter.isolation.fixtures) is not None:
+        seen = [name for name in fixtures.names if name not in totals.reach.missed_patches]
+        names = name_files(["files", "the environment", *seen], MOST_FUNCTIONS)
+        yield f"of what fixtures change, the runs need only {names}"
 
 
 def _describe_runs(totals: Totals) -> str:

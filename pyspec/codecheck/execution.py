@@ -125,6 +125,8 @@ class Run(RunRecord):
 
     def _execute(self, attach: Callable[[], None] | None) -> Run:
         self._instance = self._call("__init__", self.adapter.cls)
+        if self.adapter.isolation.fixtures is not None:
+            self.adapter.isolation.fixtures.set_up(self._instance)
         if self.adapter.services and not hasattr(self._instance, "services"):
             self._call("__init__", partial(setattr, self._instance, "services", self.services.by_name))
         watches_modules = self.tracer is not None and self.adapter.isolation.has_own_interpreter  # which is slow

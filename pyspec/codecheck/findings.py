@@ -170,6 +170,9 @@ def findings(
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    for name, why in totals.reach.missed_patches.items():
+        message = f"the runs do not see a fixture's change of {name}: {why}"
+        warnings.append(Diagnostic("W0885", message, adapter.place, severity="warning"))
     if found is None and totals.reach.contested:
         message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
         hint = "import the program only in `start`, with me.load"

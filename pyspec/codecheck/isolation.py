@@ -21,6 +21,7 @@ from dataclasses import dataclass, field
 from typing import NoReturn, TypeVar
 
 from pyspec.base.processes import ChildDied, describe_exit, forking
+from pyspec.codecheck.fixtures.applying import AppliedFixtures
 from pyspec.sim.preemption import SPINNING
 from pyspec.sim.preloading import ReadyCopies
 from pyspec.sim.replacing import prepare_patches
@@ -35,6 +36,7 @@ class RunIsolation:
     forks: bool = False
     has_real_threads: bool = False  # the import has started some that the program needs, and a fork would lack
     ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
+    fixtures: AppliedFixtures | None = None
     began: float = math.inf  # by the real clock: files that have changed since then are those of runs
 
     @property

@@ -47,6 +47,7 @@ class Reach:
     changed_variables: set[str] = field(default_factory=set)  # as in `Run`
     collecting_variables: set[str] = field(default_factory=set)  # likewise, without those that were only reset
     own_state: set[str] = field(default_factory=set)  # the packages and environment variables that nodes did not share
+    missed_patches: dict[str, str] = field(default_factory=dict)  # as `missed` in `AppliedFixtures`
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
     called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
     real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
@@ -68,6 +69,7 @@ class Reach:
         }
         traced = {(line.file, line.function) for lines in run.lines for line in lines}
         writers = run.shared.writers if run.shared else {}
+        fixtures = run.adapter.isolation.fixtures
         return cls(
             messages=Counter(message.name for message in messages),
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
@@ -91,6 +93,7 @@ class Reach:
             changed_variables=run.changed_variables,
             collecting_variables=run.collecting_variables & run.changed_variables,
             own_state=sim.copied_packages | {f"${name}" for name in sim.changed_variables},
+            missed_patches=dict(fixtures.missed) if fixtures else {},
             real_times=run.real_times,
             judged=run.judged,
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
@@ -134,6 +137,7 @@ class Reach:
         self.changed_variables |= other.changed_variables
         self.collecting_variables |= other.collecting_variables
         self.own_state |= other.own_state
+        self.missed_patches |= other.missed_patches
         self.real_times |= other.real_times
         self.called |= other.called
         self.leniencies.add(other.leniencies)

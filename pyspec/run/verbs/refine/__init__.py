@@ -20,6 +20,7 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.findings import Findings
+from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.text import OnLine, Transcript
@@ -62,6 +63,26 @@ def refine(
     file, module, name = _located(target)
     saved = None if replay is None else os.fspath(replay)
     job = Job(file, module, name, seed, runs, seconds, jobs or processors(), saved)
+    return _check_classes(job, progress, on_line)
+
+
+@failing_as(RefineRun)
+def refine_for_pytest(
+    cls: type,
+    fixtures: FixtureEffects | None,
+    *,
+    seed: int,
+    runs: int | None,
+    seconds: float | None,
+    replay: str | None,
+) -> RefineRun:
+    """Like `refine`, with what fixtures have changed. A replay ignores the limits, which pytest.ini may give."""
+    positive(seconds=seconds, runs=runs)
+    job = Job(*_located(cls), seed, runs, seconds, processors(), replay, fixtures)
+    return _check_classes(job, progress=False, on_line=None)
+
+
+def _check_classes(job: Job, progress: bool, on_line: OnLine | None) -> RefineRun:
     checks = tuple(_reported(job, name, found) for name, found in _carry_out(job, progress).items())
     out = Transcript(on_line)
     for number, check in enumerate(checks):
@@ -69,7 +90,7 @@ def refine(
             out.print(line)
     named = [(check.name, check.findings.scope) for check in checks]
     scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
-    data = {"file": file, "checks": [check.to_json() for check in checks]}
+    data = {"file": job.file, "checks": [check.to_json() for check in checks]}
     return RefineRun.conclude((check.outcome() for check in checks), scope, out.text, data, checks=checks)
 
 
@@ -125,6 +146,8 @@ def _add_replays(job: Job, name: str, findings: Findings) -> Findings:
 
 
 def _format_replay(job: Job, name: str, saved: str) -> str:
+    if job.fixtures is not None:
+        return shlex.join(["pytest", job.fixtures.test, f"--pspec-replay={saved}"])
     return shlex.join(["pyspec", "refine", f"{job.file}::{name}", "--replay", saved])
 
 

@@ -23,6 +23,8 @@ from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign, earlier_runs
 from pyspec.codecheck.adapter import Adapter, asks_for_isolation, is_adapter
 from pyspec.codecheck.findings import Findings
+from pyspec.codecheck.fixtures.applying import AppliedFixtures
+from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
@@ -47,6 +49,7 @@ class Job:
     seconds: float | None  # for all classes together
     jobs: int
     replay: str | None
+    fixtures: FixtureEffects | None = None  # of the one class
 
     def __call__(self, progress: Progress) -> dict[str, Findings]:
         with binding_simulated_functions(FORM if self.replay is None else read_form(self.replay)):
@@ -99,6 +102,9 @@ class Job:
         adapter.isolation.forks = form >= 5 and adapter.isolate and adapter.has_lines and not has_real_threads()
         adapter.isolation.has_real_threads = has_real_threads()
         with binding_simulated_functions(form):  # once here, and not in each fork
+            if self.fixtures is not None:
+                adapter.isolation.fixtures = AppliedFixtures(self.fixtures, cls)
+                adapter.isolation.fixtures.install()
             if schedule is None:
                 return _AdapterSearch(self, adapter, seconds, progress).carry_out()
             with _silenced():
