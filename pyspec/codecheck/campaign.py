@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -17,6 +18,7 @@ from pyspec.codecheck.isolation import call_in_fork
 from pyspec.codecheck.record import RunRecord
 from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.codecheck.search import Totals, Trial
+from pyspec.codecheck.shared_state import noting_changed_variables
 from pyspec.codecheck.shrinking import shrink
 from pyspec.codecheck.timescale import Probe
 from pyspec.codecheck.tracing import Tracer
@@ -38,6 +40,7 @@ def probe(adapter: Adapter, form: int = FORM) -> tuple[tuple[float, ...], Trial 
     scale is given, a short one takes its place, which shows what the program imports.
     """
     probed = adapter.isolation.call(partial(_measure, adapter, form))
+    adapter.isolation.first_changes = probed.changed_variables
     if probed.has_only_processes:  # they keep their state apart, and starting new ones for each run would be slow
         adapter.isolation.forks = False
     if adapter.isolation.forks:
@@ -56,17 +59,21 @@ class _Probed(NamedTuple):
     failing: Schedule | None
     imports: ImportLog
     has_only_processes: bool
+    changed_variables: frozenset[str]
 
 
 def _measure(adapter: Adapter, form: int) -> _Probed:
     watch = ImportWatch()
-    measuring = Probe(adapter, form)
+    changed: set[str] = set()
+    with noting_changed_variables(changed) if adapter.isolation.forks else nullcontext():
+        measuring = Probe(adapter, form)
     run = measuring.run
     return _Probed(
         timescales=(adapter.timescale,) if adapter.timescale else measuring.timescales(),
         failing=None if run.failure is None else run.failing_schedule(run.failure),
         imports=watch.make_log(run.sim),
         has_only_processes=len(run.transcript.languages) == len(adapter.nodes),
+        changed_variables=frozenset(changed),
     )
 
 

@@ -96,7 +96,7 @@ def _try_sharing(adapter: Adapter, schedule: Schedule) -> Iterator[str]:
 def _watch_twice(adapter: Adapter, run: Callable[[], object]) -> _Inheritance:
     """Call it in a fork, since the watch cannot be removed."""
     watch = _FileWatch(adapter.isolation.began)
-    variables: set[str] = set()
+    variables = set(adapter.isolation.first_changes)
     with noting_changed_variables(variables):
         files = watch.list_inherited(run)
     existing = watch.list_existing()

@@ -37,6 +37,7 @@ class RunIsolation:
     has_real_threads: bool = False  # the import has started some that the program needs, and a fork would lack
     ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
     fixtures: AppliedFixtures | None = None
+    first_changes: frozenset[str] = frozenset()  # the variables that the probe changed; a later run may fail sooner
     began: float = math.inf  # by the real clock: files that have changed since then are those of runs
 
     @property

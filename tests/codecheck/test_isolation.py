@@ -293,3 +293,19 @@ def test_nodes_share_what_their_package_imports_only_without_isolation(write, re
     """
     result = refine(source, runs=1)
     assert "passes if nodes share storage," in result.text if isolate else result.ok
+
+
+def test_a_set_up_that_is_meant_to_happen_once_is_named(refine):
+    source = """
+        import os, tempfile
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestOnce:
+            spool, is_ready = tempfile.mkdtemp() + "/spool", False
+            def start(self, me):
+                if not self.is_ready:
+                    os.mkdir(self.spool)
+                    TestOnce.is_ready = True
+                return me
+    """
+    text = refine(source).text
+    assert "spool, which an earlier run left; each run begins with adapter.TestOnce.is_ready" in text
