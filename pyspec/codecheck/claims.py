@@ -27,7 +27,8 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
         *_judge_functions(totals, is_replay),
-        *_judge_python(totals),
+        *_judge_python(adapter, totals),
+        *(SkippedClaim(f"the patch of {name}", why, excused=True) for name, why in totals.reach.missed_patches.items()),
     ]
     flaws = adapter.checker.flaws if adapter.checker else ()
     deployments = (
@@ -39,6 +40,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
             *(f"the flaw {flaw} is tolerated" for flaw in flaws),
             *deployments,
             *_describe_sharing(adapter, totals),
+            *_describe_fixtures(adapter, totals),
             *totals.reach.leniencies.describe(),
         ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
@@ -74,6 +76,12 @@ def name_files(files: list[str], most: int = MOST_FILES) -> str:
 
 
 def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
+    if not adapter.isolate:
+        yield (
+            "it does no harm that runs share their variables, and nodes their environment "
+            "and all packages but those that me.load names (isolate=False)"
+        )
+        return
     if copied := ", ".join(sorted(totals.reach.copied_packages)):
         yield (
             f"a node keeps state only in its own copies of {copied}; "
@@ -81,10 +89,19 @@ def _describe_sharing(adapter: Adapter, totals: Totals) -> Iterator[str]:
         )
     if len(adapter.nodes) > 1 and totals.reach.shared_variables:
         yield f"it does no harm that nodes share {name_files(sorted(totals.reach.shared_variables))}"
+    if changed := name_files(sorted(totals.reach.changed_variables)):
+        yield f"no run counts on what an earlier one left in {changed}, which only isolate=False keeps"
     if adapter.isolation.has_real_threads:
         yield "no run leaves state for the next; they share a process, because the import has started a real thread"
     if adapter.isolation.ready_copies.modules:
         yield "libraries act the same if they are imported before the program, as they did in the runs compared"
+
+
+def _describe_fixtures(adapter: Adapter, totals: Totals) -> Iterator[str]:
+    if (fixtures := adapter.isolation.fixtures) is not None:
+        seen = [name for name in fixtures.names if name not in totals.reach.missed_patches]
+        names = name_files(["files", "the environment", *seen], MOST_FUNCTIONS)
+        yield f"of what fixtures change, the runs need only {names}"
 
 
 def _describe_runs(totals: Totals) -> str:
@@ -190,14 +207,15 @@ def _judge_functions(totals: Totals, is_replay: bool) -> Iterator[Claim]:
         yield SkippedClaim(claim, "never called in the sample of runs whose lines were traced", excused=True)
 
 
-def _judge_python(totals: Totals) -> Iterator[Claim]:
-    # Never excused, even in a replay: the same runs may fail with another Python.
-    if totals.reach.has_real_sqlite:
+def _judge_python(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
+    if uses := totals.reach.real_sqlite_uses:
+        # Even a replay is not excused if the same run may fail with another Python.
+        matters = "other" in uses or ("own disk" in uses and not adapter.faults.isdisjoint(DISK_FAULTS))
         reason = (
             f"the Python in {sys.base_prefix} hides SQLite's C functions, as those that uv installs do; "
             "use that of Debian or pyenv"
         )
-        yield SkippedClaim("SQLite's commits, races and clock", reason)
+        yield SkippedClaim("SQLite's commits, races and clock", reason, excused=not matters)
 
 
 def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator[Claim]:
@@ -208,6 +226,8 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
             continue
         if fault in DISK_FAULTS and reach.out_of_reach:
             yield SkippedClaim(fault, f"out of reach: {name_files(sorted(reach.out_of_reach))}", excused)
+        elif fault == "demotion" and totals.demoted is not None:
+            yield SkippedClaim(fault, "a run failed with it, which counts only with faults={'demotion': True}", True)
         elif reach.effects[fault]:
             yield CheckedClaim(fault, "sampled", f"took effect {plural(reach.effects[fault], 'time')}")
         else:

@@ -161,13 +161,28 @@ def findings(
         )
         for (what, place), times in tolerated
     ]
+    schedules = [totals.tolerated_in[warning] for warning, _ in tolerated]
+    if totals.demoted is not None:
+        reason = totals.demoted.failure.reason[0] if totals.demoted.failure else "`finish` did not hold"
+        message = f"the program does not survive the demotion of a Redis master: {reason}"
+        warnings.append(Diagnostic("W0883", message, adapter.place, severity="warning"))
+        schedules.append(totals.demoted.schedule)
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     warnings += _warn_of_unreached_files(adapter, totals)
+    for name, why in totals.reach.missed_patches.items():
+        message = f"the runs do not see a fixture's change of {name}: {why}"
+        warnings.append(Diagnostic("W0885", message, adapter.place, severity="warning"))
     if found is None and totals.reach.contested:
         message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
         hint = "import the program only in `start`, with me.load"
         warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
+    if found is None and totals.reach.collecting_variables:
+        message = (
+            f"a run ends by changing {name_files(sorted(totals.reach.collecting_variables))}, which no later run sees"
+        )
+        hint = "to collect results across runs, use a file, or pass isolate=False to `implements`"
+        warnings.append(Diagnostic("W0884", message, adapter.place, hint, "warning"))
     if found is None and totals.reach.real_times:
         message = f"{name_files(sorted(totals.reach.real_times))} came from the real clock, which is years ahead"
         warnings.append(Diagnostic("W0882", message, adapter.place, "read the clock in `start`", "warning"))
@@ -194,7 +209,7 @@ def findings(
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
-        warning_schedules=tuple(totals.tolerated_in[warning] for warning, _ in tolerated),
+        warning_schedules=tuple(schedules),
         counterexample=found,
         scope=scope,
         fault_counts=counts,

@@ -8,6 +8,7 @@ from __future__ import annotations
 import _thread
 import gc
 import marshal
+import math
 import os
 import pickle
 import sys
@@ -20,6 +21,7 @@ from dataclasses import dataclass, field
 from typing import NoReturn, TypeVar
 
 from pyspec.base.processes import ChildDied, describe_exit, forking
+from pyspec.codecheck.fixtures.applying import AppliedFixtures
 from pyspec.sim.preemption import SPINNING
 from pyspec.sim.preloading import ReadyCopies
 from pyspec.sim.replacing import prepare_patches
@@ -34,6 +36,9 @@ class RunIsolation:
     forks: bool = False
     has_real_threads: bool = False  # the import has started some that the program needs, and a fork would lack
     ready_copies: ReadyCopies = field(default_factory=ReadyCopies)
+    fixtures: AppliedFixtures | None = None
+    first_changes: frozenset[str] = frozenset()  # the variables that the probe changed; a later run may fail sooner
+    began: float = math.inf  # by the real clock: files that have changed since then are those of runs
 
     @property
     def has_own_interpreter(self) -> bool:

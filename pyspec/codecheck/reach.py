@@ -14,6 +14,7 @@ from pyspec.inference.gaps import ViewGap
 from pyspec.inference.guesses import GuessReport
 from pyspec.inference.patterns import is_exact
 from pyspec.judge.record import LeniencyTally
+from pyspec.sim.records import SqliteUse
 
 
 @dataclass
@@ -43,9 +44,13 @@ class Reach:
     copied_packages: set[str] = field(default_factory=set)  # as in `Simulation`
     contested: set[str] = field(default_factory=set)  # the shared variables that several nodes have changed
     shared_variables: set[str] = field(default_factory=set)  # those that any node has changed
+    changed_variables: set[str] = field(default_factory=set)  # as in `Run`
+    collecting_variables: set[str] = field(default_factory=set)  # likewise, without those that were only reset
+    own_state: set[str] = field(default_factory=set)  # the packages and environment variables that nodes did not share
+    missed_patches: dict[str, str] = field(default_factory=dict)  # as `missed` in `AppliedFixtures`
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
     called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
-    has_real_sqlite: bool = False  # as in `Simulation`
+    real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
     gaps: set[ViewGap] = field(default_factory=set)
@@ -64,6 +69,7 @@ class Reach:
         }
         traced = {(line.file, line.function) for lines in run.lines for line in lines}
         writers = run.shared.writers if run.shared else {}
+        fixtures = run.adapter.isolation.fixtures
         return cls(
             messages=Counter(message.name for message in messages),
             partial_messages={message.name for message in messages if not is_exact(message.pattern)},
@@ -84,13 +90,17 @@ class Reach:
             contested={name for name, nodes in writers.items() if len(nodes) > 1},
             shared_variables=set(writers),
             called={(file, function) for file, function in traced if is_user_code(file)},
+            changed_variables=run.changed_variables,
+            collecting_variables=run.collecting_variables & run.changed_variables,
+            own_state=sim.copied_packages | {f"${name}" for name in sim.changed_variables},
+            missed_patches=dict(fixtures.missed) if fixtures else {},
             real_times=run.real_times,
             judged=run.judged,
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
             viewed=viewed,
             out_of_reach=sim.out_of_reach,
             default_commits=sim.default_commits,
-            has_real_sqlite=sim.has_real_sqlite,
+            real_sqlite_uses=sim.real_sqlite_uses,
             has_threads=sim.has_threads,
             uncompared=uncompared,
             has_processes=bool(run.transcript.languages),
@@ -106,7 +116,7 @@ class Reach:
         self.viewed |= other.viewed
         self.out_of_reach |= other.out_of_reach
         self.default_commits |= other.default_commits
-        self.has_real_sqlite |= other.has_real_sqlite
+        self.real_sqlite_uses |= other.real_sqlite_uses
         self.has_threads |= other.has_threads
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
@@ -124,6 +134,10 @@ class Reach:
         self.copied_packages |= other.copied_packages
         self.contested |= other.contested
         self.shared_variables |= other.shared_variables
+        self.changed_variables |= other.changed_variables
+        self.collecting_variables |= other.collecting_variables
+        self.own_state |= other.own_state
+        self.missed_patches |= other.missed_patches
         self.real_times |= other.real_times
         self.called |= other.called
         self.leniencies.add(other.leniencies)

@@ -36,6 +36,7 @@ from pyspec.sim.records import (
     EndlessStep,
     ProgramError,
     SimulationError,
+    SqliteUse,
     Step,
     Transmission,
 )
@@ -214,7 +215,12 @@ class Simulation:
     @property
     def has_real_sqlite(self) -> bool:
         """Whether a node has used SQLite with the real disk and clock, because this Python hides its C functions."""
-        return any(machine.disk.has_real_sqlite for machine in self._machines.values())
+        return bool(self.real_sqlite_uses)
+
+    @property
+    def real_sqlite_uses(self) -> set[SqliteUse]:
+        """What the nodes have used that SQLite for."""
+        return {use for machine in self._machines.values() for use in machine.disk.real_sqlite_uses}
 
     @property
     def default_commits(self) -> set[str]:
@@ -250,6 +256,11 @@ class Simulation:
     def transmissions(self) -> Mapping[int, Sequence[Transmission]]:
         """What each step has sent since `record_transmissions`, by its index."""
         return self._network.transmissions or {}
+
+    def share_interpreter(self) -> None:
+        """Let the nodes share the environment, and all packages that `load` does not name. Call it before `with`."""
+        for machine in self._machines.values():
+            machine.is_isolated = False
 
     def record_transmissions(self) -> None:
         """Keep all that is sent from now on."""
