@@ -11,7 +11,7 @@ from pyspec import run
 from tests import sweeps
 from tests.metamorphic.campaign import Tally, run_seed
 from tests.metamorphic.changes import CHANGES, Change
-from tests.metamorphic.questions import Answer, Disagreement, Question, require_agreement
+from tests.metamorphic.questions import MAX_STATES, Answer, Disagreement, Question, require_agreement
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized")]
 
@@ -25,7 +25,9 @@ def require_no_failure(tally: Tally) -> None:
 
 
 @pytest.mark.parametrize("change", CHANGES, ids=lambda change: change.name)
-def test_each_change_with_others(change: Change, tmp_path: Path) -> None:
+def test_each_change_with_others(change: Change, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # A larger model is not compared, so a long search for advice on it would be thrown away.
+    monkeypatch.setattr("pyspec.check.plan.fairness_advice.MOST_STATES", MAX_STATES)
     tally = Tally()
     first = zlib.crc32(change.name.encode()) % 10_000
     for seed in range(first, first + MAX_SEEDS):
