@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.levels import STALE_NAMES, read_names
+from tests.levels import STALE_NAMES
 
 ROOT = Path(__file__).resolve().parent.parent
 CONFTEST = """import pytest
