@@ -23,7 +23,7 @@ MOST_COMPARISONS = 300_000  # in one run, which then takes a second more
 NEAR = 2 * 86_400  # seconds; more than any time zone adds
 DEPTH = 3  # an object, its table, and a list in that
 MOST_ITEMS = 20  # of a container, beyond which only its size is compared
-_ITERATORS = (type(iter([])), type(iter(())), type(iter(range(0))))
+_ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(range(0))))
 
 
 class SharedVariables:
