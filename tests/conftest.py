@@ -84,6 +84,12 @@ def unoptimized(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def short_advice(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For tests that stop a search early and ignore its advice, whose trials would outlast the search."""
+    monkeypatch.setattr("pyspec.check.sizing.coverage.PYTHON_STATES", 30)
+
+
+@pytest.fixture
 def root() -> Path:
     """The root of the repository."""
     return ROOT

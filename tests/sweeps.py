@@ -120,3 +120,8 @@ def run_in_batches(name: str, size: int) -> pytest.MarkDecorator:
 def require_variety(is_varied: bool, seen: object) -> None:
     """Fails if the usual seeds compared too little. Among the many small batches of a night, some do so by chance."""
     assert is_varied or NIGHT, f"the generated cases are too alike: {seen}"
+
+
+def limit_failing_proof() -> float:
+    """The solver's seconds for an obligation that must not be proved. It uses them up, so it gets all only at night."""
+    return 20.0 if NIGHT else 3.0

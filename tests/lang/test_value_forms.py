@@ -5,6 +5,7 @@ tests/random_specs/test_like_python.py compares their values with Python's.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,7 @@ from pyspec.model.traces.explain import explain
 from pyspec.native.search import engine
 from pyspec.prove.conditions.slices import without_clamping
 from pyspec.prove.engine import Options, prove, prove_instance
+from tests import sweeps
 from tests.native.meanings import judged, violated
 
 pytestmark = [pytest.mark.compiler, pytest.mark.solver]
@@ -181,7 +183,8 @@ model ci: Node = 2, Rank = 2, int in 0..3, capacity seq = 2
 )
 def test_proofs(old: str, new: str) -> None:
     spec = load_text(PROVED.replace(old, new))
-    verdicts = prove(spec, options=QUICK).verdict, prove_instance(instantiate(spec), QUICK).verdict
+    options = replace(QUICK, seconds=sweeps.limit_failing_proof(), first_only=True) if old else QUICK
+    verdicts = prove(spec, options=options).verdict, prove_instance(instantiate(spec), QUICK).verdict
     assert verdicts == (("refuted", "refuted") if old else ("proved", "inductive"))
 
 

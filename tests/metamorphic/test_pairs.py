@@ -13,7 +13,7 @@ from tests.metamorphic.campaign import Tally, run_seed
 from tests.metamorphic.changes import CHANGES, Change
 from tests.metamorphic.questions import MAX_STATES, Answer, Disagreement, Question, require_agreement
 
-pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized")]
+pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized", "short_advice")]
 
 SHORT_PAIRS = 1  # compared pairs for each change in the short run
 MAX_SEEDS = 120  # to find specifications that a change applies to

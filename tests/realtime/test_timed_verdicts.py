@@ -3,6 +3,7 @@
 import pytest
 
 from pyspec import run
+from tests import sweeps
 
 #: The keeper takes over after ROUNDS probes. That is safe if ROUNDS * PROBE / FAST > GRANT / SLOW.
 TAKEOVER = """const GRANT: int = {grant}
@@ -299,7 +300,8 @@ TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 an
 )
 def test_a_proof_does_not_gain_from_rounding(write, constants, grant, wait, lemma, exit_code):
     path = write(RACE.format(constants=constants, rates="1..2", grant=grant, wait=wait, lemma=lemma))
-    assert run.prove(path).exit_code == exit_code
+    limit = {"seconds": sweeps.limit_failing_proof()} if exit_code else {}
+    assert run.prove(path, **limit).exit_code == exit_code
 
 
 @pytest.mark.parametrize(("rates", "left", "exit_code"), [("1", 0, 0), ("1", 1, 0), ("1..2", 0, 3)])

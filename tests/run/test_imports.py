@@ -10,13 +10,15 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.base.garbage import collector_paused
 from pyspec.base.program import SEARCHING
 from tests.cli.endings import HOLDS
-from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources
+from tests.repository import assert_no_cycle, imported, imports_among, modules_of, parsed, sources, statements
 
 pytestmark = pytest.mark.processes
 
 
+@collector_paused()
 def test_only_the_entry_point_imports_the_command_line() -> None:
     wrong = [
         f"{name}:{line} imports {module}"
@@ -26,6 +28,7 @@ def test_only_the_entry_point_imports_the_command_line() -> None:
         if module.split(".")[:2] == ["pyspec", "cli"]
     ]
     parsed.cache_clear()
+    statements.cache_clear()
     assert not wrong
 
 
@@ -89,8 +92,11 @@ def test_checking_a_users_program_loads_no_cluster_runtime(tmp_path: Path) -> No
     assert not loaded & {"pyspec.runtime", "pyspec.refine", "cryptography"}
 
 
+@collector_paused()
 def test_no_import_cycle_is_hidden_by_a_late_import() -> None:
     """Imports inside functions and under TYPE_CHECKING count too."""
     packages = ("pyspec.cli.", "pyspec.conform.", "pyspec.histories.", "pyspec.observe.", "pyspec.run.")
     modules = {name: tree for name, tree in modules_of("pyspec").items() if f"{name}.".startswith(packages)}
     assert_no_cycle({name: imports_among(modules, name, tree) for name, tree in modules.items()})
+    parsed.cache_clear()  # the trees would slow down every later collection and fork
+    statements.cache_clear()

@@ -1,5 +1,7 @@
 """What was computed while no C compiler worked is not taken from the cache once one does."""
 
+from pathlib import Path
+
 import pytest
 
 from pyspec import run
@@ -42,6 +44,7 @@ def spec(tmp_path, monkeypatch):
 @pytest.mark.parametrize("compilers", [MISSING, FAILING])
 @pytest.mark.parametrize("verb", [run.check, run.flaws])
 def test_a_search_is_repeated(spec, monkeypatch, compilers, verb):
+    Path(spec).write_text(TANK.replace("9999", "99"))  # only the diagram needs many states
     with monkeypatch.context() as lacking:
         lacking.setattr(build, "compilers", lambda: iter(compilers))
         assert [verb(spec).to_json()["cached"] for _ in range(2)] == [False, compilers == MISSING]

@@ -12,6 +12,7 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search.engine import check
 from tests.conform.walks import write
+from tests.library import library_spec
 from tests.stored import files
 
 pytestmark = [pytest.mark.compiler, pytest.mark.library]
@@ -37,7 +38,7 @@ def offered(spec):
 
 
 def test_names_and_parameters_stay(released):
-    gone = {p.stem: offered(load_spec(p)) - offered(load_spec(SPECS / p.name)) for p in released.glob("*.pspec")}
+    gone = {p.stem: offered(load_spec(p)) - offered(library_spec(SPECS / p.name)) for p in released.glob("*.pspec")}
     assert len(gone) == 39
     assert {name: missing for name, missing in gone.items() if missing} == WITHDRAWN
 

@@ -16,7 +16,7 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from tests.stored.releases import RELEASES, checkout
 
-pytestmark = [pytest.mark.library, pytest.mark.processes]
+pytestmark = [pytest.mark.library, pytest.mark.processes, pytest.mark.usefixtures("short_advice")]
 
 QUICK = {"raft", "paxos", "crdt_set", "two_phase_commit_progress"}
 #: A smaller model is searched to its end, and must have the counts that it pins. A larger one shows its first states.

@@ -39,11 +39,13 @@ pytestmark = pytest.mark.library
 
 def each_protocol(field: str) -> Any:
     """Runs a test for each protocol of each release whose record has this field."""
+    # The cases of one file follow each other, so that the parser still has it.
+    files = sorted({file for record in RELEASES.values() for file in record["protocols"]})
     cases = [
         pytest.param(release, file, protocol[field], id=f"{release}-{Path(file).stem}")
+        for file in files
         for release, record in RELEASES.items()
-        for file, protocol in record["protocols"].items()
-        if protocol[field] is not None
+        if (protocol := record["protocols"].get(file)) and protocol[field] is not None
     ]
     return pytest.mark.parametrize(("release", "file", field), cases)
 
