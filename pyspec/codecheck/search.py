@@ -198,6 +198,9 @@ def attempt(cls: type, plan: Plan) -> Trial:
 
 def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
     """Repeats a run without the demotions that the test has not asked for. A failure that needs one only warns."""
+    # Staying with the old master stops a program's progress. It is no excuse for doing what the test forbids.
+    if trial.failure and trial.failure.kind in ("assertion", "rejected", "violated") and not trial.failure.in_finish:
+        return trial
     events = tuple(
         event
         for event in trial.schedule.events

@@ -324,3 +324,19 @@ def test_a_demotion_excuses_no_other_failure():
     cls = make_worker(redis.ConnectionError)
     cls.finish = lambda self, nodes: pytest.fail("another bug")
     assert "another bug" in attempt_demotion(cls).counterexample.reason[0]
+
+
+def test_a_demotion_excuses_no_failed_assertion_of_the_program():
+    def work(cache):
+        while True:
+            try:
+                cache.set("lock", 1)
+            except redis.ReadOnlyError:
+                break
+            time.sleep(1)
+        raise AssertionError("worked without the lock")
+
+    cls = make_worker(redis.ConnectionError)
+    cls.start = lambda self, me: [me.run_as_main(lambda: work(redis.Redis()))]
+    cls.finish = lambda self, nodes: None
+    assert "without the lock" in attempt_demotion(cls).counterexample.reason[0]
