@@ -30,6 +30,7 @@ SAFE = "door == ajar implies knocks > F"
 #: Each holds if NEED > F. With the exit code of `check` otherwise.
 CLAIMS = {
     "invariant": (f"invariant safe: {SAFE}", 1),
+    "always": (f"liveness safe: always ({SAFE})", 1),
     "lemma": (f"lemma safe: {SAFE}", 1),
     "initially": ("initially safe: asked > F", 1),
     "constant": ("invariant safe: NEED > F", 1),
@@ -129,6 +130,12 @@ def test_what_never_carries_over_is_not_demanded(tmp_path, unclaimed):
     expect(0, "check", write_chain(tmp_path, gate(more=unclaimed), gate("F + 2")))
 
 
+@pytest.mark.parametrize(("need", "code"), [("F + 2", 0), ("F", 1)])
+def test_a_claim_that_the_only_model_breaks_on_purpose_is_demanded(tmp_path, need, code):
+    claim = f"const OK: bool = true\ninvariant safe: OK and ({SAFE})\nmodel bad: OK = false, expect violated safe"
+    expect(code, "check", write_chain(tmp_path, gate(more=claim), gate(need)))
+
+
 def test_a_definition_that_is_also_assumed_is_demanded(tmp_path):
     expect(1, "check", write_chain(tmp_path, gate(more="assume exact: NEED == F + 1"), gate("F + 2")))
 
@@ -160,6 +167,27 @@ def test_only_a_departure_needs_the_top_of_a_chain(tmp_path):
 
 def test_two_protocols_may_refine_each_other(tmp_path):
     expect(0, "check", write_chain(tmp_path, gate(more="refines p1"), gate("F + 2")))
+
+
+LAMP = """const F: int = 1
+const MOST: int = {most}
+role Lamp:
+    stable uses: 0..3 = 0
+    volatile lit: bool = false
+    action light:
+        when not lit and uses < 3
+        lit = true
+        uses += 1
+"""
+
+
+@pytest.mark.parametrize(("most", "code"), [("F + 3", 0), ("F + 1", 3)])
+def test_no_budget_limits_the_abstract_faults_that_ordinary_steps_match(tmp_path, most, code):
+    model = "model ci: Lamp = 1, crashes <= 1"
+    ghost = "        seen += 1\nghost var seen: 0..3 = 0\ninvariant few: seen <= MOST\n"
+    high = LAMP.format(most="F + 2") + ghost + model
+    low = LAMP.format(most=most) + f"    action dim: lit = false\n{model}"
+    expect(code, "check", write_chain(tmp_path, high, low))
 
 
 COPIES = """quorum Q of Node

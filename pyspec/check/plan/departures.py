@@ -5,7 +5,7 @@ A violation there may be on a run that the refinement lacks, so it leaves the re
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from pyspec.base.diagnostics import SpecError
@@ -13,6 +13,9 @@ from pyspec.base.scope import CheckedClaim
 from pyspec.check.claims import scope_of_search
 from pyspec.check.plan.ledger import Ledger
 from pyspec.lang import core
+from pyspec.lang.core.substitute import expand_statements
+from pyspec.lang.core.typeops import INT
+from pyspec.lang.core.types import Range
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 
@@ -37,6 +40,20 @@ def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch,
             ledger.state(checked_apart=outcome)
 
 
+def _lift_budgets(abstract: core.Spec) -> core.Spec:
+    """Lets each fault occur without limit, since any number of the refinement's ordinary steps may match it."""
+    budgets = {var.name for var in abstract.vars if var.kind == "budget"}
+    never_spent = core.Lit(INT, 1)
+
+    def drop_spending(statement: core.Stmt) -> Iterator[core.Stmt]:
+        if not (isinstance(statement, core.Assign) and statement.var in budgets):
+            yield statement
+
+    variables = (replace(v, type=Range(0, 1), init=never_spent) if v.name in budgets else v for v in abstract.vars)
+    actions = (replace(action, body=expand_statements(action.body, drop_spending)) for action in abstract.actions)
+    return replace(abstract, vars=tuple(variables), actions=tuple(actions))
+
+
 def _search_apart(
     instance: Instance, abstract: core.Spec, search: AbstractSearch, is_sample: bool
 ) -> tuple[CheckedClaim, ...] | str:
@@ -49,7 +66,7 @@ def _search_apart(
     if instance.recipe is None or any(action.timing == "tick" for action in abstract.actions):
         return f"{place} cannot be searched{advice}"
     try:
-        searched = instance.recipe.for_abstract(abstract).make()
+        searched = instance.recipe.for_abstract(_lift_budgets(abstract)).make()
         result = search(searched)
     except SpecError as wrong:
         return f"in {place}, {wrong.diagnostics[0].message}"

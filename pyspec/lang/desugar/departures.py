@@ -47,9 +47,10 @@ class Departure:
     problem: str = ""
 
     def skip_other_files(self) -> SkippedClaim:
-        """What stays open even if all claims of the abstract file hold."""
+        """What stays open even if all inherited claims of the abstract file hold."""
         reason = f"a proof may assume that {' and that '.join(self.unmet)}"
-        return SkippedClaim(f"what other files prove of {self.other}", reason, excused=True)
+        claim = f"what other files prove of {self.other}, its liveness and scenarios, and the ranges of omitted ghosts"
+        return SkippedClaim(claim, reason, excused=True)
 
 
 def list_claimed(spec: c.Spec) -> list[c.Refines]:

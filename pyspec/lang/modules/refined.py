@@ -135,20 +135,42 @@ def with_claims(a: Abstract) -> Abstract:
     above = [with_claims(top) for top in a.above if f"refines_{top.alias}" not in false]
     above = [_with_defaults(top, a.written) for top in above]
     change = _change(a.alias, (*a.written, *_list_declarations(above)), a.given, a.shared)
-    claims = (d for d in a.written if isinstance(d, s.PropertyDecl) and d.kind in INHERITED and d.name not in false)
+    stated = (*a.written, *_restate_as_invariants(a.written))
+    claims = (d for d in stated if isinstance(d, s.PropertyDecl) and d.kind in INHERITED and d.name not in false)
     moved = tuple(_move_under(top, a.alias, change) for top in above)
     return dataclasses.replace(a, claims=tuple(map(change.apply, claims)), above=moved)
+
+
+def _restate_as_invariants(decls: Decls) -> Iterator[s.PropertyDecl]:
+    """Yields P for each `liveness always P` about single states. Under a temporal assumption, P may be no invariant."""
+    if any(_is_assumption(d) and _is_about_runs(d) for d in decls):
+        return
+    for d in decls:
+        match d:
+            case s.LivenessDecl(params=(), body=s.Temporal(op="always", items=(body,))) if not _is_about_runs(body):
+                yield s.PropertyDecl("invariant", d.name, (), (s.ReturnStmt(body, span=d.span),), span=d.span)
+
+
+def _is_about_runs(tree: object) -> bool:
+    return any(
+        isinstance(node, s.Temporal | s.PrimeExpr) or (isinstance(node, s.Name) and node.name in (*FAIRNESS, "taken"))
+        for node in list_nodes(tree)
+    )
 
 
 def _list_known_false(a: Abstract) -> set[str]:
     """The properties that it does not claim: every model expects a violation, or the mapping turns their flaw on."""
     expected: dict[str, set[str]] = {}
     false: set[str] = set()
+    sizes = _named(a.written, (s.SortDecl, s.RoleDecl))
     for d in a.written:
         if isinstance(d, s.ModelDecl):
             expected[d.name] = {line.words[-1] for line in d.settings if line.kind == "violated"}
             if d.base and not any(line.kind in ("violated", "count") for line in d.settings):
                 expected[d.name] = expected.get(d.base.name, set())
+            # A constant or a budget may be what breaks the property, which is then claimed for other values.
+            if any(line.kind in ("=", "<=") and line.name not in sizes for line in d.settings):
+                expected[d.name] = set()
         elif isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True):
             false.update(claim.name for claim in d.violates)
     if expected:
