@@ -157,6 +157,7 @@ def supply_released_names(namespace: dict[str, Any]) -> None:
         raise AttributeError(f"module {namespace['__name__']!r} has no attribute {name!r}")
 
     namespace["__getattr__"] = find_attribute
+    namespace["__dir__"] = lambda: sorted({*namespace, *list_released()})
 
 
 def _load_name(target: str) -> object:

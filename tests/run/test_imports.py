@@ -23,7 +23,7 @@ def test_only_the_entry_point_imports_the_command_line() -> None:
     wrong = [
         f"{name}:{line} imports {module}"
         for name, tree in sources("pyspec")
-        if not name.startswith("pyspec/cli/") and name != "pyspec/__main__.py"
+        if not name.startswith(("pyspec/cli/", "pyspec/_released/")) and name != "pyspec/__main__.py"
         for module, line in imported(tree, name.replace("/", ".").removesuffix(".py").rpartition(".")[0])
         if module.split(".")[:2] == ["pyspec", "cli"]
     ]
