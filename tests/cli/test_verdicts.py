@@ -150,7 +150,8 @@ model ci: expect 6 states
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_search_for_one_goal_says_that_it_ended_there(pyspec_command: Any, engine: str) -> None:
-    done = pyspec_command(f"check spec.pspec --property two --strict --engine {engine}", COUNT)
+    without_warning = COUNT.replace("rest: when rests", "rest:\n    when rests\n    x = 0")
+    done = pyspec_command(f"check spec.pspec --property two --strict --engine {engine}", without_warning)
     assert (done.code, done.out.rstrip().splitlines()[-1]) == (
         exits.OK,
         "holds: two, decided in the first 4 states; the search ended there",
