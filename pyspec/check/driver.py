@@ -96,7 +96,15 @@ def walk(
             _require_fallback(problem, asked, engines)
             return warn_of_fallback(interpret(), problem)
 
-    return sample_abstracts(repeat(instance, walk_once, options))
+    return sample(instance, walk_once, options)
+
+
+def sample(instance: Instance, attempt: Attempt, options: SearchOptions = USUAL) -> SearchedInstance:
+    """Like `repeat`, for a sample of runs whose result is reported. It adds what `plan.decide` adds to a search."""
+    from pyspec.check.reorder import reorder_counterexamples
+
+    result, sized = sample_abstracts(repeat(instance, attempt, options))
+    return SearchedInstance(reorder_counterexamples(result), sized)
 
 
 def sample_abstracts(sampled: SearchedInstance) -> SearchedInstance:

@@ -11,7 +11,8 @@ The stages, in order:
 7. `departures.py` searches a refined protocol for the claims that its mapping does not show.
 8. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
-Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures.
+Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures, and
+`pyspec.check.reorder` puts the steps of counterexamples in a readable order.
 
 Each of their searches is repeated until it has enough room (`rounds.py`), and each round is completed by `engines.py`
 and `liveness.py`. All of them write to a ledger (`ledger.py`), which alone merges results.
@@ -96,4 +97,9 @@ def decide(
     ledger.state(warnings=tuple(warn_of_empty_claims(ledger.instance, ledger.result)))
     for stage, reason in omit.items():
         ledger.omit(stage, reason)
-    return SearchedInstance(note_widening(ledger.result, ledger.instance), ledger.instance)
+    result = note_widening(ledger.result, ledger.instance)
+    if result.verdict == "violated":
+        from pyspec.check.reorder import reorder_counterexamples
+
+        result = reorder_counterexamples(result)
+    return SearchedInstance(result, ledger.instance)

@@ -74,7 +74,7 @@ def _generate(
         tests = generate_tests(system, options)
         return result_of(sized, system.walks, tests.started, options.seed, tests.stopped_by, time.monotonic() - began)
 
-    result, instance = driver.sample_abstracts(driver.repeat(instance, generate))
+    result, instance = driver.sample(instance, generate)
     return instance, add_warnings(result, instance), tests
 
 
