@@ -219,13 +219,15 @@ def search(
     timescales: Sequence[float],
     go_on: Callable[[Totals], bool],
     deadline: float = math.inf,
+    ahead: Callable[[Totals], int] = lambda totals: LAG,
 ) -> Totals:
     """Searches until a run fails or `go_on` says no. `start` begins a run, and returns a function that waits for it.
 
-    A run that is not decided when `time.monotonic()` passes the deadline stays undecided.
+    A run that is not decided when `time.monotonic()` passes the deadline stays undecided. `ahead` says how many of
+    the next runs to begin, which does not affect the result.
     """
     random, corpus, totals = Random(seed), Corpus(), Totals()
-    pending: deque[tuple[Plan, Callable[[], Trial]]] = deque()
+    pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
     suspicions = Suspicions()
     numbers = itertools.count()
     turns = itertools.count()
@@ -239,9 +241,11 @@ def search(
             if adapter.services:
                 plan = _aim_at_services(plan, adapter, aimed_turns)
             plan = replace(plan, sought=missing)
-            pending.append((plan, start(plan)))
+            pending.append((plan, None))
+        for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
+            pending[position] = (plan, result or start(plan))
         plan, result = pending.popleft()
-        trial = result()
+        trial = (result or start(plan))()
         # Deciding takes long where it fails, so it is tried less and less often.
         if trial.failure and trial.failure.kind == "unknown" and totals.undecided & (totals.undecided + 1) == 0:
             trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
@@ -261,7 +265,7 @@ def search(
                 schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
                 aimed = replace(aimed, sought=totals.sightings.list_missing(adapter))
-                pending.appendleft((aimed, start(aimed)))
+                pending.appendleft((aimed, None))
 
 
 def _can_hand_over(adapter: Adapter) -> bool:

@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 import pytest
@@ -12,10 +13,10 @@ from pyspec.codecheck import coverage
 from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import NODE_FAULTS
 from pyspec.codecheck.schedule import ACTIONS, SERVICE_ACTIONS, Event, Schedule, read_schedule
-from pyspec.codecheck.search import Totals
+from pyspec.codecheck.search import LAG, Totals, attempt, prepared, search
 from pyspec.inference import Checker, Outcome
 from pyspec.run.verbs.refine.code_findings import AdapterCheck
-from tests.codecheck.conftest import checked
+from tests.codecheck.conftest import checked, plain
 from tests.codecheck.gossip import explored, gossip
 from tests.codecheck.latch import adapter
 from tests.codecheck.planted import BUGS, PROGRAMS, copy_of
@@ -122,3 +123,21 @@ def test_a_planted_bug_is_found(tmp_path, program, bug):
 def test_a_correct_program_passes(tmp_path, program):
     result = run.refine(copy_of(program, tmp_path), runs=1000, seed=7)
     assert result.ok, result.text
+
+
+def test_only_the_next_runs_are_begun_and_the_result_is_the_same():
+    cls = plain({})
+
+    def search_with(ahead):
+        begun = []
+
+        def start(plan):
+            begun.append(plan)
+            return partial(attempt, cls, plan)
+
+        totals = search(prepared(cls), start, 0, [1.0], lambda totals: totals.runs < 5, ahead=lambda totals: ahead)
+        return begun, totals.steps
+
+    few, steps = search_with(2)
+    many, same_steps = search_with(LAG)
+    assert (few, steps, len(many)) == (many[:6], same_steps, LAG + 4)

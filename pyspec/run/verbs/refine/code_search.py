@@ -153,10 +153,15 @@ class _AdapterSearch:
         deadline = self._began + self._seconds + GRACE
         jobs = self._job.jobs if adapter.isolate else 1  # each worker would count its own runs
         with _workers(adapter.cls, min(jobs, self._most_runs or LAG, LAG)) as start:
-            totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline)
+            totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline, self._count_ahead)
         if totals.failed is None and failed_probe is not None:
             totals.add(failed_probe)
         return campaign.conclude(adapter, totals, timescales, self._show_shrinking)
+
+    def _count_ahead(self, totals: Totals) -> int:
+        """A run that is begun early is wasted if the search ends first. Only a long search can afford many."""
+        runs_left = max(self._most_runs or sys.maxsize, self._least_runs) - totals.runs
+        return min(2 * self._job.jobs + totals.runs // 4, runs_left)
 
     def _goes_on(self, totals: Totals) -> bool:
         self._runs = totals.runs
