@@ -31,6 +31,7 @@ class Canonical:
         self._by = _combined(machine, self.sorts)
         self.orbit_size = len(self._by) or 1  # at most
         self._met: dict[Value, int] = {}
+        self._images: dict[Value, list[Value]] = {}
         self._count = 0
         names = machine.State.NAMES
         self._read_variables: Callable[[State], Value] = attrgetter(*names) if names else lambda state: ()
@@ -52,9 +53,17 @@ class Canonical:
         """Adds a state and all that differ from it by a permutation."""
         key = self._key(state)
         self._met[key] = self._count
-        for by in self._by[1:]:  # the first is the identity
-            self._met[permute(key, by)] = self._count
+        if self.orbit_size > 1:
+            images = zip(*map(self._list_images, key), strict=True) if type(key) is tuple else self._list_images(key)
+            self._met.update(dict.fromkeys(images, self._count))
         self._count += 1
+
+    def _list_images(self, part: Value) -> list[Value]:
+        """A value under each permutation but the identity. A step leaves most variables alone, so these are kept."""
+        images = self._images.get(part)
+        if images is None:
+            images = self._images[part] = [permute(part, by) for by in self._by[1:]]
+        return images
 
 
 def affordable_sorts(instance: Instance) -> tuple[str, ...]:
