@@ -1,7 +1,7 @@
 """Keeps the methods that `dataclasses` generates, as Python keeps the byte code of modules.
 
 `dataclasses` writes each method as text and runs it with `exec`. Compiling those texts is a third of the time that
-importing pyspec takes. Only the command line uses this, since it changes a module that a host program shares.
+importing pyspec takes. Only its own processes use this, since it changes a module that a host program shares.
 """
 
 import dataclasses

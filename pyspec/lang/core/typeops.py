@@ -11,6 +11,8 @@ INT, BOOL = t.Int(), t.Bool()
 
 def same(a: t.Type, b: t.Type) -> bool:
     """Whether two types are the same, ignoring ranges and capacities, which are checked when a value is stored."""
+    if a is b:
+        return True
     a, b = _plain(a), _plain(b)
     if type(a) is not type(b):
         return False
