@@ -6,8 +6,11 @@ import gc
 import os
 import shutil
 import signal
+import sys
 import tempfile
 from collections import Counter
+from collections.abc import Sequence
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 
 import pytest
@@ -38,8 +41,17 @@ collect_ignore_glob = ["*.pspec"]
 collect_ignore = ["installed"]
 
 
+class PlainImporter:
+    """Imports pyspec from its byte code. It has a plugin, so pytest would compile all of it again for its asserts."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
+        return PathFinder.find_spec(name, path) if name.startswith("pyspec.") else None
+
+
 def pytest_configure(config: pytest.Config) -> None:
     """Keep tests out of the user's cache. All processes of a run share a temporary one, so C is compiled once."""
+    if (rewriter := config.pluginmanager.rewrite_hook) in sys.meta_path:
+        sys.meta_path.insert(sys.meta_path.index(rewriter), PlainImporter())
     core_validator.validate_after_every_pass()
     gc.set_threshold(400_000, 20, 20)  # as the command does
     if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
@@ -63,7 +75,11 @@ def pytest_collection_finish() -> None:
 def pytest_runtest_logfinish() -> None:
     """Frees the cycles that a test left. One may hold a z3 context of 16 MB, and a large process is slow to fork."""
     tests_since_full_collection = gc.get_count()[2]
-    gc.collect(1 if tests_since_full_collection < 500 else 2)
+    if tests_since_full_collection < 500:
+        gc.collect(1)
+    else:
+        gc.collect()
+        gc.freeze()  # what is left is mostly cached trees, which have no cycles
 
 
 def sample_sweeps(items: list[pytest.Item]) -> None:

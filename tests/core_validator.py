@@ -21,6 +21,8 @@ from pyspec.lang.desugar.lower import Lowered
 from pyspec.model.instances import instance
 
 Scope = Mapping[str, t.Type]
+#: Operators with the ids of types that fit them. The expression keeps its types alive, so that no other gets their ids.
+_FITTING_USES: dict[tuple[object, ...], c.Op] = {}
 
 
 class InvalidCore(AssertionError):
@@ -64,10 +66,14 @@ class CoreValidator:
     def check(self, expr: c.Expr | None, scope: Scope, wanted: t.Type | None = None) -> None:
         if expr is None:
             return
-        if wanted is not None:
+        if wanted is not None and wanted is not expr.type:
             require_type(expr, wanted)
         kind = type(expr)
-        if kind is c.Local:
+        if kind is c.Op:
+            for part in expr.args:
+                self.check(part, scope)
+            self.check_operator(expr)
+        elif kind is c.Local:
             require(expr.name in scope, "not in scope", expr)
             require_type(expr, scope[expr.name])
         elif kind is c.LetExpr:
@@ -93,16 +99,23 @@ class CoreValidator:
                 self.check(part, scope)
             self.check_operands(expr)
 
+    def check_operator(self, expr: c.Op) -> None:
+        use = (expr.op, id(expr.type), *[id(part.type) for part in expr.args])
+        if use in _FITTING_USES or expr.op not in OPERATORS:
+            return
+        takes, gives = signature(expr.op)
+        if expr.op in ("and", "or"):
+            takes = (BOOL,) * len(expr.args)
+        require(len(takes) == len(expr.args), "wrong number of operands", expr)
+        variables = {}
+        for wanted, part in zip((*takes, gives), (*expr.args, expr), strict=True):
+            require(fits(wanted, part.type, variables), "the types do not fit the operator", expr)
+        if len(_FITTING_USES) > 5000:  # those of a few large specifications
+            _FITTING_USES.clear()
+        _FITTING_USES[use] = expr
+
     def check_operands(self, expr: c.Expr) -> None:
         match expr:
-            case c.Op() if expr.op in OPERATORS:
-                takes, gives = signature(expr.op)
-                if expr.op in ("and", "or"):
-                    takes = (BOOL,) * len(expr.args)
-                require(len(takes) == len(expr.args), "wrong number of operands", expr)
-                variables = {}
-                for wanted, part in zip((*takes, gives), (*expr.args, expr), strict=True):
-                    require(fits(wanted, part.type, variables), "the types do not fit the operator", expr)
             case c.StateVar() if self.is_finished:
                 require(expr.name in self.variables, "unknown variable", expr)
                 require_type(expr, self.variables[expr.name])

@@ -165,6 +165,45 @@ def test_the_run_does_not_fail_before_its_end(claim: str) -> None:
     assert reorder.reorder(longer) is longer
 
 
+PROCESSES = """protocol calls
+network bag
+message Ping from Client to Server
+role Client:
+    worked: bool = false
+    process call:
+        send Ping to Server
+        worked = true
+role Server:
+    heard: bool = false
+    process serve:
+        receive Ping
+        heard = true
+invariant never_both: all c in Client, s in Server: not (c.worked and s.heard)
+model ci: Client = 1, Server = 1
+"""
+FORGING = """protocol forging
+message Ping from Node via bag
+var worked, heard: bool = false
+byzantine role Node:
+    idle: bool = true
+action work:
+    when len(network.Ping) > 0 or heard
+    worked = true
+on Ping: heard = true
+invariant never_both: not (worked and heard)
+model ci: Node = 1, byzantine = 1
+"""
+
+
+@pytest.mark.parametrize("text", [PROCESSES, FORGING], ids=["process", "forged"])
+def test_other_kinds_of_receipts_follow_their_sends(text: str) -> None:
+    original = find_trace(text)
+    reordered = reorder.reorder(original)
+    kinds = [trace.instance.action(trace.steps[2].action).kind for trace in (original, reordered)]
+    assert kinds == ["action", "handler"]
+    assert_same_failure(original, reordered)
+
+
 def test_goals_and_lassos_stay() -> None:
     text = PING + "reachable both: worked and heard\nliveness calm: always eventually not (worked and heard)\n"
     result = check(instantiate(load_text(text)), keep_going=True)

@@ -19,10 +19,17 @@ from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.trace import Step, Trace
+from tests import sweeps
 from tests.draw.projections import TooLarge, list_drawn_steps, list_members, list_real_steps
 from tests.random_specs.declarations import random_spec
 
 pytestmark = pytest.mark.processes
+
+#: Those of the first 400 seeds whose specifications have a state machine.
+SEEDS_WITH_MODES = (
+    23, 31, 32, 60, 65, 67, 99, 123, 144, 169, 190, 204, 245, 249, 261, 276, 284, 286, 297, 299, 301, 305, 309, 316,
+    319, 344, 351, 366, 373, 379,
+)  # fmt: skip
 
 
 def instance_of(seed: int) -> Instance | None:
@@ -64,7 +71,8 @@ def check_machines(instance: Instance) -> int:
 
 
 def test_machines_of_random_specifications() -> None:
-    instances = [one for seed in range(400) if (one := instance_of(seed)) is not None and mode_vars(one.spec)]
+    seeds = range(400) if sweeps.NIGHT else SEEDS_WITH_MODES
+    instances = [one for seed in seeds if (one := instance_of(seed)) is not None and mode_vars(one.spec)]
     assert sum(map(check_machines, instances)) > 10, "something was compared"
 
 

@@ -58,9 +58,10 @@ def test_both_engines_count_the_same_ages(tmp_path: Path, network: str) -> None:
     assert search(path, "native", DELAY=2, pauses=1) == search(path, DELAY=2, pauses=1)
 
 
+@pytest.mark.compiler
 @pytest.mark.parametrize("is_timed", [True, False])
 def test_crashes_and_guarded_timeouts_equal_their_plain_form(tmp_path: Path, is_timed: bool) -> None:
-    timed = search(save(tmp_path, CRASHING), TIMED=is_timed)
+    timed = search(save(tmp_path, CRASHING), "native", TIMED=is_timed)
     assert timed == search(save(tmp_path, PLAIN_CRASHING), TIMED=is_timed)
 
 

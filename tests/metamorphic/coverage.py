@@ -16,6 +16,7 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.text import grammar, lalr
 from pyspec.lang.text.lexer import lex
+from pyspec.lang.text.tables import load_tables
 from tests.metamorphic import rewrites
 from tests.metamorphic.generate import generate
 from tests.metamorphic.questions import NotCompared
@@ -26,6 +27,8 @@ NAMED_KEYWORDS = (
     "set", "bag", "fifo", "lossy", "duplicating", "later", "crashes", "losses", "duplications", "disconnects",
     "enabled", "taken", "weakly_fair", "strongly_fair", "correct", "up", "others",
 )  # fmt: skip
+#: The rules of a declaration, by its terminals. Few shapes of declarations recur in many specifications.
+_RULES: dict[tuple[str, ...], set[str]] = {}
 
 
 def list_constructs() -> set[str]:
@@ -74,8 +77,11 @@ def _add_refinement(subject: Subject) -> Subject:
 def _list_syntax(text: str) -> Iterator[str]:
     for chunk in lalr.chunks(lex(Source("generated", text)).lines):
         tokens = lalr._stream(chunk)
-        tree: Any = lalr._parse_with_lark(tokens, "decl", "generated")
-        yield from (f"rule {node.data}" for node in tree.iter_subtrees())
+        kinds = tuple(load_tables().classify(tokens))
+        if kinds not in _RULES:
+            tree: Any = lalr._parse_with_lark(tokens, "decl", "generated")
+            _RULES[kinds] = {f"rule {node.data}" for node in tree.iter_subtrees()}
+        yield from _RULES[kinds]
         yield from (f"word {token.text}" for token in tokens if token.kind != "name" or token.text in NAMED_KEYWORDS)
 
 

@@ -39,7 +39,8 @@ def require_no_pass(folder, program, observations):
     missed = sorted(observations - observe_ticks(folder, program))
     if missed:
         excluded = random.Random(0).sample(missed, min(len(missed), 12))
-        result = load(folder, program, excluded).check(keep_going=True, max_states=200_000)
+        # Without a fallback the interpreter gets no head start, which these covers would outlast.
+        result = load(folder, program, excluded).check(fallback=False, keep_going=True, max_states=200_000)
         assert {prop.verdict for prop in result.properties} <= {"unknown", "violated"}, write_program(program, excluded)
     return len(missed)
 

@@ -29,7 +29,7 @@ pytestmark = pytest.mark.mutants
 class WatchedPaxos(PaxosMapping):
     """With every property, also those that are about messages."""
 
-    sizes = {**PaxosMapping.sizes, "SLOTS": 3, "LAST": 12}
+    sizes = {**PaxosMapping.sizes, "SLOTS": 3, "LAST": 12, "Value": 8}
     exemptions = ()
 
 

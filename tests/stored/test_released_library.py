@@ -7,6 +7,7 @@ import json
 import lzma
 import re
 import shutil
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ from pyspec.explorer.session import Session
 from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.model.instances.instance import instantiate
+from pyspec.model.traces.result import CheckResult
 from pyspec.run.verbs.diagrams import Wanted, draw
 from tests.library import library_spec
 from tests.stored.write_library import list_module_names, list_names
@@ -74,6 +76,11 @@ def test_the_names_of_the_modules_still_exist(release: str) -> None:
         assert set(names) <= set(list_module_names((SPECS / file).read_text(encoding="utf-8"))), file
 
 
+@lru_cache(maxsize=1)
+def start_session(file: str) -> Session:
+    return Session(read(SPECS / file))
+
+
 @each_protocol("report")
 def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str, Any], tmp_path: Path) -> None:
     saved = tmp_path / "saved.json"
@@ -87,7 +94,7 @@ def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str,
         shown.update(int(last) - back for back in range(int(ticks or 1)))  # consecutive ticks share a box
     assert shown >= set(range(1, len(steps)))
 
-    session = Session(read(SPECS / file)).open(saved).goto(len(steps) - 1)
+    session = start_session(file).another().open(saved).goto(len(steps) - 1)
     assert [step.action for step in session.path.steps] == [step["action"] for step in steps]
     assert session.state.values().keys() >= steps[-1]["state"].keys()
     lacking = {var.name for var in session.choice.instance(session.spec).spec.vars} - steps[0]["state"].keys()
@@ -95,12 +102,16 @@ def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str,
     assert views.whole(session)
 
 
+@lru_cache(maxsize=len(RELEASES))  # half of the importers are those of another release
+def check_importer(path: Path, importer: str) -> CheckResult:
+    path.write_text(importer, encoding="utf-8")
+    return check(instantiate(load_spec(path)), max_states=100)
+
+
 @each_protocol("importer")
 def test_an_importer_of_a_protocol_still_passes(release: str, file: str, importer: str, library: Path) -> None:
     """The importer has the invariants and models of the release, in which they held. Its first states are searched."""
-    path = (library / file).with_name("mine.pspec")
-    path.write_text(importer, encoding="utf-8")
-    result = check(instantiate(load_spec(path)), max_states=100)
+    result = check_importer((library / file).with_name("mine.pspec"), importer)
     assert result.error is None
     assert [prop.name for prop in result.properties if prop.verdict == "violated"] == []
 

@@ -121,7 +121,7 @@ def test_the_module_comes_from_a_git_url(election: Path, tmp_path: Path, monkeyp
         "GOPROXY": "off",
         "GOPRIVATE": "git.invalid",
         "GOMODCACHE": str(tmp_path / "modules"),
-        "GOFLAGS": "-modcacherw",
+        "GOFLAGS": f"{os.environ.get('GOFLAGS', '')} -modcacherw",
     }
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
