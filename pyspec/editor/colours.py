@@ -26,6 +26,7 @@ INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) |
     "assuming",
     "check",
     "skip",
+    "keep",
 }
 DECLARATIONS: Final = sorted(SOFT - STATEMENTS)
 WORDS: Final = sorted((HARD - CONSTANTS) | STATEMENTS)

@@ -297,6 +297,8 @@ class Model:
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     module: str | None = field(default=None, compare=False, repr=False, kw_only=True)  # that declares it, if imported
     left_out: tuple[str, ...] = field(default=(), repr=False, kw_only=True)  # properties, by `check` and `skip` lines
+    #: The settings that `keep` lines name. Only `check --larger` reads them, so digests of a model leave them out.
+    kept: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
 
 
 def find_default_model(models: Collection[Model]) -> Model | None:

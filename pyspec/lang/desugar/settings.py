@@ -47,7 +47,7 @@ def settings_of(
 ) -> tuple[list[c.Setting], list[c.Expect]]:
     """Type the lines of a model block."""
     # A sort that this model sets again has new elements, and the base's names would denote none of them.
-    resized = {d.name for d in decls}
+    resized = {d.name for d in decls if d.kind != "keep"}
     kept = {element: sort for element, sort in inherited.items() if sort.name not in resized}
     names.elements = kept | element_names(decls, names)
     try:
@@ -56,7 +56,7 @@ def settings_of(
         for d in decls:
             if d.kind in ("count", "violated"):
                 expects.append(_type_expectation(d))
-            elif d.kind not in ("check", "skip"):
+            elif d.kind not in ("check", "skip", "keep"):
                 settings.append(_SETTING[d.kind](d, names))
         return settings, expects
     finally:
@@ -184,8 +184,24 @@ def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[s
     _refuse_repeated(settings)
     # Limits add up, and every other setting replaces the base's.
     replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
-    kept = [x for x in base.settings if (x.kind, x.name) not in replaced]
-    return c.Model(d.name, (*kept, *settings), _inherit_expects(base, settings, expects), d.doc, span=d.span)
+    inherited = [x for x in base.settings if (x.kind, x.name) not in replaced]
+    kept = (*base.kept, *(_resolve_kept(line, names) for line in d.settings if line.kind == "keep"))
+    expected = _inherit_expects(base, settings, expects)
+    return c.Model(d.name, (*inherited, *settings), expected, d.doc, span=d.span, kept=tuple(dict.fromkeys(kept)))
+
+
+def _resolve_kept(d: s.SettingDecl, names: Names) -> str:
+    """The setting that a `keep` line names. A role stands for its sort."""
+    kind = names.roles[d.name].sort if d.name in names.roles else names.types.get(d.name)
+    if isinstance(kind, t.Sort):
+        return kind.name
+    constants = [decl.name for decl in names.consts.values() if not decl.is_budget]
+    own_budgets = [f"{role}.{budget}" for role in names.roles for budget in BUDGETS]
+    known = [*names.sorts, *constants, *BUDGETS, *own_budgets, "limit"]
+    if d.name not in known:
+        hint = closest(d.name, known) or "`keep` names sorts, roles, bounds, budgets or `limit`"
+        raise error("E0503", f"a model cannot keep `{d.name}`", d.span, hint)
+    return d.name
 
 
 def choose_properties(d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str]) -> c.Model:

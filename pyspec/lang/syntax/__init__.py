@@ -378,7 +378,7 @@ class DeadlockDecl(Decl):
 
 @tree_node
 class SettingDecl(Node):
-    """`kind`: "=", "<=", "in", "limit", "view", "capacity", "symmetry", "count", "violated", "check", "skip"."""
+    """`kind`: "=", "<=", "in", "count", "violated", or the word that begins the line, such as "limit" or "keep"."""
 
     kind: str
     name: str = ""

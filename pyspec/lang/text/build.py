@@ -438,6 +438,7 @@ DECLARATIONS: dict[str, Rule] = {
     "set_symmetry": lambda sp, c: s.SettingDecl("symmetry", words=(c[0].name,), span=sp),
     "check_properties": _choice("check"),
     "skip_properties": _choice("skip"),
+    "keep_settings": lambda sp, c: [s.SettingDecl("keep", name, span=sp) for name in c],
     "expect_count": _expect_count,
     "expect_violated": lambda sp, c: s.SettingDecl("violated", words=(c[0].name, c[1].name), span=sp),
     "scenario": _scenario,

@@ -40,6 +40,8 @@ SOFT = frozenset(
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry procedure hint initially
     clocks delay machine bound""".split()  # noqa: SIM905
 ) | {word.text for word in select_words("soft")}
+#: The settings of a model that list names.
+_LISTING = ("check", "skip", "keep")
 #: Soft keywords that may follow a colon on the same line (`if x: send M`).
 STATEMENT_WORDS = frozenset(word.text for word in select_words("soft") if word.after_colon)
 #: Those that nothing follows, and those that a colon follows at once.
@@ -254,8 +256,20 @@ def _mark_fragment(tokens: list[Token]) -> list[Token]:
     return tokens
 
 
+def _unmark_kept_limit(tokens: list[Token]) -> list[Token]:
+    """After `keep`, a `limit` without a condition is the name of that setting."""
+    unmarked = list(tokens)
+    for at, token in enumerate(tokens):
+        if token.kind == "limit" and any(earlier.text == "keep" for earlier in tokens[:at]):
+            is_last = at + 1 == len(tokens)
+            if is_last or tokens[at + 1].kind in (",", "string", *WITHIN["model"]):
+                unmarked[at] = Token("name", token.text, token.span)
+    return unmarked
+
+
 def _mark_choices(tokens: list[Token]) -> list[Token]:
-    """Mark `check` and `skip` where they begin a list of properties, and drop a comma that ends such a list."""
+    """Mark `check`, `skip` and `keep` where they begin a list of names, and drop a comma that ends such a list."""
+    tokens = _unmark_kept_limit(tokens)
     kinds = [token.kind for token in tokens] + [""]
 
     def is_property(at: int) -> bool:
@@ -265,7 +279,7 @@ def _mark_choices(tokens: list[Token]) -> list[Token]:
 
     def begins_list(at: int) -> bool:
         may_begin = at == 0 or kinds[at - 1] in (",", ":", *_ENDS_OPERAND)
-        return may_begin and kinds[at] == "name" and tokens[at].text in ("check", "skip") and is_property(at + 1)
+        return may_begin and kinds[at] == "name" and tokens[at].text in _LISTING and is_property(at + 1)
 
     marked: list[Token] = []
     is_in_list = False
