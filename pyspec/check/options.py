@@ -8,6 +8,8 @@ from typing import Any, Protocol, Self
 
 #: Called periodically with the distinct states, generated states, depth, and states left to expand.
 Progress = Callable[[int, int, int, int], object]
+#: The work of a guided search is counted in turns of its loops. About so many take a CPU second.
+WORK_PER_SECOND = 250_000_000
 
 
 class NativeUnavailable(Exception):
@@ -48,6 +50,10 @@ class SearchOptions:
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
     guided: bool = False  # only look for violations, in a model that is too large to exhaust
     seed: int = 0  # of a guided search, or of the sample for `recheck`
+    max_work: int | None = None  # of a guided search, compiling included: see WORK_PER_SECOND
+    tolerated: tuple[str, ...] = ()  # the kinds of evaluation errors that only end a walk of a guided search
+    #: A long native search gives a part of its time to a guided one. That changes no result of a search that finishes.
+    hunt: bool = field(default=False, compare=False)
     recheck: bool = False  # audit native code, and search again with no shortcut
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states

@@ -38,6 +38,7 @@ WideningSearch = Callable[[Instance, DefaultCapacities, float], CheckResult]
 
 #: No default is widened beyond these, since a collection that outgrows them probably grows without end.
 MAX_CAPACITY = {kind: 16 * capacity for kind, capacity in DEFAULT_CAPACITY.items()}
+SPACIOUS = {"seq": 16, "bag": 64, "set": 64}
 #: The steps that `_find_largest` tries without finding a larger collection: a fraction of a second.
 PATIENCE = 3_000
 _KINDS: dict[type, str] = {ty.Seq: "seq", ty.Bag: "bag", ty.Set: "set"}
@@ -74,6 +75,11 @@ class Widening(Room):
         """The instance with the largest default capacities, for each kind of collection that can be widened."""
         kinds = [] if self.spec.origin else [kind for kind in MAX_CAPACITY if self._try_widening(_largest([kind]))]
         return self.widen(_largest(kinds))
+
+    def make_spacious(self) -> Instance:
+        """The instance with the default capacities for long random runs. Larger ones would make each step slower."""
+        wanted = {kind: max(size, self.instance.widened.get(kind, 0)) for kind, size in SPACIOUS.items()}
+        return self._try_widening(wanted) or self.widen(self.keep_harmless(wanted))
 
     def enlarge(self, instance: Instance, error: Diagnostic, trace: Trace | None) -> Instance | None:
         """The instance with the default capacities that avoid an error; None if none do."""

@@ -65,12 +65,18 @@ def _rank(prop: PropertyResult) -> tuple[bool, bool]:
 
 
 #: These apply to every search that was made.
-COSTS: Mapping[str, MergeRule] = {"seconds": operator.add, "compile_seconds": operator.add, "peak_bytes": max}
+COSTS: Mapping[str, MergeRule] = {
+    "seconds": operator.add,
+    "compile_seconds": operator.add,
+    "work": operator.add,
+    "peak_bytes": max,
+}
 #: These apply to a search whose verdicts are taken.
 FINDINGS: Mapping[str, MergeRule] = {
     "properties": _take_better_verdicts,
     "warnings": unite,
     "limited": take_either,
+    "hunted": take_either,
     "idle_actions": _take_first_known,
     "collision_probability": max,
     "untimely": unite,

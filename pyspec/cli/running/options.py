@@ -171,6 +171,12 @@ def search_options() -> Decorate:
     )
 
 
+def hunt_option() -> Decorate:
+    """The option `--no-hunt`, whose argument is `hunt`."""
+    text = "Give no time to the guided search, so that a counterexample is a shortest one."
+    return click.option("--no-hunt", "hunt", is_flag=True, callback=lambda _, __, is_given: not is_given, help=text)
+
+
 def output_options() -> Decorate:
     """--json."""
     return click.option("--json", "as_json", is_flag=True, help="Print only one JSON object on standard output.")

@@ -139,6 +139,9 @@ class CheckResult:
     checked_apart: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)
     #: Whether the verdicts stand with any number of forged messages ahead of a real one.
     covers_forgeries: bool = field(default=False, kw_only=True)
+    work: int = field(default=0, kw_only=True)  # of guided searches: see `SearchOptions.max_work`
+    #: A guided search in the pauses of this one found a counterexample, which may not be the shortest.
+    hunted: bool = field(default=False, kw_only=True)
     #: The actions that never fire; None unless some search saw every state.
     idle_actions: tuple[str, ...] | None = field(default=None, kw_only=True)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from pyspec.lang import core
@@ -11,6 +11,17 @@ from pyspec.native.codegen.distance import emit_distance
 from pyspec.native.codegen.facts import FactWriter, list_node_bits
 from pyspec.native.codegen.model import CHECKED, Generated, Model
 from pyspec.native.data.domains import CannotEmit
+
+
+def _count_turns(lines: Iterable[str]) -> Iterator[str]:
+    """Adds a count to each loop with a block, in the functions that have a context. See runtime/work.h."""
+    has_context = False
+    for line in lines:
+        if line.startswith(("static ", "FN ", "void ")) and line.endswith(") {\n"):
+            has_context = "(Cx *cx" in line
+        yield line
+        if has_context and line.lstrip().startswith(("for (", "while (")) and line.endswith(") {\n"):
+            yield "count_turn(cx);\n"
 
 
 class GuidedModel(Model):
@@ -25,7 +36,9 @@ class GuidedModel(Model):
     def write(self) -> Generated:
         """Generates the model, followed by the search."""
         made = super().write()
-        return replace(made, source=f'{made.source}#include "guided.h"\n')
+        types, include, functions = made.source.partition('#include "cx.h"\n')
+        counted = "".join(_count_turns(functions.splitlines(keepends=True)))
+        return replace(made, source=f'{types}{include}#include "work.h"\n{counted}#include "guided.h"\n')
 
     def defines(self) -> list[str]:
         """The macros of the model, plus the sizes of the tables."""

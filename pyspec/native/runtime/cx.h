@@ -133,6 +133,11 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor a 
     U last_words[W_MAX];
     struct Calls calls;
     U reduced;
+#ifdef N_TARGETS /* a guided search: work.h */
+    I turns_left;
+    U work, most_work;
+    jmp_buf *quit;
+#endif
 #ifdef N_TRANSITIONS
     U transition, skipped[T_WORDS];
     int probing, passed[N_TRANSITIONS], others[N_TRANSITIONS]; /* leading guards that hold; later guards that fail, as bits */

@@ -19,6 +19,10 @@
 #define CLIMBS 16        /* the short walks that start at a state that is closer than any before */
 #define CLIMB_STEPS 4
 #define NO_STATE UINT32_MAX
+/* What takes as long as so many turns of a loop, fitted to the library's models. */
+#define VISIT_TURNS (60 + sizeof(S) / 16)
+#define OFFER_TURNS(words) (8 + 6 * (words) + W_MAX / 4)
+#define FEATURE_TURNS 3
 
 typedef struct { uint32_t parent, depth, n, unused; U w[]; } Kept; /* at a position in Trial.kept */
 #define KEPT_WORDS (2 + W_MAX)                                      /* at most */
@@ -35,6 +39,9 @@ typedef struct {
     U features_log2;
     uint32_t *visited; /* a hash of each visited state */
     uint32_t *ends;    /* for each property with a finding: the position of the last state of its run */
+    U work;            /* the most to do (work.h); afterwards, what was done */
+    U tolerated;       /* a bit for each kind of evaluation error that only ends a walk */
+    I cut_kind, cut_span; /* of the last such error; unchanged if there was none */
 } Trial;
 
 typedef struct {
@@ -78,8 +85,19 @@ static uint32_t keep(Guide *k, uint32_t parent, const U *w, unsigned n) {
     return (uint32_t)at;
 }
 
+/* Takes back a new evaluation error, if it is of a tolerated kind. */
+static void tolerate_error(Search *g, Trial *t) {
+    Finding *error = &g->found[P_ERROR];
+    if (error->set != 1 || !(t->tolerated >> error->kind & 1)) return;
+    t->cut_kind = error->kind;
+    t->cut_span = error->span;
+    error->set = g->bad_state = g->bad_step = 0;
+    for (int i = 0; i < P_ERROR; i++) g->bad_state |= g->found[i].set && ends_search(g, i);
+}
+
 /* Records that new findings end in this state, and sets Finding.set to 2. */
 static void place_findings(Search *g, Guide *k, uint32_t at) {
+    if (at != NO_STATE) tolerate_error(g, k->t);
     for (int i = 0; i < PROPERTIES; i++)
         if (g->found[i].set == 1) {
             g->found[i].set = 2;
@@ -129,6 +147,7 @@ static U list_facts(Cx *cx, Guide *k, int follows) {
     U distance = k->target < 0 ? 0 : measure_distance(cx, k->target);
     if (k->target >= 0) add_fact(&k->facts, mix(~distance), 1);
     model_facts(&cx->cur, &k->lens, &k->facts);
+    count_work(cx, FEATURE_TURNS * (k->facts.freshes + 1) * (k->facts.majors + k->facts.minors));
     return distance;
 }
 
@@ -182,6 +201,7 @@ static uint32_t choose_start(Guide *k) {
 static void offer_successor(Cx *cx) {
     Guide *k = (Guide *)cx->tap;
     const Entry *e = &cx->b[cx->bn];
+    count_work(cx, OFFER_TURNS(e->n));
     U woken = 0;
     for (int i = 0; i < FIXED_WORDS; i++) woken |= (e->w[i] ^ cx->cw[i]) & k->idle[i];
     if (woken || (!k->stutters && e->n == cx->cn && !memcmp(e->w, cx->cw, e->n * sizeof(U)))) k->passed_over++;
@@ -249,6 +269,8 @@ static int check_bounds(Cx *cx, int initial) {
 static int visit(Cx *cx, Guide *k, uint32_t at) {
     Search *g = cx->g;
     const Kept *state = kept_at(k, at);
+    count_work(cx, VISIT_TURNS + OFFER_TURNS(state->n));
+    count_turn(cx);
     cx->stamp[0] = ++cx->stamps;
     process(cx, state->w, state->n, 0, 0);
     int inside = check_bounds(cx, !state->depth);
@@ -348,6 +370,18 @@ static void sample_roots(Cx *cx, Guide *k) {
     place_findings(cx->g, k, NO_STATE);
 }
 
+static APART void take_walks(Search *g, Guide *k) {
+    sample_roots(g->cx, k);
+    while (k->roots && may_go_on(g, k)) {
+        if (k->climbs) {
+            k->climbs--;
+            walk(g->cx, k, k->closest, CLIMB_STEPS);
+        } else {
+            walk(g->cx, k, choose_start(k), LONGEST_WALK);
+        }
+    }
+}
+
 /* Runs a trial. `kept` must have room for more than MOST_ROOTS states. Returns 0 if there is no memory. */
 API int guided_trial(Search *g, Trial *t) {
     Guide *k = calloc(1, sizeof *k);
@@ -358,15 +392,15 @@ API int guided_trial(Search *g, Trial *t) {
     k->least_distance = FAR;
     k->facts.stamp = 1; /* empty slots have stamp 0 */
     draw_trial(k);
-    sample_roots(g->cx, k);
-    while (k->roots && may_go_on(g, k)) {
-        if (k->climbs) {
-            k->climbs--;
-            walk(g->cx, k, k->closest, CLIMB_STEPS);
-        } else {
-            walk(g->cx, k, choose_start(k), LONGEST_WALK);
-        }
-    }
+    jmp_buf quit;
+    g->cx->quit = &quit;
+    g->cx->most_work = t->work;
+    if (!_setjmp(quit)) take_walks(g, k);
+    g->cx->quit = NULL;
+    t->work = work_done(g->cx);
+    /* A finding in the state that the jump cut short has no run. */
+    for (int i = 0; i < PROPERTIES; i++)
+        if (g->found[i].set == 1) g->found[i].set = 0;
     free(k);
     return 1;
 }

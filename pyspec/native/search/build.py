@@ -36,7 +36,7 @@ from pyspec.native.search import zig
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 #: No search includes these files, so a change in them restarts no saved one.
-NOT_IN_SEARCHES = ("steps.h", "classes.h")
+NOT_IN_SEARCHES = ("steps.h", "classes.h", "guided.h", "facts.h", "work.h")
 #: The parts of the generator that decide the bits of a state and the fingerprint of an orbit.
 ENCODING = ("data/domains.py", "data/values.py", "codegen/layout.py", "codegen/orbits.py", "codegen/symmetry.py")
 #: Raise this after correcting generated code that gave wrong steps or verdicts. All saved searches then start again.

@@ -40,6 +40,7 @@ from pyspec.native.search.overflow import with_overflows
 from pyspec.native.search.reduced import reduced
 from pyspec.native.search.sampling import read_sample
 from pyspec.native.search.saved import FirstOften, discard, folder_for, question_of, set_aside
+from pyspec.native.search.side_hunt import SideHunt
 
 __all__ = [
     "CannotEmit",
@@ -201,10 +202,11 @@ def _search(
             budget = liveness.Budget(asked.memory, asked.max_seconds and began + asked.max_seconds)
             decide = partial(liveness.decide_part, instance, lively, search, budget)
             may_end_early = bool(instance.flaws or variant or options.stop_when_decided or asked.max_seconds)
+            hunt = SideHunt(instance, asked, began)
             with uninterrupted():  # the threads must have ended before the search is freed
                 code.begin()
                 search.start()
-                cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide, may_end_early)
+                cycles = _watch(search, asked, began, code, pauses or Pauses(None), decide, may_end_early, hunt)
                 state = search.progress()
                 if not search.finding(len(made.properties) + 1):
                     record_counts(state.distinct, state.generated, state.depth)
@@ -218,6 +220,7 @@ def _search(
                 result = audit_search(instance, asked, search, result)
             # Sampling, freeing a large table and deleting its log may outlast the time limit, and must keep the result.
             ending.enter_context(uninterrupted())
+            result = hunt.complete(result)
             unpack_sample = None
             if asked.explain and result.stopped_by and not search.abandoned:
                 unpack_sample = read_sample(search)
@@ -225,13 +228,20 @@ def _search(
             code.end()
         if unpack_sample:
             result = replace(result, sample=unpack_sample())
-        if asked.checkpoint and not stopped:
+        if asked.checkpoint and (not stopped or hunt.has_decided):
             discard(Path(asked.checkpoint))
         return qualified(result, asked, state), state
 
 
 def _watch(
-    search: Search, asked: SearchOptions, began: float, code: Code, pauses: Pauses, decide: Decide, may_end_early: bool
+    search: Search,
+    asked: SearchOptions,
+    began: float,
+    code: Code,
+    pauses: Pauses,
+    decide: Decide,
+    may_end_early: bool,
+    hunt: SideHunt,
 ) -> Violations:
     """Waits for a search, switching to optimized code when that pays. Returns the violations that a pause found.
 
@@ -244,7 +254,7 @@ def _watch(
         try:
             state = search.progress()
             rest = 0.0 if may_end_early else estimate_rest(state.distinct, state.queue, asked.max_states)
-            if left is None and (code.lasts(rest) or pauses.is_due(code.used())):
+            if left is None and (hunt.is_due(search, code) or code.lasts(rest) or pauses.is_due(code.used())):
                 search.pause()
             if search.wait(wait):
                 if not search.paused():
@@ -255,6 +265,10 @@ def _watch(
                     search.lib = code.library.handle
                 if is_due and (cycles := pauses.examine(decide, search.progress().distinct)):
                     return cycles
+                if left is None and hunt.is_due(search, code):
+                    hunt.take_turn(search, code)
+                    if hunt.has_decided:
+                        raise StopRequested("interrupt", at_once=True)
                 search.go_on()
             wait = min(wait * 2, POLL)
             now = time.perf_counter()

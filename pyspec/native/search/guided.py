@@ -13,19 +13,22 @@ import random
 import threading
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import replace
 from itertools import count
+from pathlib import Path
 
 from pyspec.base.deadline import phase, uninterrupted
 from pyspec.base.resources import memory_limit, peak_memory, processors, resident_memory
+from pyspec.base.scope import SkippedClaim
+from pyspec.base.source import Span
 from pyspec.base.words import plural
-from pyspec.check.options import SearchOptions
+from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.shorten import shorten_to_error
 from pyspec.check.simulate import Walks, result_of
 from pyspec.check.temporal.graph import LIVENESS
-from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import EngineDisagreement, replay
@@ -33,11 +36,12 @@ from pyspec.model.traces.result import CheckResult, PropertyResult, overall
 from pyspec.model.traces.trace import Trace
 from pyspec.native.codegen.guided import GuidedModel
 from pyspec.native.codegen.layout import Known, decode_state
+from pyspec.native.codegen.model import Generated
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.code import code_of
 from pyspec.native.search.compiled import Compiled, c_options, raise_failure
 from pyspec.native.search.library import S_INTERRUPT, U64, Search
-from pyspec.native.search.trial import USUAL_BYTES, TrialResult, run_trial
+from pyspec.native.search.trial import ANY_WORK, USUAL_BYTES, TrialResult, run_trial
 
 USUAL_SECONDS = 60.0  #: the time limit if there is no other budget
 SMALLEST, LARGEST = 1 << 15, 1 << 20  #: the states that a trial visits
@@ -47,11 +51,15 @@ COUNTED_LOG2 = 27  #: the bits of the table that counts distinct states
 #: The search gives up after this many visits without a new state: so many for each known state, and at least so many.
 STALE_PER_STATE, LEAST_STALE = 200, 1 << 18
 AIMING = 3  #: one of so many trials follows a distance, which decides on numbers and adds little on protocols
+LEAST_TRIALS = 8  #: for a budget of work, since each trial has its own habits
+WORK_PER_CHARACTER = WORK_PER_SECOND // 65_000  #: of generated C, to compile it
+RUNTIME_CHARACTERS = 20_000  #: what the headers add to that
 POLL = 0.02  #: seconds
 ENDINGS = {
     "time": "the time budget (--max-seconds) ran out",
     "usual": f"it ended after {USUAL_SECONDS:.0f} s; --max-seconds gives it longer",
     "states": "the budget of visits (--max-states) ran out",
+    "work": "its share of the work was done",
     "stale": "it no longer met new states: `check` without --guided may finish",
 }
 
@@ -59,28 +67,35 @@ ENDINGS = {
 def check_guided(instance: Instance, asked: SearchOptions) -> CheckResult:
     """Looks for violations until a budget ends. Raises CannotEmit, CannotBuild and OSError."""
     began = time.perf_counter()
+    swarm = prepare_swarm(instance, asked)
+    with uninterrupted():  # the threads must end, and a counterexample that was found in time is worth its replay
+        swarm.run(began)
+        result = confirm_findings(swarm)
+    return replace(result, seconds=time.perf_counter() - began)
+
+
+@phase("translating the model to C")
+def prepare_swarm(instance: Instance, asked: SearchOptions) -> Swarm:
+    """Compiles an instance for the properties that are asked for. Raises CannotEmit, CannotBuild and OSError."""
+    began = time.perf_counter()
     wanted = tuple(
         p for p in instance.spec.properties if asked.only is None or p.name in asked.only or p.kind == "terminal"
     )
     # A view only says which states count as one, and this search has its own notion of that.
     instance = replace(instance, spec=replace(instance.spec, properties=wanted), view=None)
     is_short = asked.max_states is not None and asked.max_states <= SHORT
-    swarm = Swarm(_compile(instance, is_short if asked.draft is None else asked.draft), asked)
-    with uninterrupted():  # the threads must end, and a counterexample that was found in time is worth its replay
-        swarm.run(began)
-        result = _confirm(instance, swarm)
-    return replace(result, seconds=time.perf_counter() - began)
+    made = generate_guided(instance)
+    code = code_of(made.source, instance, is_short if asked.draft is None else asked.draft)
+    return Swarm(instance, Compiled(made, code, time.perf_counter() - began), asked)
 
 
-@phase("translating the model to C")
-def _compile(instance: Instance, draft: bool) -> Compiled:
-    began = time.perf_counter()
+def generate_guided(instance: Instance) -> Generated:
+    """The C of an instance, without liveness. Raises CannotEmit."""
     safety = tuple(prop for prop in instance.spec.properties if prop.kind not in LIVENESS)
     try:
-        made = GuidedModel(replace(instance, spec=replace(instance.spec, properties=safety))).write()
+        return GuidedModel(replace(instance, spec=replace(instance.spec, properties=safety))).write()
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
-    return Compiled(made, code_of(made.source, instance, draft), time.perf_counter() - began)
 
 
 def plan_trials(most: int | None) -> Iterator[int]:
@@ -116,7 +131,8 @@ def _share_memory(asked: SearchOptions) -> tuple[int, int]:
 class Swarm:
     """Runs trials on several threads, and adds up their results in order."""
 
-    def __init__(self, compiled: Compiled, asked: SearchOptions) -> None:
+    def __init__(self, instance: Instance, compiled: Compiled, asked: SearchOptions) -> None:
+        self.instance = instance
         self.compiled = compiled
         self.asked = asked
         self.threads, self._room = _share_memory(asked)
@@ -127,6 +143,14 @@ class Swarm:
         self.distinct = 0  # at least so many, since hashes collide
         self.depth = 0
         self.limited = False
+        self.cuts: dict[tuple[str, Span], None] = {}  # the tolerated errors
+        # Compiling counts even if the cache had the code, or a seed would not repeat.
+        self.work = WORK_PER_CHARACTER * (len(compiled.made.source) + RUNTIME_CHARACTERS)
+        self._most_work = ANY_WORK
+        if asked.max_work is not None:
+            self._most_work = max(asked.max_work, self.work + asked.max_work // 2)
+        self._trial_work = (self._most_work - self.work) // LEAST_TRIALS
+        self._plan = enumerate(plan_trials(asked.max_states))
         self.ending: str | None = None  # a key of ENDINGS, "interrupt" or "decided"
         self._last_new = 0  # the visits until the end of the last trial that met a new state
         self._seen = (U64 * (1 << COUNTED_LOG2 - 6))()
@@ -134,16 +158,21 @@ class Swarm:
         self._lock = threading.Lock()  # of `_running` and `_is_over`
         self._is_over = False
 
-    def run(self, began: float) -> None:
-        """Runs trials until the search is decided or a budget ends. `began` is when its time began to count."""
-        plan = enumerate(plan_trials(self.asked.max_states))
+    def run(self, began: float, has_turn: Callable[[], bool] = lambda: True) -> None:
+        """Runs trials until the search is decided or a budget ends. `began` is when its time began to count.
+
+        Once it no longer `has_turn`, it completes the trials that it has begun. It can then be run again.
+        """
+        self._is_over = False
         ahead: deque[Future[TrialResult | None]] = deque()
         with ThreadPoolExecutor(self.threads) as pool:
             try:
                 while self.ending is None:
                     # Some are queued, so that threads have work while the oldest trial is a large one.
-                    while self._may_queue(ahead) and (trial := next(plan, None)):
+                    while self._may_queue(ahead) and has_turn() and (trial := next(self._plan, None)):
                         ahead.append(pool.submit(self._run_trial, *trial))
+                    if not ahead and not has_turn():
+                        break
                     if not ahead:
                         self.ending = "states"
                     elif wait([ahead[0]], POLL).done:
@@ -167,7 +196,8 @@ class Swarm:
         asked = self.asked
         if asked.max_seconds is not None and seconds > asked.max_seconds:
             return "time"
-        if asked.max_seconds is None and asked.max_states is None and seconds - self.compiled.seconds > USUAL_SECONDS:
+        has_budget = asked.max_seconds or asked.max_states or asked.max_work
+        if not has_budget and seconds - self.compiled.seconds > USUAL_SECONDS:
             return "usual"
         if asked.progress:
             asked.progress(self.distinct, self.visits, self.depth, 0)
@@ -192,7 +222,11 @@ class Swarm:
                     return None
                 self._running.add(search)
             try:
-                return run_trial(search, seed, budget, self._room, aims=number % AIMING == 0)
+                aims = number % AIMING == 0
+                tolerated = self.asked.tolerated
+                return run_trial(
+                    search, seed, budget, self._room, aims=aims, work=self._trial_work, tolerated=tolerated
+                )
             finally:
                 with self._lock:
                     self._running.remove(search)
@@ -213,11 +247,16 @@ class Swarm:
         self.limited = self.limited or bool(progress.outside)
         self.fired = [before + now for before, now in zip(self.fired, trial.fired, strict=True)]
         self.runs = trial.runs | self.runs
-        has_no_start = not progress.generated and not progress.stop
+        self.work += trial.work
+        if trial.cut is not None:
+            self.cuts[trial.cut] = None
+        has_no_start = not progress.generated and not progress.stop and trial.work <= self._trial_work
         if self._is_decided() or has_no_start:
             self.ending = "decided"
         elif self.visits - self._last_new >= max(LEAST_STALE, STALE_PER_STATE * self.distinct):
             self.ending = self.ending or "stale"
+        elif self.work >= self._most_work:
+            self.ending = self.ending or "work"
 
     def _is_decided(self) -> bool:
         """Whether the findings end the search. Goals alone do not, unless only they were asked for."""
@@ -242,7 +281,9 @@ def _replay_runs(walks: Walks, swarm: Swarm) -> None:
         walks.confirm(properties[number], replay(walks.machine, states))
 
 
-def _confirm(instance: Instance, swarm: Swarm) -> CheckResult:
+def confirm_findings(swarm: Swarm) -> CheckResult:
+    """The result of the trials so far, with each run replayed and shortened."""
+    instance = swarm.instance
     compiled = swarm.compiled
     walks = Walks(Machine(instance), random.Random(0), depth=swarm.depth, limited=swarm.limited)
     walks.fired = dict(zip(compiled.made.actions, swarm.fired, strict=True))
@@ -279,7 +320,14 @@ def _confirm(instance: Instance, swarm: Swarm) -> CheckResult:
         cached=compiled.library.cached,
         notes=(f"{note}; {ENDINGS[budget]}" if budget in ENDINGS else note,),
         guided=True,
+        work=swarm.work,
+        omitted=tuple(_skip_cut(kind, span) for kind, span in swarm.cuts),
     )
+
+
+def _skip_cut(kind: str, span: Span) -> SkippedClaim:
+    code, description = EVALUATION_ERRORS[kind]
+    return SkippedClaim(f"runs past {Path(span.file).name}:{span.line}", f"{code}: {description}", excused=True)
 
 
 def _qualify(prop: PropertyResult, ended_early: bool) -> PropertyResult:

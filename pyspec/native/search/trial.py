@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import ctypes as c
 import mmap
+from collections.abc import Collection
 from contextlib import ExitStack
 from dataclasses import dataclass
 
-from pyspec.native.search.library import U64, P, Progress, Search
+from pyspec.base.source import Span
+from pyspec.native.codegen.emitter import KINDS
+from pyspec.native.search.library import I64, U64, P, Progress, Search
 
 MOST_ROOTS = 256  # as in runtime/guided.h
 NO_STATE = (1 << 32) - 1  # the parent of an initial state
 USUAL_BYTES = 64 << 20  #: of one trial, unless memory is short
 #: A slot of the table of features takes 16 bytes, its distance 4, and its place in the list of the used half 2.
 FEATURE_BYTES = 22
+ANY_WORK = 1 << 63
 
 
 class _Trial(c.Structure):
@@ -22,6 +26,7 @@ class _Trial(c.Structure):
     _fields_ = (
         ("seed", U64), ("budget", U64), ("aims", U64), ("kept", P), ("kept_words", U64), ("features", P),
         ("used", P), ("distances", P), ("features_log2", U64), ("visited", P), ("ends", P),
+        ("work", U64), ("tolerated", U64), ("cut_kind", I64), ("cut_span", I64),
     )  # fmt: skip
 
 
@@ -33,12 +38,23 @@ class TrialResult:
     fired: list[int]
     visited: bytes  # four for each visit, a hash of the state
     runs: dict[int, list[list[int]]]  # by the number of a property: the packed states that decide it
+    work: int = 0
+    cut: tuple[str, Span] | None = None  # the kind and the place of a tolerated error
 
 
-def run_trial(search: Search, seed: int, budget: int, room: int, *, aims: bool) -> TrialResult:
+def run_trial(
+    search: Search,
+    seed: int,
+    budget: int,
+    room: int,
+    *,
+    aims: bool,
+    work: int = ANY_WORK,
+    tolerated: Collection[str] = (),
+) -> TrialResult:
     """Visits at most `budget` states, in about `room` bytes. `search` must be new; stopping it ends the trial.
 
-    A trial that `aims` also follows the distance to the violation of one property.
+    A trial that `aims` also follows the distance to the violation of one property. It ends after so much `work`.
     """
     # Features are several times as many as visits at first, and then far fewer.
     features_log2 = max(min(budget.bit_length() + 2, (room // 2 // FEATURE_BYTES).bit_length() - 1), 10)
@@ -68,12 +84,17 @@ def run_trial(search: Search, seed: int, budget: int, room: int, *, aims: bool) 
             features_log2=features_log2,
             visited=allocate(4 * budget),
             ends=c.addressof(ends),
+            work=work,
+            tolerated=sum(1 << KINDS[kind] for kind in tolerated),
+            cut_kind=-1,
         )
         if not search.lib.guided_trial(search.handle, c.byref(trial)):
             raise MemoryError("no memory for the search")
         progress = search.progress()
         runs = {number: _read_run(trial.kept, ends[number]) for number in numbers if search.finding(number)}
-        return TrialResult(progress, search.counters()[0], c.string_at(trial.visited, 4 * progress.generated), runs)
+        visited = c.string_at(trial.visited, 4 * progress.generated)
+        cuts = ((kind, search.made.spans[trial.cut_span]) for kind in tolerated if KINDS[kind] == trial.cut_kind)
+        return TrialResult(progress, search.counters()[0], visited, runs, trial.work, next(cuts, None))
 
 
 def _read_run(kept: int, at: int) -> list[list[int]]:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base.scope import SETTLED, VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
+from pyspec.run.reports.larger import explain_finding, get_finding
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import (
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
         FlawFindings,
         FlawGroup,
         FlawReport,
+        LargerFindingReport,
         ModelReport,
         OutcomeFields,
         PropertyReport,
@@ -232,6 +234,8 @@ def of_search(report: ModelReport | ErrorReport, *, strict: bool = False) -> lis
     errors = [_of_diagnostic(report, suite, one, exits.FAILED) for one in report["errors"]]
     checks = [_with_trace(one, report.get("error_trace")) for one in errors]
     checks += [_of_property(report, one) for one in report["properties"]]
+    if found := get_finding(report):
+        checks = [_in_larger_model(check, found) for check in checks]
     checks += [_of_expectation(report, one) for one in report["expectations"]]
     checks += of_omissions(report)
     checks += _of_whole_search(report, checks)
@@ -239,6 +243,16 @@ def of_search(report: ModelReport | ErrorReport, *, strict: bool = False) -> lis
     if strict and not _is_unfinished(report):
         checks += _of_strict(report)
     return [replace(checks[0], seconds=report["seconds"]), *checks[1:]]
+
+
+def _in_larger_model(check: Outcome, found: LargerFindingReport) -> Outcome:
+    """A check, with the model of its counterexample if a hunt found that."""
+    name = found["property"]["name"] if found["property"] else found["error"] and found["error"]["code"]
+    if check.name != name or not check.problem:
+        return check
+    settings = ", ".join(found["needs"].values()) or f"model {found['model']}"
+    story = "\n".join((check.story.rstrip(), *explain_finding(found)))
+    return replace(check, problem=f"{check.problem}, with {settings}", story=story)
 
 
 def of_omissions(report: Json) -> list[Outcome]:

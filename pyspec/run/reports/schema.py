@@ -203,6 +203,42 @@ class UntriedFields(TypedDict):
 
     models: list[str]
     crashes: bool  # whether no node crashes although a field is `stable`
+    larger: NotRequired[bool]  # whether `check --larger` has a setting to raise
+
+
+class LargerModelReport(TypedDict):
+    """A larger model that was sampled."""
+
+    model: str  # the one that it was made from
+    sizes: dict[str, int]  # the raised sorts, bounds and budgets
+    drops_limit: bool
+    distinct: int
+
+
+class LargerFindingReport(TypedDict):
+    """A violation in a larger model: of a property, or else an evaluation error."""
+
+    model: str  # the one that it was made from
+    settings: dict[str, str]  # all that replace those of that model, as `-c` takes them
+    needs: dict[str, str]  # the raised ones, by the name that `keep` takes
+    lowered: bool  # whether lower values of each were tried
+    name: str  # of the model in `line`
+    line: str
+    property: PropertyReport | None
+    error: DiagnosticReport | None
+    error_trace: TraceReport | None
+
+
+class LargerReport(ScopeFields):
+    """The hunt of `check --larger`."""
+
+    seed: int
+    seconds: float
+    cached: bool
+    sampled: list[LargerModelReport]
+    found: LargerFindingReport | None
+    notes: list[str]
+    interrupted: bool
 
 
 class ContextFields(TypedDict):
@@ -221,6 +257,8 @@ class ContextFields(TypedDict):
     notes: NotRequired[list[str]]
     scenarios: NotRequired[list[str]]  # the names of those that are declared, if any
     not_tried: NotRequired[UntriedFields]
+    larger: NotRequired[LargerReport]
+    hunted: NotRequired[bool]  # a guided search beside this one found a counterexample
     growth: NotRequired[GrowthReport]  # if it did not finish
     # Only of random walks:
     seed: NotRequired[int]

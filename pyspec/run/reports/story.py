@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
@@ -252,6 +253,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = _name_checked(report)
+    if "larger" in report and (sampled := report["larger"]["sampled"]):
+        scope += f", and in samples of {plural(len(sampled), 'larger one')}"
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
 
 
@@ -337,6 +340,9 @@ def write(
     write_tests(out, report)
     oddities(out, report, told)
     traces(out, report)
+    if found := get_finding(report):
+        for text in explain_finding(found):
+            out.print(Line(plain(text)))
     for known in report.get("known_mistakes", ()):
         out.print(Line(f"{plain(known['property'])} allows this run with a declared flaw (a hint, not a proof):"))
         out.print(wrap(f"  {plain(known['flaw'])}: {plain(known['sentence'])}"))

@@ -84,12 +84,20 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
     """The reports for the models of one file. An invalid file gives a report too, so that other files are checked."""
     progress = progress_line(quiet=quiet)
     try:
-        requests = [replace(base, path=path, model=model, named_only=False) for model in models(path, base)]
+        requests = [
+            replace(_without_larger(base), path=path, model=model, named_only=False) for model in models(path, base)
+        ]
         if budgets:
             from pyspec.run.search.budgets import run_within
 
-            return [run_within(request, budgets, progress) for request in requests]
-        return [run(request, progress) for request in requests]
+            reports = [run_within(request, budgets, progress) for request in requests]
+        else:
+            reports = [run(request, progress) for request in requests]
+        if base.larger:
+            from pyspec.run.search.larger import add_larger
+
+            reports = add_larger(reports, replace(base, path=path, named_only=False), progress)
+        return [*reports]
     except SpecError as wrong:
         return [_of_unsearched(of_spec_error(wrong, path), path, wrong.diagnostics)]
     except OSError as wrong:
@@ -102,6 +110,13 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
             progress.close()
 
 
+def _without_larger(request: Request) -> Request:
+    """The request for the searches before a hunt, which share their cache records with a plain check."""
+    if not request.larger:
+        return request
+    return replace(request, larger=False, seed=request.seed if request.recheck else 0)
+
+
 def _of_unsearched(errors: ErrorReport, path: str, problems: tuple[Diagnostic, ...]) -> UnsearchedReport:
     return {**errors, "file": path, "protocol": Path(path).stem, "diagnostics": problems}
 
@@ -110,6 +125,7 @@ def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] 
     """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
     from pyspec.run.search.flaws import run_flaws
 
+    base = replace(_without_larger(base), hunt=False)  # a flaw's model is small, and its shortest run is reported
     return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]
 
 

@@ -21,6 +21,7 @@ NEUTRAL = frozenset(
         "explain",  # it concerns only a search that does not finish
         *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
         *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
+        "hunt",  # a result to which it has added is not cached
         "interlude",  # it can only end a search at a violation
         *("path", "use_cache", "progress"),  # the key has the texts instead of their place
     }
@@ -43,6 +44,7 @@ class Request(SearchOptions):
     pins_counts: bool = False  # for a snapshot: which search counts a TLA+ model must not depend on the clock
     soon: bool = False  # interactive: try the Python engine first
     named_only: bool = False  # the search without a flaw checks only the properties that flaws name
+    larger: bool = False  # then hunt in larger models
 
     def decides(self) -> dict[str, object]:
         """The options on which the answer depends; with the text of the specification they make the cache key."""

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
     from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
     from pyspec.run.search.together import Together
 
+HUNTED = "a guided search found the counterexample, so it may not be the shortest; --no-hunt turns that off"
+
 
 @dataclass
 class Loaded:
@@ -216,9 +218,9 @@ def load_cached(name: cache.Key) -> Report | None:
 
 
 def _cut_short(request: Request, report: Report) -> bool:
-    """Whether a budget may have ended the search after the first violation, and so hidden others."""
+    """Whether a budget may have ended the search after the first violation, and so hidden others, or a hunt did."""
     budget = request.max_states or request.max_seconds or request.memory
-    return bool(budget) and _leaves_open(report)
+    return (bool(budget) and _leaves_open(report)) or report.get("hunted", False)
 
 
 def _may_get_further(request: Request, stored: Report) -> bool:
@@ -293,6 +295,9 @@ def search_and_report(
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
+    if result.hunted:
+        context["hunted"] = True
+        context["notes"].append(HUNTED)
     if request.guided:
         context["seed"] = request.seed
         context["guided"] = True

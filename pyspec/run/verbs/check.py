@@ -69,6 +69,8 @@ def check(
     partial_order: bool = False,
     bitstate: bool = False,
     guided: bool = False,
+    larger: bool = False,
+    hunt: bool = True,
     recheck: bool = False,
     seed: int | None = None,
     checkpoint: PathLike | None = None,
@@ -93,19 +95,40 @@ def check(
     `with_tla` also checks the TLA+ modules in a folder that have a configuration. `guided` only looks for violations,
     in a model that is too large to exhaust; the same `seed` gives the same search. `save_scenario` is a file for the
     first counterexample, as a scenario. `recheck` compares the verdicts with a search that takes no shortcut.
+    `larger` then hunts in larger models. Without `hunt`, a long search gives no time to a guided one.
     """
     positive(threads=threads, max_seconds=max_seconds, max_states=max_states, memory=memory)
-    base = Request("", model, as_constants(consts), as_names(flaws), engine, use_cache=cache, named_only=named_only)
-    base = replace(
-        base, threads=threads, symmetry=symmetry, max_seconds=max_seconds, max_states=max_states, memory=memory
-    )
-    base = replace(base, only=as_names(only) or None, keep_going=keep_going, partial_order=partial_order, ranks=ranks)
-    base = replace(base, bitstate=bitstate, checkpoint=_path(checkpoint), resume=_path(resume))
-    if seed is not None and not (guided or recheck):
-        raise UsageError("--seed needs --guided or --recheck")
-    base = replace(base, guided=guided, recheck=recheck, seed=seed or 0, symmetry=symmetry and not guided)
+    if seed is not None and not (guided or recheck or larger):
+        raise UsageError("--seed needs --larger, --guided or --recheck")
+    settings = as_constants(consts)
     names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
-    base = replace(base, pins_counts=snapshot is not None and (with_tla or any(map(tla.is_tla, names))))
+    base = Request(
+        path="",
+        model=model,
+        consts=settings,
+        flaws=as_names(flaws),
+        engine=engine,
+        use_cache=cache,
+        named_only=named_only,
+        threads=threads,
+        symmetry=symmetry and not guided,
+        max_seconds=max_seconds,
+        max_states=max_states,
+        memory=memory,
+        only=as_names(only) or None,
+        keep_going=keep_going,
+        partial_order=partial_order,
+        ranks=ranks,
+        bitstate=bitstate,
+        checkpoint=_path(checkpoint),
+        resume=_path(resume),
+        guided=guided,
+        larger=larger,
+        hunt=hunt and snapshot is None,  # a snapshot has the counts at a violation too
+        recheck=recheck,
+        seed=seed or 0,
+        pins_counts=snapshot is not None and (with_tla or any(map(tla.is_tla, names))),
+    )
     plan = _Plan(
         base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
     )
@@ -141,6 +164,10 @@ class _Plan:
             raise UsageError("--recheck cannot be combined with --bitstate, --guided or --mpi")
         if base.guided:
             self._validate_guided()
+        if base.larger and base.engine == "python":
+            raise UsageError("--larger needs the native engine")
+        if base.larger and (base.guided or base.ranks is not None or self.snapshot):
+            raise UsageError("--larger cannot be combined with --guided, --mpi or --snapshot")
         one_search(files, vars(base))
         if self.update and not self.snapshot:
             raise UsageError("--update-snapshot needs --snapshot FILE")

@@ -1,0 +1,114 @@
+"""Raises the settings of the starting models in a few fixed steps.
+
+Most deep bugs need one more term or entry, a crash, an even number of nodes or five of them. Few need all at once, and
+every needless step up makes a bug harder to hit. So each rung raises some kinds of settings more than the others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import NamedTuple
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
+from pyspec.model.instances.instance import Instance
+
+
+class Rise(NamedTuple):
+    """What a rung adds to each kind of setting, and its share of the work."""
+
+    nodes: int
+    values: int
+    bound: int
+    faults: int
+    weight: int
+
+
+#: For the first starting model. The weights follow the work that the library's flaws need on each rung.
+RISES = (
+    Rise(nodes=0, values=0, bound=1, faults=0, weight=3),
+    Rise(nodes=1, values=1, bound=1, faults=0, weight=3),
+    Rise(nodes=0, values=0, bound=2, faults=1, weight=5),
+    Rise(nodes=2, values=0, bound=1, faults=0, weight=5),
+    Rise(nodes=2, values=2, bound=2, faults=1, weight=3),
+)
+#: For each of the others, which share most of their text with the first.
+OTHER_RISES = (
+    Rise(nodes=0, values=0, bound=1, faults=0, weight=2),
+    Rise(nodes=1, values=1, bound=2, faults=1, weight=1),
+)
+
+
+def plan_ladder(starts: Sequence[StartingModel]) -> dict[LargerModel, int]:
+    """The models to hunt in with their weights, in order. Some may not fit the specification: see `fit_model`."""
+    ladder: dict[LargerModel, int] = {}
+    for start, rise in _list_rises(starts):
+        model = LargerModel(start, tuple(_raise(setting, rise) for setting in start.growing))
+        if model.raised:
+            ladder[model] = ladder.get(model, 0) + rise.weight
+        # Claims that are made only without faults need a rung of their own.
+        calm = model.change({setting: setting.value for setting in model.raised if start.unclaimed.get(setting.name)})
+        if calm.raised:
+            ladder.setdefault(calm, 1)
+    return ladder
+
+
+def _list_rises(starts: Sequence[StartingModel]) -> Iterator[tuple[StartingModel, Rise]]:
+    first, *others = starts
+    yield from ((first, rise) for rise in RISES[:2])
+    yield from ((start, OTHER_RISES[0]) for start in others)
+    yield from ((first, rise) for rise in RISES[2:])
+    yield from ((start, OTHER_RISES[1]) for start in others)
+
+
+def _raise(setting: GrowingSetting, rise: Rise) -> int:
+    """Every rung has at least two values to confuse and one fault, and has no limit."""
+    return {
+        "nodes": setting.value + rise.nodes,
+        "values": max(setting.value + rise.values, 2),
+        "bound": setting.value + rise.bound,
+        "faults": max(setting.value, 1) + rise.faults,
+        "limit": 1,
+    }[setting.kind]
+
+
+@dataclass(frozen=True)
+class FittedModel:
+    """A model that the specification accepts, and why it refused higher values of some settings."""
+
+    model: LargerModel
+    instance: Instance | None  # None if no setting could be raised
+    refused: dict[str, str]
+
+
+def fit_model(wanted: LargerModel, claims: Collection[str]) -> FittedModel:
+    """Raises as many settings as `assume` lines, constant maps and pyspec's own limits allow."""
+    model = LargerModel.of(wanted.start)
+    instance = None
+    refused: dict[str, str] = {}
+    for change in _list_changes(wanted):
+        if not model.raised.keys().isdisjoint(change):
+            continue
+        try:
+            instance = model.change(change).instantiate(claims)
+        except SpecError as misfit:
+            refused.update((setting.name, misfit.diagnostics[0].message) for setting in change)
+        else:
+            model = model.change(change)
+    for setting in model.raised:
+        refused.pop(setting.name, None)
+    return FittedModel(model, instance, refused)
+
+
+def _list_changes(wanted: LargerModel) -> Iterator[dict[GrowingSetting, int]]:
+    """All settings at once, then those of a kind, which an assumption may tie together, then each with lower values."""
+    raised = wanted.raised
+    yield raised
+    for _, group in groupby(sorted(raised, key=lambda setting: setting.kind), lambda setting: setting.kind):
+        change = {setting: raised[setting] for setting in group}
+        if len(change) > 1:
+            yield change
+    for setting, highest in raised.items():
+        yield from ({setting: value} for value in range(highest, setting.value, -1))

@@ -1,0 +1,131 @@
+"""The settings of a model that can grow, and the instance that other values of them give."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import count, islice
+from typing import Literal
+
+from pyspec.check.claims import claims_of
+from pyspec.check.widening import Widening
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.queries.forged import narrow_forging
+from pyspec.model.instances.chosen import drop_properties
+from pyspec.model.instances.instance import Instance, instantiate
+
+SizeKind = Literal["nodes", "values", "bound", "faults", "limit"]
+#: A model's limits are one setting of this name, which is 0 while they apply and 1 once they are dropped.
+LIMIT = "limit"
+#: A capacity that a model gives to a variable was chosen for its sizes, and is multiplied by this.
+MORE_ROOM = 4
+_MOST_ROOM = 256
+#: The other settings only say how to search all states.
+_MEANINGFUL = ("size", "const", "budget", "capacity", "int", "limit")
+
+
+@dataclass(frozen=True)
+class GrowingSetting:
+    """A sort, a bound, a budget or the limit, with its value in the model."""
+
+    name: str
+    kind: SizeKind
+    value: int
+    elements: tuple[str, ...] = ()  # if the model names them; its constants may use the names
+
+    def write_value(self, value: int) -> str:
+        """A value as `-c` and a model take it."""
+        if not self.elements:
+            return str(value)
+        names = (f"{self.name.rpartition('.')[2]}{number}" for number in count(len(self.elements) + 1))
+        added = islice((name for name in names if name not in self.elements), value - len(self.elements))
+        return "{" + ", ".join((*self.elements, *added)) + "}"
+
+    def describe(self, value: int) -> str:
+        """The setting with another value, for a report."""
+        if self.kind == "limit":
+            return "no limit"
+        return f"{self.name} {'<=' if self.kind == 'faults' else '='} {value}"
+
+
+@dataclass(frozen=True, eq=False)
+class StartingModel:
+    """A model of the file, with the command line's settings, from which larger ones are made."""
+
+    spec: core.Spec
+    model: core.Model
+    overrides: Mapping[str, str]
+    flaws: tuple[str, ...]
+    growing: tuple[GrowingSetting, ...]
+    kept: tuple[str, ...]  # the settings that would grow but for a `keep` line
+    claims: tuple[str, ...]
+    #: For a budget, the claims that the file makes only without such faults.
+    unclaimed: Mapping[str, frozenset[str]]
+    #: For a claim, the settings that let another model expect its violation, each with the name of that model.
+    expected: Mapping[str, Mapping[str, str]]
+
+
+@dataclass(frozen=True)
+class LargerModel:
+    """A starting model with a value for each setting that can grow."""
+
+    start: StartingModel
+    values: tuple[int, ...]
+
+    @classmethod
+    def of(cls, start: StartingModel) -> LargerModel:
+        """The starting model itself."""
+        return cls(start, tuple(setting.value for setting in start.growing))
+
+    @property
+    def raised(self) -> dict[GrowingSetting, int]:
+        """The settings that differ from those of the starting model."""
+        pairs = zip(self.start.growing, self.values, strict=True)
+        return {setting: value for setting, value in pairs if value != setting.value}
+
+    @property
+    def drops_limit(self) -> bool:
+        """Whether the starting model has a limit that this one has not."""
+        return any(setting.kind == "limit" for setting in self.raised)
+
+    @property
+    def overrides(self) -> dict[str, str]:
+        """All settings that replace those of the starting model's block."""
+        raised = ((setting, value) for setting, value in self.raised.items() if setting.kind != "limit")
+        return {**self.start.overrides, **{setting.name: setting.write_value(value) for setting, value in raised}}
+
+    @property
+    def block(self) -> core.Model:
+        """The starting model's block, without what holds only at its sizes."""
+        model = self.start.model
+        settings = [_add_room(setting) for setting in model.settings if setting.kind in _MEANINGFUL]
+        if self.drops_limit:
+            settings = [setting for setting in settings if setting.kind != "limit"]
+        return core.Model(model.name, tuple(settings), span=model.span)
+
+    def change(self, values: Mapping[GrowingSetting, int]) -> LargerModel:
+        """The model with other values of some settings."""
+        pairs = zip(self.start.growing, self.values, strict=True)
+        return replace(self, values=tuple(values.get(setting, value) for setting, value in pairs))
+
+    def describe(self) -> str:
+        """The raised settings on a line."""
+        return ", ".join(setting.describe(value) for setting, value in self.raised.items())
+
+    def instantiate(self, claims: Collection[str]) -> Instance:
+        """The instance with only these claims, and with room for long runs. Raises SpecError."""
+        spec = narrow_forging(self.start.spec, self.block, claims)
+        instance = Widening.of(instantiate(spec, self.block, self.overrides, self.start.flaws)).make_spacious()
+        others = {prop.name for prop in claims_of(spec)}.difference(claims)
+        return instance.derive(partial(drop_properties, others))
+
+
+def _add_room(setting: core.Setting) -> core.Setting:
+    """The capacity of a whole kind of collections stays, since it may also say which values are tried."""
+    is_of_variable = setting.kind == "capacity" and setting.name not in ("seq", "bag", "set", "recursion")
+    if not is_of_variable or not isinstance(setting.value, core.Lit) or not isinstance(setting.value.value, int):
+        return setting
+    capacity = setting.value.value
+    return replace(setting, value=core.Lit(ty.Int(), max(capacity, min(MORE_ROOM * capacity, _MOST_ROOM))))

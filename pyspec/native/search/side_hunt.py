@@ -1,0 +1,138 @@
+"""Lets a search that will not finish also hunt: in its pauses, the guided search takes turns on the same instance.
+
+The search earns time for the hunt as long as its levels grow: second for second while they grow fast. One that is near
+its end earns none. The hunt has its own states, so the counts and budgets of the search stay as they are, and it can
+only add violations that the interpreter has replayed.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.base.deadline import OutOfTime
+from pyspec.check.claims import claims_of
+from pyspec.check.options import NativeUnavailable, SearchOptions
+from pyspec.check.plan.beyond import has_assertions
+from pyspec.check.plan.ledger import Ledger
+from pyspec.check.widening import Widening
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import SAFETY, CheckResult
+from pyspec.native.search.code import Code
+from pyspec.native.search.library import Search
+
+if TYPE_CHECKING:
+    from pyspec.native.search.guided import Swarm
+
+#: The CPU seconds that the hunt must have earned for its first turn, in which it compiles, and for each later one.
+FIRST_TURN = 3.0
+TURN = 1.0
+#: The hunt gets half of the time while each level has so many times the states of the one before.
+FAST_GROWTH = 1.5
+#: A smaller memory budget leaves no room for trials beside the table of states.
+LEAST_MEMORY = 1 << 30
+
+
+def rate_growth(totals: Sequence[int]) -> float:
+    """From 0 if the levels no longer grow, to 1 if they grow fast. `totals` are the states up to each last level."""
+    if len(totals) < 3:
+        return 1.0
+    ratio = (totals[-1] - totals[-2]) / max(totals[-2] - totals[-3], 1)
+    return min(max((ratio - 1) / (FAST_GROWTH - 1), 0.0), 1.0)
+
+
+class SideHunt:
+    """The guided search beside one breadth-first search."""
+
+    def __init__(self, instance: Instance, asked: SearchOptions, began: float) -> None:
+        self._instance = instance
+        self._asked = asked
+        self._began = began
+        self._claims = tuple(prop.name for prop in claims_of(instance.spec, asked.only) if prop.kind in SAFETY)
+        self._is_on = asked.hunt and _may_hunt(instance, asked) and (bool(self._claims) or has_assertions(instance))
+        # A search that is within a pinned count is known to end, and its counts at a violation must repeat.
+        expects = () if instance.overridden else instance.model.expects
+        self._pinned = max((expect.number for expect in expects), default=0)
+        self._swarm: Swarm | None = None
+        self._earned = 0.0
+        self._searched = 0.0
+
+    @property
+    def has_decided(self) -> bool:
+        """Whether the hunt has found what would have ended the search."""
+        swarm = self._swarm
+        return swarm is not None and bool(swarm.runs) and not self._asked.keep_going
+
+    def is_due(self, search: Search, code: Code) -> bool:
+        """Whether the search should pause for a turn of the hunt. Call it often, since it also keeps the account."""
+        if not self._is_on:
+            return False
+        before, self._searched = self._searched, code.used()
+        if search.progress().distinct <= self._pinned:
+            return False
+        self._earned += (self._searched - before) * rate_growth(search.list_totals())
+        return self._earned >= (TURN if self._swarm else FIRST_TURN)
+
+    def take_turn(self, search: Search, code: Code) -> None:
+        """Hunts for the time that is earned, while the search is paused."""
+        began = time.process_time()
+        try:
+            if self._swarm is None:
+                self._swarm = self._prepare(search)
+                self._earned -= self._swarm.compiled.library.seconds  # the compiler is another process
+            self._swarm.run(self._began, lambda: time.process_time() - began < self._earned)
+        except (NativeUnavailable, OSError, MemoryError, OutOfTime):  # the search itself may still succeed
+            self._is_on = False
+            return
+        finally:
+            spent = time.process_time() - began
+            self._earned -= spent
+            code.since += spent
+        self._is_on = self._swarm.ending is None
+        if self._swarm.ending == "interrupt":
+            raise KeyboardInterrupt
+
+    def complete(self, result: CheckResult) -> CheckResult:
+        """The result of the search, with the violations that only the hunt has found."""
+        if self._swarm is None or not self._swarm.runs:
+            return result
+        from pyspec.native.search.guided import confirm_findings
+
+        found = confirm_findings(self._swarm)
+        shown = {prop.name for prop in result.properties if prop.trace is not None}
+        violated = [prop for prop in found.properties if prop.verdict == "violated" and prop.name not in shown]
+        ledger = Ledger(replace(result, stopped_by=None) if self.has_decided else result)
+        if violated or (found.error and not result.error):
+            ledger.state(properties=violated, error=found.error, error_trace=found.error_trace, hunted=True)
+        return ledger.result
+
+    def _prepare(self, search: Search) -> Swarm:
+        from pyspec.native.search.guided import prepare_swarm
+        from pyspec.native.search.trial import ANY_WORK
+
+        def show_progress(*_: int) -> None:
+            if self._asked.progress:
+                state = search.progress()
+                self._asked.progress(state.distinct, state.generated, state.depth, state.queue)
+
+        instance = self._instance
+        if instance.recipe is not None:
+            instance = Widening.of(instance).make_spacious()
+        options = replace(
+            self._asked,
+            only=self._claims,
+            whole=True,
+            max_states=None,
+            max_work=ANY_WORK,
+            tolerated=("capacity",),  # more room would mean that the search starts again
+            progress=show_progress,
+        )
+        return prepare_swarm(instance, options)
+
+
+def _may_hunt(instance: Instance, asked: SearchOptions) -> bool:
+    """TLA+ models keep TLC's counterexamples, and a reduced or audited search has further stages that need its own."""
+    has_memory = asked.memory is None or asked.memory >= LEAST_MEMORY
+    return has_memory and instance.spec.origin is None and not (asked.partial_order or asked.recheck)

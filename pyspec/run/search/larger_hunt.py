@@ -1,0 +1,159 @@
+"""Runs the hunt of `pyspec.check.larger` with the native engine, and turns its record into a report."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from pyspec.base import system
+from pyspec.base.resources import processors
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.words import count, duration
+from pyspec.check.claims import BUDGETS, claims_of, scope_of_search
+from pyspec.check.larger.hunt import HuntRecord, LargerHunt
+from pyspec.check.larger.lowering import LargerFinding
+from pyspec.check.larger.model_line import choose_name, write_model_line
+from pyspec.check.larger.sizes import LargerModel, StartingModel
+from pyspec.check.larger.starts import list_starts
+from pyspec.lang import core
+from pyspec.model.instances.instance import Instance
+from pyspec.run.reports import diagnostics
+from pyspec.run.reports.larger import LARGER_MODELS, of_no_hunt
+from pyspec.run.reports.progress import REFRESH, ProgressLine
+from pyspec.run.reports.report import of_property, of_trace
+from pyspec.run.reports.schema import LargerFindingReport, LargerModelReport, LargerReport
+from pyspec.run.search.runner import Request, choose_engines
+
+#: The progress line must fit a terminal, or it cannot be overwritten.
+_COLUMNS = 79
+
+
+def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | None) -> tuple[LargerReport, bool]:
+    """The report, and whether another run on another machine would give the same."""
+    starts = list_starts(spec, request.model, dict(request.consts), request.flaws, request.only)
+    if not any(start.growing for start in starts):
+        kept = ", ".join(starts[0].kept)
+        reason = f"the model keeps {kept}" if kept else "there is no `bound`, sort, role of several nodes or budget"
+        return of_no_hunt(request.seed, f"nothing can grow: {reason}"), True
+    if not _has_compiler():
+        return of_no_hunt(request.seed, "they need the native engine, and so a C compiler", excused=False), False
+    began = time.monotonic()
+    record = _hunt(starts, request, progress)
+    scope = VerdictScope(tuple(_list_checked(record)), (), tuple(_list_skipped(record, starts, request)))
+    report: LargerReport = {
+        "seed": request.seed,
+        "seconds": round(time.monotonic() - began, 3),
+        "cached": False,
+        "sampled": [_of_model(model, sample.result.distinct) for model, sample in record.sampled.items()],
+        "found": record.finding and _of_finding(record.finding),
+        "notes": [
+            f"{finding.failure} is violated with {finding.model.describe()}, as model {name} expects"
+            for finding, name in record.expected
+        ],
+        "interrupted": record.is_interrupted,
+        **scope.to_json(),
+    }
+    return report, not (record.is_interrupted or record.has_failed)
+
+
+def _has_compiler() -> bool:
+    if not system.is_posix():
+        return False
+    from pyspec.native.search.build import available
+
+    return bool(available())
+
+
+def _hunt(starts: Sequence[StartingModel], request: Request, progress: ProgressLine | None) -> HuntRecord:
+    from pyspec.native.search.ahead import AheadCompiler
+
+    began = time.monotonic()
+    settings = ""
+    shown = 0.0
+
+    def show_states(distinct: int, *_: int) -> None:
+        nonlocal shown
+        if progress and (not distinct or time.monotonic() - shown > REFRESH):
+            shown = time.monotonic()
+            progress.show(
+                f"larger models, {duration(shown - began)}: {count(distinct)} states with {settings}"[:_COLUMNS]
+            )
+
+    def begin_model(model: LargerModel, instances: Iterator[Instance]) -> None:
+        nonlocal settings
+        settings = model.describe()
+        show_states(0)
+        compiler.prepare(instances)
+
+    with AheadCompiler(request.threads or processors()) as compiler:
+        options = replace(request, progress=show_states)
+        return LargerHunt(starts, options, choose_engines(request), begin_model, request.without).run()
+
+
+def _of_model(model: LargerModel, distinct: int) -> LargerModelReport:
+    return {
+        "model": model.start.model.name,
+        "sizes": {setting.name: value for setting, value in model.raised.items() if setting.kind != "limit"},
+        "drops_limit": model.drops_limit,
+        "distinct": distinct,
+    }
+
+
+def _of_finding(finding: LargerFinding) -> LargerFindingReport:
+    model = finding.model
+    error = None if finding.violated else finding.result.error
+    return {
+        "model": model.start.model.name,
+        "settings": model.overrides,
+        "needs": {setting.name: setting.describe(value) for setting, value in model.raised.items()},
+        "lowered": finding.is_lowered,
+        "name": choose_name(model.start.spec),
+        "line": write_model_line(finding),
+        "property": finding.violated and of_property(finding.violated),
+        "error": error and diagnostics.to_json(error),
+        "error_trace": of_trace(finding.result.error_trace) if error else None,
+    }
+
+
+def _list_checked(record: HuntRecord) -> Iterator[CheckedClaim]:
+    for model, (result, instance) in record.sampled.items():
+        for claim in scope_of_search(instance, result).checked:
+            extent = claim.extent.replace(" of a guided search", "")
+            yield replace(claim, extent=f"{extent}; no limit" if model.drops_limit else extent)
+
+
+def _list_skipped(record: HuntRecord, starts: Sequence[StartingModel], request: Request) -> Iterator[SkippedClaim]:
+    if record.finding:
+        return
+    # Neither the machine nor pyspec's own limits may turn a hunt that did not take place into a pass.
+    is_excused = bool(record.sampled) or not record.has_failed
+    for model, reason in record.unsampled.items():
+        yield SkippedClaim(model.describe(), reason, is_excused)
+    raised = {setting.name for model in record.sampled for setting in model.raised}
+    kept = {name: "kept by the model" for start in starts for name in start.kept}
+    for name, reason in (kept | record.refused).items():
+        if name not in raised:
+            yield SkippedClaim("runs beyond the limit" if name == "limit" else f"more of {name}", reason, excused=True)
+    yield from _list_cuts(record)
+    if record.is_interrupted:
+        yield SkippedClaim(f"the rest of the {LARGER_MODELS}", BUDGETS["interrupt"])
+        return
+    tried = {model.start for model in (*record.sampled, *record.unsampled)}
+    for start in starts:
+        if start not in tried and any(setting.name not in record.refused for setting in start.growing):
+            reason = BUDGETS["time"] if record.is_late else "the work was spent; -m names one model"
+            yield SkippedClaim(f"{LARGER_MODELS} from {start.model.name}", reason, excused=True)
+    kinds = {prop.kind for prop in claims_of(starts[0].spec, request.only)}
+    if record.sampled and not kinds.isdisjoint(core.LIVENESS):
+        yield SkippedClaim(f"liveness in {LARGER_MODELS}", "a sample cannot decide it", excused=True)
+
+
+def _list_cuts(record: HuntRecord) -> Iterator[SkippedClaim]:
+    """What the searches left out, each with the first model in which it happened."""
+    first: dict[SkippedClaim, LargerModel] = {}
+    for model, sample in record.sampled.items():
+        for omission in sample.result.omitted:
+            first.setdefault(omission, model)
+    for omission, model in first.items():
+        yield SkippedClaim(omission.claim, f"{omission.reason}, with {model.describe()}", excused=True)
