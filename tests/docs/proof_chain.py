@@ -33,8 +33,6 @@ _NIGHTLY = ("proofs/raft_safety", "proofs/zab_agreement", "proofs/multi_paxos_sa
 _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock", "galera", "crdt_register")
 #: What a reader of the guarantees must also know.
 _CAVEATS = {
-    "replica_set": "The proof and the tests use the variant `LEARNS_WITH_TERM`; without it, five nodes violate "
-    "commit_points_are_real",
     "redis_lock": "Of these, mutual_exclusion needs timely clients, which the tests of the code do not assume",
 }
 #: The implementations on each page of docs/systems.

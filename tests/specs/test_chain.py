@@ -49,7 +49,11 @@ def test_the_code_is_tested_with_constants_that_its_proof_allows():
             (model,) = [model for model in load_named(chain.tested).models if model.name == (mapping.model or "ci")]
             instantiate(proof, model, dict(mapping.sizes))
     with pytest.raises(SpecError, match="commit_points_carry_terms"):
-        instantiate(load_named("proofs/replica_set_safety"), load_named("replica_set_messages").models[0])
+        instantiate(
+            load_named("proofs/replica_set_safety"),
+            load_named("replica_set_messages").models[0],
+            {"LEARNS_WITH_TERM": False},
+        )
 
 
 @pytest.mark.processes
