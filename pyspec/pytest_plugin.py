@@ -27,6 +27,7 @@ from pyspec.base.library import library
 from pyspec.run.reports.diagnostics import from_json
 from pyspec.run.reports.outcomes import Outcome, of_search
 from pyspec.run.reports.paths import shown
+from pyspec.run.reports.report import only_searched
 from pyspec.run.reports.schema import ModelReport, Report
 
 if TYPE_CHECKING:
@@ -44,9 +45,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("pyspec", "specifications of protocols (.pspec files)")
     group.addoption("--pspec-models", default="", metavar="NAMES", help="models to check: names with commas, or `all`")
     group.addoption("--pspec-max-seconds", type=float, metavar="S", help="stop each search after S seconds")
-    group.addoption("--pspec-seed", type=int, default=0, metavar="N", help="the seed of `pyspec.implements` tests")
+    group.addoption("--pspec-seed", type=int, default=0, metavar="N", help="the seed of hunts and of `implements`")
     group.addoption("--pspec-runs", type=int, metavar="N", help="the number of runs of `pyspec.implements` tests")
     group.addoption("--pspec-replay", metavar="FILE", help="run one saved schedule of a `pyspec.implements` test")
+    group.addoption("--pspec-larger", action="store_true", help="also hunt for deep bugs in larger models")
     group.addoption("--pspec-strict", action="store_true", help="warnings and actions that never fire are failures")
     group.addoption("--no-pspec", action="store_true", help="do not collect .pspec files")
     parser.addini(
@@ -164,6 +166,8 @@ class SpecFile(pytest.File):
         _met(self.config, (m.name for m in spec.models))
         for model in _models(self.config, spec.models):
             yield ModelNode.from_parent(self, name=model or "(no model)", spec=spec, model=model)
+        if self.config.getoption("--pspec-larger"):
+            yield LargerItem.from_parent(self, name="larger models")
         if spec.flaws:
             yield FlawNode.from_parent(self, name="flaw", spec=spec)
         if spec.scenarios:
@@ -375,6 +379,19 @@ class ExpectItem(SpecItem):
         if not own:
             raise Failed(f"{self.name} was not compared")
         _conclude(own)
+
+
+class LargerItem(SpecItem):
+    """The hunt of `pyspec check --larger`."""
+
+    def runtest(self) -> None:
+        """Fail with a violation and its model. Skip if nothing can grow."""
+        seconds = self.config.getoption("--pspec-max-seconds") or None
+        result = run.check(self.path, larger=True, seed=self.config.getoption("--pspec-seed"), max_seconds=seconds)
+        _conclude(result.failures)
+        for report in only_searched(result.reports):
+            if not report["larger"]["sampled"]:
+                pytest.skip("; ".join(omission["reason"] for omission in report["larger"]["skipped"]))
 
 
 class FlawNode(pytest.Collector):

@@ -20,6 +20,23 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: always()
         with: { name: pyspec, path: pyspec.xml }
+  larger:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.12" }
+      - run: pip install git+https://github.com/OWNER/pyspec
+      - name: hunt in larger models of the changed specifications
+        # The first push of a branch has no base, so all files count as changed.
+        run: |
+          git cat-file -e "$BASE" 2>/dev/null || BASE=$(git hash-object -t tree /dev/null)
+          mapfile -d '' changed < <(git diff -z --name-only --diff-filter=d "$BASE" HEAD -- '*.pspec')
+          pyspec check --changed --larger --github -- "${changed[@]}"
   prove:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -187,9 +187,9 @@ class StateModel:
     def check(self, *, engine: str = "auto", **options: object) -> CheckResult:
         """Searches all reachable states. `engine`: "native", "python", or "auto" (native where there is a C compiler).
 
-        Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory.
+        Options: symmetry, max_states, max_seconds, only, keep_going; native: threads, memory, hunt.
         """
-        asked, engines = self._plan_search(engine, options)
+        asked, engines = self._plan_search(engine, {"hunt": True, **options})
         chosen = keep_chosen(self.instance, asked.only)
         result = add_search_warnings(plan.decide(chosen, asked, engines).result, self.instance)
         engine = engine if self._native else "python"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any, Final
@@ -67,7 +68,8 @@ class Saved:
     def sizes_in(self, spec: core.Spec) -> tuple[tuple[str, str], ...]:
         """The sizes to set in a model of a specification: not those of names that it no longer has, nor those of
         sorts whose elements the model names, since setting a size renames the elements."""
-        declared = {*spec.sorts, *(const.name for const in spec.consts), *(role.name for role in spec.roles)}
+        constants = (const.name.removeprefix("budget.") for const in spec.consts)
+        declared = {*spec.sorts, *constants, *(role.name for role in spec.roles)}
         block = choose_model(spec, self.model if any(block.name == self.model for block in spec.models) else None)
         named = {(setting.name, str(len(setting.elements))) for setting in block.settings if setting.elements}
         return tuple((name, size) for name, size in self.sizes if name in declared and (name, size) not in named)
@@ -101,12 +103,25 @@ def _list(made: object) -> list[Any]:
     return made if isinstance(made, list) else []
 
 
+def _find_larger(row: Json, report: Json) -> Json | None:
+    """The finding of `check --larger`, if the trace of a row is from it, and so has other sizes than the report."""
+    with suppress(LookupError, TypeError):
+        found: Json = report["larger"]["found"]
+        trace = found["error_trace"] or found["property"]["trace"]
+        if trace == row["trace"] and isinstance(found["settings"], dict):
+            return found
+    return None
+
+
 def _saved(name: str, row: Json, report: Json) -> Saved:
     model = row.get("model") or report.get("model")
     flaws = [flaw for flaw in _list(report.get("flaws")) if isinstance(flaw, str)]
     flaws += [name] if "violates" in row else []
     setting = str(row.get("sizes") or report.get("constants") or "")
     sizes = tuple(re.findall(r"(\w+) = (-?\d+)(?=,|$)", setting))
+    if found := _find_larger(row, report):
+        model = found.get("model")
+        sizes = tuple((name, str(value)) for name, value in found["settings"].items())
     protocol = report.get("protocol")
     protocol = protocol if isinstance(protocol, str) else None
     return Saved(name, row["trace"], sizes, model if isinstance(model, str) else None, tuple(flaws), protocol)

@@ -91,6 +91,20 @@ def test_a_true_invariant_that_lacks_a_lemma_is_not_called_false(repository):
         assert "refuted" not in text and "consistent is false" not in text
 
 
+def test_changed_files_are_hunted(tmp_path):
+    folder = tmp_path / "repository"
+    git = ["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    subprocess.run(["git", "init", "-q", folder], check=True)
+    deep = "protocol deep\nbound N: int = 1\nvar n: 0..N = 0\naction up: n = N\ninvariant small: n < 2\n"
+    for name, text in (("a deep.pspec", deep), ("notes.txt", "")):
+        (folder / name).write_text(text)
+        subprocess.run([*git, "add", name], check=True)
+        subprocess.run([*git, "commit", "-qm", "edit"], check=True)
+    assert run_job("larger", folder, BASE="HEAD^")[0] == 0
+    code, log, _ = run_job("larger", folder, BASE="0" * 40)
+    assert (code, "invariant small is violated, with N = 2" in log) == (1, True), log
+
+
 def test_a_change_of_behaviour_is_in_the_summary(repository):
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
     subprocess.run([*git, "init", "-q"], cwd=repository, check=True)

@@ -50,6 +50,11 @@ def list_starts(
     return [_StartReader(spec, read, overrides, flaws).read(only) for read in chosen]
 
 
+def can_grow(spec: core.Spec, name: str | None, overrides: Mapping[str, str]) -> bool:
+    """Whether a hunt would have a setting to raise."""
+    return spec.origin is None and any(start.growing for start in list_starts(spec, name, overrides))
+
+
 def _is_meant_safe(spec: core.Spec, model: core.Model) -> bool:
     expected = list_expected(model.expects)
     return not any(prop.name in expected and prop.kind in SAFETY for prop in spec.properties)
@@ -71,7 +76,8 @@ class _ReadModel:
         for decl in spec.consts:
             name = decl.name.removeprefix("budget.")
             written = given.constant(decl)
-            value = written.value if isinstance(written, core.Setting) else written or decl.default
+            value = written.value if isinstance(written, core.Setting) else written
+            value = decl.default if value is None else value
             number = _read_number(value)
             if not (decl.is_bound or decl.is_budget) or (decl.is_budget and _name_fault(name) == "byzantine"):
                 constants[name] = value

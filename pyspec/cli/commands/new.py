@@ -70,4 +70,5 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     if left_out:
         console.print(plain(f"left out: {left_out}"))
     console.print(plain(f"now: pyspec check {name}.pspec"))
+    console.print(plain(f"after an edit: pyspec check {name}.pspec --larger"))
     return exits.OK

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import cast
 
@@ -25,12 +25,14 @@ from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.run.background.warm import Job, Warm
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.larger import explain_finding
 from pyspec.run.reports.outcomes import qualify_verdict
 from pyspec.run.reports.report import violated_traces
 from pyspec.run.reports.schema import ErrorReport, Report, ReportWithOutcome
 from pyspec.run.reports.text import plain
 from pyspec.run.search import discovery, sources
 from pyspec.run.search.cache import digest
+from pyspec.run.search.larger import shows_bug
 from pyspec.run.verbs.arguments import spec_files
 
 INTERVAL = 0.05  # seconds between polls
@@ -45,12 +47,13 @@ Stamp = tuple[int, int, int] | None
 @options.model_options()
 @options.property_option()
 @options.search_options()
+@options.hunt_option()
 @click.option("--keep-going", is_flag=True, help="Continue after the first violation, until every property is decided.")
 def command(specs: tuple[str, ...], **asked: object) -> int:
     """Check each SPEC, and again whenever it (or a module it imports) is saved, until Ctrl-C.
 
     It prints each result and how it differs from the previous one. A SPEC may be a folder, which is searched
-    recursively.
+    recursively. While it waits after a pass, it hunts in larger models, as `check --larger` does.
     """
     with usage_errors():
         paths = spec_files(specs)
@@ -70,12 +73,22 @@ def command(specs: tuple[str, ...], **asked: object) -> int:
             for _ in range(LISTING):
                 for path in paths:
                     watched.setdefault(path, Watched(path, warm, request)).look(console)
+                _hunt_when_idle(watched.values())
                 time.sleep(INTERVAL)
     except KeyboardInterrupt:
         console.print()
         return exits.OK
     finally:
         warm.close()
+
+
+def _hunt_when_idle(files: Collection[Watched]) -> None:
+    """Lets one file hunt at a time, the last one checked first, and only while no check needs the cores."""
+    if any(file.running for file in files):
+        for file in files:
+            file.stop_hunt()
+    elif not any(file.hunting for file in files) and (waiting := [file for file in files if file.passed_at]):
+        max(waiting, key=lambda file: file.passed_at).begin_hunt()
 
 
 def listed(specs: Sequence[str], watched: Iterable[str]) -> list[str]:
@@ -116,6 +129,8 @@ class Watched:
     running: Job | None = None
     inputs: tuple[str, ...] = ()  # the sources of the last check, and where a new file would be imported
     good: Report | None = None  # the last report without errors, for comparison
+    passed_at: float = 0.0  # when the last check passed, until its hunt has ended
+    hunting: Job | None = None
 
     def look(self, console: Console) -> None:
         """Polls once: starts a check if a file has changed, and prints the result of a finished one."""
@@ -128,6 +143,22 @@ class Watched:
             self._check_again()
         if self.running is not None and self.running.answer.done():
             self._ended(console, self.running)
+        if self.hunting is not None and self.hunting.answer.done():
+            report = self.hunting.answer.result()
+            self.hunting = None
+            self.passed_at = 0.0
+            if report is not None and "larger" in report:
+                print_hunt(console, self.path, cast("ReportWithOutcome", report))
+
+    def begin_hunt(self) -> None:
+        """Starts the hunt in larger models."""
+        self.hunting = self.warm.check(self.path, {**self.asked, "larger": True})
+
+    def stop_hunt(self) -> None:
+        """Cancels the hunt, if there is one."""
+        if self.hunting is not None:
+            self.hunting.stop()
+            self.hunting = None
 
     def _files(self) -> tuple[str, ...]:
         """Finds the files that the result depends on."""
@@ -152,6 +183,8 @@ class Watched:
 
     def stop(self) -> None:
         """Cancels the running check, if any."""
+        self.stop_hunt()
+        self.passed_at = 0.0
         if self.running is not None:
             self.running.stop()
             self.running = None
@@ -163,7 +196,12 @@ class Watched:
             console.print(Text(f"{clock()} {plain(self.path)}: the check was killed", "red"))
             return
         print_result(console, self.path, report, self.good)
-        self.good = report if report["verdict"] != "error" else self.good
+        if report["verdict"] == "error":
+            return
+        self.good = report
+        may_hunt = self.asked.get("hunt") and self.asked.get("engine") != "python"
+        if may_hunt and not shows_bug(report) and "larger" in report.get("not_tried", ()):
+            self.passed_at = time.monotonic()
 
 
 def clock() -> str:
@@ -192,6 +230,17 @@ def print_result(console: Console, path: str, report: ReportWithOutcome | ErrorR
         console.print(f"  counterexample to {plain(name)}" + (": the same as before" if known else ""))
         if not known:
             console.print(Text(trace.rstrip("\n")))
+
+
+def print_hunt(console: Console, path: str, report: ReportWithOutcome) -> None:
+    """Prints the outcome of a hunt: a violation as a result, and otherwise one line."""
+    larger = report["larger"]
+    if larger["found"]:
+        print_result(console, path, report, None)
+        console.print(Text("\n".join(map(plain, explain_finding(larger["found"])))), soft_wrap=True)
+    elif larger["sampled"]:
+        models = plural(len(larger["sampled"]), "larger model")
+        console.print(Text(f"{clock()} {plain(report['protocol'])}: no violation in samples of {models}", "dim"))
 
 
 tell = print_result  # the name in earlier releases

@@ -189,6 +189,8 @@ class CheckResult:
         for p in by_weight(self.properties):
             if p.verdict == "violated" and p.trace is not None:
                 lines += ["", f"Counterexample to {p.name}", str(p.trace)]
+        if self.hunted:
+            lines += ["", "A guided search found this, so it may not be the shortest; hunt=False turns that off."]
         if self.error is not None:
             lines += ["", f"{self.error.code} {self.error.message}", str(self.error_trace or "")]
         return "\n".join(lines).rstrip()

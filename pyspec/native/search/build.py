@@ -35,7 +35,7 @@ from pyspec.check.options import NativeUnavailable
 from pyspec.native.search import zig
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
-#: No search includes these files, so a change in them restarts no saved one.
+#: No search that can be saved includes these files, so a change in them restarts none.
 NOT_IN_SEARCHES = ("steps.h", "classes.h", "guided.h", "facts.h", "work.h")
 #: The parts of the generator that decide the bits of a state and the fingerprint of an orbit.
 ENCODING = ("data/domains.py", "data/values.py", "codegen/layout.py", "codegen/orbits.py", "codegen/symmetry.py")
@@ -44,7 +44,7 @@ CORRECTIONS = 0
 #: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "19acac58cbb93291cf3f2231ed1c36d18f0cef51b0f9f72ed242eba4ce4c1aef": (
+    "792f2836cf164ca3fa0e9f9ebd5be452f742d215dbe6f8cae6c67d98021dd24b": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

@@ -29,6 +29,7 @@ from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.schema import JsonObject, Report
 from pyspec.run.reports.text import Line
 from pyspec.run.search import tla
+from pyspec.run.search.larger import add_larger
 from pyspec.run.search.runner import Request, load, run
 from pyspec.run.verbs.arguments import UsageError
 
@@ -136,7 +137,9 @@ def _check(session: Session, what: Asked) -> JsonObject:
         asked = {name: _frozen(value) for name, value in what["asked"].items()}
         request = Request(**{**asked, "path": path, "soon": True, "use_cache": _cached(what)})
         spec = load(path, session.correct) if request.use_cache else session.correct(Path(path))
-        report = run(request, None, spec)
+        report = run(request.before_hunt(), None, spec)
+        if request.larger:
+            (report,) = add_larger([report], request, None, spec)
     except SpecError as wrong:
         return {**of_errors(wrong.diagnostics, path)}
     return _with_outcome(report)

@@ -23,6 +23,7 @@ REPORT_RULES: Mapping[str, MergeRule] = {
     **dict.fromkeys(("properties", "told", "known_mistakes", "checked", "assumed", "skipped"), unite),
     "verdict": lambda known, further: overall([known, further], failed=False, stopped=False),
     "errors": take_either,
+    "larger": take_either,
     "error_in_step": take_either,
     "printed": keep_main,  # each search prints the same
     "inputs": operator.or_,

@@ -49,7 +49,10 @@ REACHED = {
     "unknown": "Whether the first state can be reached is not known: the search did not finish.",
     "": "",
 }
-MAY_LACK_LEMMA = "It may be true and only lack a lemma; `pyspec prove --suggest` looks for one."
+MAY_LACK_LEMMA = (
+    "It may be true and only lack a lemma; `pyspec prove --suggest` looks for one, "
+    "and `pyspec check --larger` for a bug."
+)
 
 
 @dataclass(frozen=True)

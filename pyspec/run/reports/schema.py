@@ -203,7 +203,7 @@ class UntriedFields(TypedDict):
 
     models: list[str]
     crashes: bool  # whether no node crashes although a field is `stable`
-    larger: NotRequired[bool]  # whether `check --larger` has a setting to raise
+    larger: NotRequired[list[str]]  # the options that hunt in larger models, if a setting can grow
 
 
 class LargerModelReport(TypedDict):

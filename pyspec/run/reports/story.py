@@ -336,7 +336,7 @@ def write(
     in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
     write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading))
     if untried:
-        out.print(Line(f"  {untried}", "yellow"))
+        out.print(wrap(Line(f"  {untried}", "yellow")))
     write_tests(out, report)
     oddities(out, report, told)
     traces(out, report)

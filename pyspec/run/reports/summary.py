@@ -111,7 +111,8 @@ def write_models(out: Transcript, reports: Sequence[ModelReport], strict: bool) 
     """Writes the reports of one file. If they all pass, the last one names what none of them tried."""
     has_passed = not any(exit_code(report, strict=strict) for report in reports)
     for number, report in enumerate(reports):
-        untried = describe_untried(only_searched(reports)) if has_passed and report is reports[-1] else ""
+        is_last_pass = has_passed and report is reports[-1]
+        untried = describe_untried(only_searched(reports), with_command=True) if is_last_pass else ""
         write(out, report, strict, untried, list_file_warnings(reports[:number]))
 
 

@@ -85,7 +85,7 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
     progress = progress_line(quiet=quiet)
     try:
         requests = [
-            replace(_without_larger(base), path=path, model=model, named_only=False) for model in models(path, base)
+            replace(base.before_hunt(), path=path, model=model, named_only=False) for model in models(path, base)
         ]
         if budgets:
             from pyspec.run.search.budgets import run_within
@@ -110,13 +110,6 @@ def check_models(path: str, base: Request, budgets: dict[str, float], quiet: boo
             progress.close()
 
 
-def _without_larger(request: Request) -> Request:
-    """The request for the searches before a hunt, which share their cache records with a plain check."""
-    if not request.larger:
-        return request
-    return replace(request, larger=False, seed=request.seed if request.recheck else 0)
-
-
 def _of_unsearched(errors: ErrorReport, path: str, problems: tuple[Diagnostic, ...]) -> UnsearchedReport:
     return {**errors, "file": path, "protocol": Path(path).stem, "diagnostics": problems}
 
@@ -125,7 +118,7 @@ def check_flaws(path: str, base: Request, quiet: bool, along: Sequence[Request] 
     """The report on the flaws of one file; each flaw has its own model unless one model is named for all."""
     from pyspec.run.search.flaws import run_flaws
 
-    base = replace(_without_larger(base), hunt=False)  # a flaw's model is small, and its shortest run is reported
+    base = replace(base.before_hunt(), hunt=False)  # a flaw's model is small, and its shortest run is reported
     return [run_flaws(path, replace(base, model=None) if "*" in (base.model or "") else base, quiet, along)]
 
 

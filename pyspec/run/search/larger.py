@@ -25,14 +25,18 @@ def add_larger(
     reports: Sequence[Report], request: Request, progress: ProgressLine | None, spec: core.Spec | None = None
 ) -> list[Report]:
     """The reports on the models of one file, with one hunt in the last. There is none if they show a bug already."""
-    violated = [
-        prop for report in reports for prop in report["properties"] if prop["name"] in unexpected_violations(report)
-    ]
-    has_ended = any(report["error_trace"] or report["stopped_by"] == "interrupt" for report in reports)
-    if has_ended or any(prop["kind"] in GUARANTEES for prop in violated):
+    if any(shows_bug(report) or report["stopped_by"] == "interrupt" for report in reports):
         return list(reports)
-    request = replace(request, without=tuple(sorted({prop["name"] for prop in violated})))
+    violated = {name for report in reports for name in unexpected_violations(report)}
+    request = replace(request, without=tuple(sorted(violated)))
     return [*reports[:-1], join_larger(reports[-1], _cached_or_hunt(request, progress, spec))]
+
+
+def shows_bug(report: Report) -> bool:
+    """Whether a search has found what a hunt would look for."""
+    kinds = {prop["kind"] for prop in report["properties"] if prop["name"] in unexpected_violations(report)}
+    has_error = report["verdict"] == "violated" and bool(report["errors"])
+    return has_error or not kinds.isdisjoint(GUARANTEES)
 
 
 def _cached_or_hunt(request: Request, progress: ProgressLine | None, spec: core.Spec | None) -> LargerReport:

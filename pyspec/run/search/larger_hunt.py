@@ -46,7 +46,7 @@ def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | 
         "seconds": round(time.monotonic() - began, 3),
         "cached": False,
         "sampled": [_of_model(model, sample.result.distinct) for model, sample in record.sampled.items()],
-        "found": record.finding and _of_finding(record.finding),
+        "found": _of_finding(record.finding) if record.finding else None,
         "notes": [
             f"{finding.failure} is violated with {finding.model.describe()}, as model {name} expects"
             for finding, name in record.expected
@@ -110,8 +110,8 @@ def _of_finding(finding: LargerFinding) -> LargerFindingReport:
         "lowered": finding.is_lowered,
         "name": choose_name(model.start.spec),
         "line": write_model_line(finding),
-        "property": finding.violated and of_property(finding.violated),
-        "error": error and diagnostics.to_json(error),
+        "property": of_property(finding.violated) if finding.violated else None,
+        "error": diagnostics.to_json(error) if error else None,
         "error_trace": of_trace(finding.result.error_trace) if error else None,
     }
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from pyspec.check.options import SearchOptions
@@ -49,6 +49,17 @@ class Request(SearchOptions):
     def decides(self) -> dict[str, object]:
         """The options on which the answer depends; with the text of the specification they make the cache key."""
         return deciding_fields(self, NEUTRAL)
+
+    def before_hunt(self) -> Request:
+        """The request for the search that `larger` follows. It shares its cache record with a plain check."""
+        return replace(self, larger=False, seed=self.seed if self.recheck else 0) if self.larger else self
+
+    def list_instance_options(self) -> list[str]:
+        """The words of a command line that choose the same instance."""
+        options = [("-m", self.model)] if self.model else []
+        options += [("-c", f"{name}={value}") for name, value in dict(self.consts).items()]
+        options += [("--flaw", flaw) for flaw in self.flaws]
+        return [word for option in options for word in option]
 
 
 #: The instance, the request for its first search, and its `expect` lines.

@@ -246,6 +246,7 @@ def search_and_report(
     """
     from pyspec.check import plan
     from pyspec.check.claims import add_recheck, scope_of_search
+    from pyspec.check.larger.starts import can_grow
     from pyspec.check.plan.beyond import list_expected
     from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.warnings import add_search_warnings
@@ -280,6 +281,8 @@ def search_and_report(
         "not_tried": find_untried(spec, instance),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
+    if can_grow(loaded, given.model, dict(given.consts)):
+        context["not_tried"]["larger"] = [*given.list_instance_options(), "--larger"]
     if spec.scenarios:
         context["scenarios"] = [scenario.name for scenario in spec.scenarios]
     if result.sample is not None and result.verdict != "violated":

@@ -12,6 +12,7 @@ from pyspec.base.source import Span
 from pyspec.draw.saved import trace_of
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.scenario_text import write_scenario
+from pyspec.run.reports.larger import get_finding
 from pyspec.run.reports.schema import ModelReport
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
@@ -37,7 +38,10 @@ def save_counterexample(path: str, request: Request, reports: Sequence[ModelRepo
             if prop["verdict"] != "violated" or prop["kind"] == "scenario" or prop["trace"] is None:
                 continue
             spec = load(report["file"])
-            instance = instantiate(spec, report["model"], dict(request.consts), request.flaws)
+            model, settings = report["model"], dict(request.consts)
+            if (found := get_finding(report)) and found["property"] == prop:
+                model, settings = found["model"], found["settings"]
+            instance = instantiate(spec, model, settings, request.flaws)
             trace = trace_of(dict(prop["trace"]), instance)
             name = re.sub(r"\W+", "_", prop["name"]).strip("_")
             save_scenario(path, write_scenario(trace, f"violates_{name}"))

@@ -17,7 +17,8 @@ from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimVerdict
 from pyspec.run.reports.text import Line, Printer, plain
-from pyspec.run.search import cache
+from pyspec.run.reports.untried import write_check_command
+from pyspec.run.search import cache, tla
 from pyspec.run.search.runner import Request, load
 from pyspec.run.verbs.prove import explaining, exporting, needed
 from pyspec.run.verbs.prove.falsifying import break_line, mark_false, search_model, violated
@@ -539,9 +540,21 @@ def _write_property(out: Printer, prop: ClaimProofReport) -> None:
         diagnostics.show(out, [diagnostics.from_json(prop["problem"])])
 
 
+def _may_have_bug(report: ProofReport) -> bool:
+    """Whether a claim failed, and nothing shows if the protocol is wrong or a lemma is missing."""
+    claims = [prop for prop in report["properties"] if prop["kind"] != "law"]
+    if any(prop["verdict"] == "false" or prop["reachable"] == "yes" for prop in claims):
+        return False
+    is_open = any(prop["verdict"] in ("not inductive", "undecided") for prop in claims)
+    return is_open and not tla.is_tla(report["file"])
+
+
 def _write_rest(out: Printer, report: ProofReport) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
+    if _may_have_bug(report):
+        flaws = [word for flaw in report["flaws"] for word in ("--flaw", flaw)]
+        out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
     needed.write(out, report)
     write_lists(out, VerdictScope.from_json({"assumed": report["axioms"], **report}))
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
