@@ -70,6 +70,7 @@ class _Alarm:
         self._grace = grace
         self._rings = ends + grace
         self._work_done = time.process_time() + least_work
+        self._report_work = least_work
         self._pauses = 0
         self._worker = ctypes.c_ulong(threading.get_ident())
         self._lock = threading.Lock()
@@ -121,7 +122,11 @@ class _Alarm:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Does not interrupt the block, nor the grace period after it."""
+        """Does not interrupt the block, nor the grace period after it.
+
+        The first block to outlast the limit is a search that has stopped by itself. Its report gets CPU time, since
+        a busy machine may give it none within the grace period.
+        """
         with self._lock:
             if self.fired:
                 raise OutOfTime
@@ -130,6 +135,9 @@ class _Alarm:
             yield
         finally:
             self._rings = max(self._rings, time.monotonic() + self._grace)
+            if self._report_work and time.monotonic() >= self.ends:
+                self._work_done = time.process_time() + self._report_work
+                self._report_work = 0.0
             self._pauses -= 1
 
 

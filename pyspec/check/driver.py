@@ -15,7 +15,7 @@ from functools import partial
 from typing import TypeVar
 
 from pyspec.base import system
-from pyspec.base.deadline import seconds_left
+from pyspec.base.deadline import GRACE, OutOfTime, seconds_left, time_limit
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.check import search as interpreter
 from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
@@ -89,9 +89,13 @@ def walk(
         asked = replace(asked, max_seconds=seconds_left(asked.max_seconds))
         interpret = partial(simulate, sized, runs=runs, steps=steps, seed=asked.seed, max_seconds=asked.max_seconds)
         if engines.native is None:
-            return interpret()
+            with time_limit(asked.max_seconds):
+                return interpret()
         try:
-            return engines.native(sized, asked)
+            with time_limit(asked.max_seconds):
+                return engines.native(sized, asked)
+        except OutOfTime as late:  # a few walks of the interpreter say more than none
+            return replace(interpret(max_seconds=GRACE / 2), notes=(late.describe(),))
         except NativeUnavailable as problem:
             _require_fallback(problem, asked, engines)
             return warn_of_fallback(interpret(), problem)

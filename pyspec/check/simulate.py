@@ -189,7 +189,7 @@ def simulate(
     try:
         initial = walks.machine.initial()
         while initial and done < runs and walks.error is None:
-            if max_seconds is not None and time.monotonic() - began > max_seconds:
+            if done and max_seconds is not None and time.monotonic() - began > max_seconds:
                 stopped = "time"
                 break
             walks.walk(initial, steps)

@@ -55,6 +55,7 @@ LATER_WORDS = [
     "done",
     "drop",
     "fault",
+    "keep",
     "label",
     "lane",
     "leave",

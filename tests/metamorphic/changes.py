@@ -10,6 +10,7 @@ from typing import Any
 from tests.metamorphic import (
     capacities,
     generated_tests,
+    hunts,
     machines,
     preludes,
     relations,
@@ -173,6 +174,8 @@ CHANGES = (
     _relation(relations.run_flaws, ("text", "search"), 1.0, "check.with_flaws", "check.named_only", "check.flaws"),
     _relation(relations.choose_in_model, ("text", "search"), 1.0),
     _relation(relations.pause_for_safety, ("text", "search"), 1.0),
+    _relation(hunts.hunt_beside, ("text",), 0.3, "check.hunt"),
+    _relation(hunts.hunt_in_larger, ("text",), 0.3, "check.larger"),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(machines.restate_as_machine, ("text", "search"), 1.0),
     _relation(scenarios.restate_as_scenarios, ("text", "search"), 1.5),

@@ -29,6 +29,7 @@ EXCUSED_CONSTRUCTS = {
     "rule old_while": "only quotes a statement, as `old_if` does: tests/processes",
     **dict.fromkeys(("word label", "word local", "word leave"), "kinds of tokens, whose rules are generated"),
     **dict.fromkeys(("rule citation", "rule cited_refinement"), "written by the change `cite_imported_claims`"),
+    **dict.fromkeys(("rule keep_settings", "word keep"), "written by the change `hunt_in_larger`"),
     "rule slash": _SLASH,
     "rule assign_slash": _SLASH,
     "word /": _SLASH,

@@ -11,7 +11,8 @@ from typing import Self
 
 from pyspec.model.instances.instance import Instance
 from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search.build import Library, build
+from pyspec.native.search.build import Library
+from pyspec.native.search.code import build_in_time
 from pyspec.native.search.guided import generate_guided
 
 
@@ -45,4 +46,7 @@ class AheadCompiler:
         with suppress(CannotEmit):
             source = generate_guided(instance).source
             # The context has the time limit, at which a compiler is killed.
-            self._builds[id(instance)] = instance, self._pool.submit(contextvars.copy_context().run, build, source)
+            self._builds[id(instance)] = (
+                instance,
+                self._pool.submit(contextvars.copy_context().run, build_in_time, source),
+            )

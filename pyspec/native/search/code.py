@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
-from pyspec.base.deadline import OutOfTime
+from pyspec.base.deadline import OutOfTime, seconds_left
 from pyspec.model.instances.instance import Instance
 from pyspec.native.search.build import CannotBuild, Library, build, known
 
@@ -65,6 +65,14 @@ def estimate_rest(distinct: int, queued: int, max_states: int | None) -> float:
     if max_states:
         ahead = min(ahead, max(max_states - distinct, 0))
     return min(ahead / max(distinct, 1), MOST_AHEAD)
+
+
+def build_in_time(text: str, draft: bool = False) -> Library:
+    """Compiles for a search that cannot switch its code: as a draft too, if optimizing might use up the time limit."""
+    left = seconds_left(None)
+    if not draft and left is not None and left < PER_CHARACTER * len(text):
+        return known(text) or build(text, True)
+    return build(text, draft)
 
 
 def code_of(text: str, instance: Instance, draft: bool | None) -> Code:

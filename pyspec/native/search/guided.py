@@ -38,7 +38,7 @@ from pyspec.native.codegen.guided import GuidedModel
 from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.codegen.model import Generated
 from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search.code import code_of
+from pyspec.native.search.code import Code, build_in_time
 from pyspec.native.search.compiled import Compiled, c_options, raise_failure
 from pyspec.native.search.library import S_INTERRUPT, U64, Search
 from pyspec.native.search.trial import ANY_WORK, USUAL_BYTES, TrialResult, run_trial
@@ -85,7 +85,7 @@ def prepare_swarm(instance: Instance, asked: SearchOptions) -> Swarm:
     instance = replace(instance, spec=replace(instance.spec, properties=wanted), view=None)
     is_short = asked.max_states is not None and asked.max_states <= SHORT
     made = generate_guided(instance)
-    code = code_of(made.source, instance, is_short if asked.draft is None else asked.draft)
+    code = Code(build_in_time(made.source, is_short if asked.draft is None else asked.draft))
     return Swarm(instance, Compiled(made, code, time.perf_counter() - began), asked)
 
 

@@ -7,6 +7,7 @@ only add violations that the interpreter has replayed.
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from dataclasses import replace
@@ -80,8 +81,9 @@ class SideHunt:
         began = time.process_time()
         try:
             if self._swarm is None:
+                of_compilers = os.times().children_user
                 self._swarm = self._prepare(search)
-                self._earned -= self._swarm.compiled.library.seconds  # the compiler is another process
+                self._earned -= os.times().children_user - of_compilers
             self._swarm.run(self._began, lambda: time.process_time() - began < self._earned)
         except (NativeUnavailable, OSError, MemoryError, OutOfTime):  # the search itself may still succeed
             self._is_on = False

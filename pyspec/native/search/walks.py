@@ -26,7 +26,8 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.layout import Known, decode_state
 from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
-from pyspec.native.search.build import Library, build
+from pyspec.native.search.build import Library
+from pyspec.native.search.code import build_in_time
 from pyspec.native.search.engine import c_options, property_kinds
 from pyspec.native.search.library import S_INTERRUPT, S_ROOM, S_TIME, STOPS, U64, Options, Search
 
@@ -124,7 +125,11 @@ def _compiled(instance: Instance, draft: bool) -> tuple[Generated, Library, Opti
     made = generate(instance, symmetry=False)
     table = ", ".join(f"action_{number}" for number in range(len(made.actions))) or "0"
     source = f'{made.source}static void (*const ACTION[])(Cx *) = {{{table}}};\n#include "walk.h"\n'
-    return made, build(source, draft), c_options(SearchOptions(symmetry=False, keep_going=True, memory=1), made, "")
+    return (
+        made,
+        build_in_time(source, draft),
+        c_options(SearchOptions(symmetry=False, keep_going=True, memory=1), made, ""),
+    )
 
 
 def _begins(machine: Machine) -> bool:

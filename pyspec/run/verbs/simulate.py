@@ -166,4 +166,6 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
         "runs": runs,
         "each": True,
     }
+    if result.stopped_by and result.notes:
+        context["notes"] = list(result.notes)
     return {**of_result(add_warnings(result, instance), request.path), **context, **scope.to_json()}

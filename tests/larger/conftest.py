@@ -1,0 +1,24 @@
+import pytest
+
+from pyspec import run
+from pyspec.check.larger import hunt
+from pyspec.native.search import guided
+
+
+@pytest.fixture
+def little_work(monkeypatch, unoptimized):
+    """Enough for models of some hundred states."""
+    monkeypatch.setattr(hunt, "USUAL_WORK", 20_000_000)
+    monkeypatch.setattr(guided, "WORK_PER_CHARACTER", 0)
+
+
+@pytest.fixture
+def check(tmp_path, little_work):
+    """Checks a text with `--larger`."""
+
+    def check(text, **options):
+        path = tmp_path / "spec.pspec"
+        path.write_text(text)
+        return run.check(path, **{"larger": True, "cache": False, "threads": 1, **options})
+
+    return check

@@ -1,0 +1,146 @@
+"""`check --larger`. The oracle for what it finds is the interpreter's search of the model that it prints."""
+
+import json
+
+import pytest
+
+from pyspec import run
+from pyspec.base.source import Source
+from pyspec.check.larger.refit import refit_trace
+from pyspec.check.search import check as interpret
+from pyspec.draw.saved import trace_of, traces_in
+from pyspec.lang import load, load_spec
+from pyspec.model.instances.instance import instantiate
+from pyspec.native.search import build, guided
+from tests.larger.examples import COUNTS, FORGETS, HALVES
+from tests.library import library_spec
+from tests.repository import ROOT
+
+pytestmark = pytest.mark.compiler
+CORRECT = COUNTS.replace("n < 3", "n <= N")
+NAMED = HALVES.replace("Node = 3", "Node = {a, b, c}, FIRST = {a}")
+
+
+@pytest.mark.parametrize(
+    ("text", "needs"),
+    [
+        (HALVES, "Node = 4"),
+        (NAMED + "const FIRST: set[Node]\n", "Node = 4"),
+        (FORGETS, "ROUNDS = 2, crashes <= 1"),
+        (COUNTS, "N = 3"),
+        (COUNTS + "model found: N = 3 limit n < 1\n", "no limit"),
+        (COUNTS + "model ci: limit n < 9\n", "N = 3"),
+        (CORRECT.replace("n += 1", "n += 1\n    assert n < 4"), "N = 4"),
+    ],
+    ids=range(7),
+)
+def test_a_bug_is_found_with_its_least_settings_and_its_model_repeats_it(check, text, needs):
+    assert check(text, larger=False, engine="python").exit_code == 0
+    result = check(text)
+    found = result.to_json()["larger"]["found"]
+    assert (result.exit_code, ", ".join(found["needs"].values())) == (1, needs)
+    assert found["line"] in result.text and found["line"] in result.failures[0].story
+    again = check(f"{text}{found['line']}\n", model=found["name"], larger=False, engine="python")
+    assert [failure.name for failure in again.failures] == [failure.name for failure in result.failures]
+
+
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (CORRECT, "sampled: 5 states, with N = 4"),
+        (FORGETS + "    keep crashes\n", "more of crashes (kept by the model)"),
+        (FORGETS + "model crash from ci: crashes <= 1, skip recent\n", "behind, evaluation (sampled"),
+        (CORRECT.replace("0..N", "0..2"), "runs past spec.pspec:6 (E0601"),
+        (COUNTS + "assume few: N <= 2\n", "does not satisfy the assumption few"),
+        (COUNTS + "init where N <= 2\n", "skipped: N = 3"),
+        (COUNTS.replace("bound", "const"), "nothing can grow"),
+        (COUNTS + "model ci\nmodel far: N = 5 expect violated small\n", "with N = 3, as model far expects"),
+    ],
+    ids=range(8),
+)
+def test_a_correct_protocol_passes_and_says_what_was_tried(check, text, said):
+    result = check(text)
+    assert (result.exit_code, said in result.text) == (0, True), result.text
+
+
+def test_an_expected_violation_excuses_only_what_needs_that_models_settings(check):
+    broken = FORGETS.replace("seen = round\n", "seen = 0\n")
+    assert check(broken + "model bad from ci: ROUNDS = 2, crashes <= 1 expect violated recent\n").exit_code == 1
+
+
+def test_a_range_that_is_too_small_hides_no_other_violation(check):
+    assert "violated: small" in check(COUNTS + "var m: 0..2 = 0\naction jump: m = N\n").text
+
+
+def test_a_changed_count_does_not_keep_it_from_hunting(check):
+    assert "violated: small" in check(COUNTS + "model ci: expect 9 states\n").text
+
+
+def test_a_seed_repeats_whatever_the_threads_and_the_cache(check):
+    text = CORRECT + "var s: seq[0..N, 9] = []\naction add(v: 0..N):\n    when len(s) < 9\n    s += [v]\n"
+    text += "model ci: limit len(s) < 1\n"
+    runs = [{"cache": True}, {"threads": 2}, {"cache": True}, {"cache": True, "seed": 1}]
+    first, threaded, cached, other = (check(text, **options).to_json()["larger"] for options in runs)
+    assert first["sampled"] == threaded["sampled"] == cached["sampled"] != other["sampled"]
+    assert (first["cached"], cached["cached"], other["cached"]) == (False, True, False)
+
+
+def test_work_ends_a_hunt_in_which_one_state_would_take_hours(check):
+    costly = "invariant slow: all a, b, c in 0..(N - 2) * 50000: (a * b + c + n) % 7 < 7 + n\n"
+    result = check(CORRECT + costly)
+    assert (result.exit_code, "more than its share of the work" in result.text) == (0, True)
+
+
+def test_without_a_compiler_nothing_passes_or_is_cached(check, monkeypatch):
+    with monkeypatch.context() as lacking:
+        lacking.setattr(build, "available", lambda: False)
+        assert check(COUNTS, cache=True).exit_code == 3
+    assert check(COUNTS, cache=True).exit_code == 1
+
+
+def test_an_interrupted_hunt_is_no_pass(check, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(guided.Swarm, "_watch", interrupt)
+    result = check(CORRECT)
+    assert (result.exit_code, "it was interrupted" in result.text) == (3, True)
+
+
+def test_a_tla_module_keeps_its_exit_code(tmp_path):
+    (tmp_path / "M.tla").write_text("---- MODULE M ----\nVARIABLE x\nInit == x = TRUE\nNext == x' = ~x\n====\n")
+    (tmp_path / "M.cfg").write_text("INIT Init\nNEXT Next\n")
+    result = run.check(tmp_path / "M.tla", larger=True)
+    assert (result.exit_code, "nothing can grow" in result.text) == (0, True)
+
+
+def test_the_counterexample_can_be_saved_and_drawn(check, tmp_path):
+    result = check(FORGETS, save_scenario=tmp_path / "saved")
+    saved = traces_in(json.loads(json.dumps(result.to_json())), "report")[0]
+    spec = load_spec(tmp_path / "spec.pspec")
+    trace = trace_of(saved.trace, instantiate(spec, saved.model, dict(saved.sizes_in(spec))))
+    assert len(trace.steps) == 4
+    again = check(FORGETS + (tmp_path / "saved").read_text(), larger=False, engine="python")
+    assert (again.exit_code, "violates_recent" in again.text) == (0, True)
+
+
+def test_a_run_is_replayed_only_where_it_still_violates():
+    spec = load(Source("halves.pspec", HALVES))
+    (violated,) = interpret(instantiate(spec, None, {"Node": 4, "Value": 3})).properties
+    assert len(refit_trace(violated.trace, instantiate(spec, None, {"Node": 4})).steps) == 5
+    assert refit_trace(violated.trace, instantiate(spec, None, {"Node": 3})) is None
+
+
+def test_the_list_crdt_has_room_for_more_sites():
+    assert (
+        instantiate(library_spec(ROOT / "specs/crdt_list.pspec"), None, {"Site": 4})
+        .var("Replica.items")
+        .type.value.capacity
+        == 8
+    )
+
+
+@pytest.mark.slow
+def test_figure_8_is_found_in_raft():
+    result = run.check("raft", flaws="counts_old_terms", only="leader_completeness", larger=True)
+    assert result.exit_code == 1 and "TERMS" in result.to_json()["larger"]["found"]["needs"]

@@ -1,0 +1,60 @@
+"""A search that will not finish also hunts."""
+
+from unittest import mock
+
+import pytest
+
+from pyspec.native.search import side_hunt
+from tests.larger.examples import WIDE
+
+pytestmark = [pytest.mark.compiler, pytest.mark.usefixtures("short_advice")]
+FINITE = WIDE.replace("< 30", "< 9")
+
+
+@pytest.fixture(autouse=True)
+def turns():
+    """The hunt is due at once, and has time for one turn of its own."""
+    take_turn = side_hunt.SideHunt.take_turn
+
+    def take_long_turn(hunt, *arguments):
+        hunt._earned = 3600.0
+        take_turn(hunt, *arguments)
+
+    with (
+        mock.patch.object(side_hunt, "FIRST_TURN", 0),
+        mock.patch("pyspec.native.search.trial.ANY_WORK", 10_000_000),
+        mock.patch.object(side_hunt.SideHunt, "take_turn", autospec=True, side_effect=take_long_turn) as taken,
+    ):
+        yield taken
+
+
+def test_a_violation_beyond_reach_is_found_and_not_cached(check):
+    result = check(WIDE, larger=False, cache=True, engine="native")
+    report = result.to_json()
+    assert (result.exit_code, report["hunted"], report["stopped_by"]) == (1, True, None)
+    assert [prop["verdict"] for prop in report["properties"]] == ["violated", "incomplete"]
+    assert "may not be the shortest; --no-hunt" in result.text
+    assert check(WIDE, larger=False, cache=True, engine="native", hunt=False, max_states=100_000).exit_code == 3
+
+
+def test_a_failed_assertion_is_found_and_leaves_no_checkpoint(check, tmp_path):
+    text = WIDE.replace("invariant short:", "    assert")
+    result = check(text, larger=False, engine="native", checkpoint=tmp_path / "saved")
+    assert (result.exit_code, result.failures[0].code) == (1, "E0611")
+    assert not (tmp_path / "saved/checkpoint").exists()
+
+
+def test_counts_and_the_budget_of_states_stay(check):
+    states = sum(4**length for length in range(10))
+    report = check(FINITE, larger=False, engine="native", max_states=states + 1).to_json()
+    assert (report["exit_code"], report["distinct"], report["generated"]) == (0, states, states)
+
+
+def test_a_search_within_its_pinned_count_does_not_hunt(check, turns):
+    assert check(FINITE + "model ci: expect 349525 states\n", larger=False, engine="native").exit_code == 0
+    assert not turns.called
+
+
+@pytest.mark.parametrize(("totals", "share"), [((1, 11, 111), 1), ((0, 100, 225), 0.5), ((0, 100, 150), 0), ((5,), 1)])
+def test_only_growing_levels_earn_time(totals, share):
+    assert side_hunt.rate_growth(totals) == share

@@ -1,0 +1,46 @@
+"""Relations for the hunts: in larger models, and beside a search."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from unittest import mock
+
+from pyspec.check.larger import hunt
+from pyspec.native.search import build, guided, side_hunt
+from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session, compare_checks
+
+
+def hunt_beside(session: Session, question: Question) -> None:
+    """A search that hunts from its start has the same verdicts."""
+    with mock.patch.object(side_hunt, "FIRST_TURN", 0), mock.patch.object(side_hunt, "TURN", 1e-6):
+        compare_checks(session, question.with_options(engine="native", hunt=True))
+
+
+def hunt_in_larger(session: Session, question: Question) -> None:
+    """A hunt keeps the exit code, or prints a model in which the interpreter does not find the property to hold."""
+    holding = sorted(session.reference.safety.intersection(session.reference.names_with("holds")))
+    if question.exported or session.reference.errors or not holding:
+        raise NotCompared("nothing to hunt for")
+    subject = session.rewrite(question.with_options(only=holding))
+    path = session.write(replace(subject, settings=(*subject.settings, "keep crashes")))
+    before = session.check(path, only=holding)
+    with (
+        mock.patch.object(hunt, "USUAL_WORK", 5_000_000),
+        mock.patch.object(guided, "WORK_PER_CHARACTER", 0),
+        mock.patch.object(build, "FAST", build.DRAFT),
+    ):
+        result = session.call("check", path, **session.complete({"only": holding, "larger": True, "engine": "auto"}))
+    larger = result.to_json().get("larger")
+    if larger is None:
+        raise NotCompared("the model itself fails")
+    if any(name.endswith("crashes") for model in larger["sampled"] for name in model["sizes"]):
+        raise Disagreement("`keep crashes` does not keep them")
+    found = larger["found"]
+    if found is None:
+        if result.exit_code != before.exit_code and not before.viewed:
+            raise Disagreement(f"a hunt without a finding changes exit code {before.exit_code} to {result.exit_code}")
+        return
+    path.write_text(f"{path.read_text(encoding='utf-8')}\n{found['line']}\n", encoding="utf-8")
+    again = session.check(path, model=found["name"], consts=())
+    if again.refused or again.exit_code == 0:
+        raise Disagreement(f"`{found['line']}` does not repeat the violation: {again}")
