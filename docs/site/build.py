@@ -44,7 +44,7 @@ NAVIGATION = {
         "your-code", "services", "simulator",
         "other-languages", "go", "rust",
         "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
-        "refinement", "clusters", "databases", "large-models", "diagrams", "sphinx-and-mkdocs",
+        "refinement", "clusters", "databases", "deep-bugs", "large-models", "diagrams", "sphinx-and-mkdocs",
         "tla-import", "tla-export",
     ],
     "Systems": [f"systems/{page.stem}" for page in sorted(ROOT.glob("docs/systems/*.md"))],

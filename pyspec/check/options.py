@@ -50,7 +50,7 @@ class SearchOptions:
     draft: bool | None = None  # compile without optimizing; None: as long as the search is short
     guided: bool = False  # only look for violations, in a model that is too large to exhaust
     seed: int = 0  # of a guided search, or of the sample for `recheck`
-    max_work: int | None = None  # of a guided search, compiling included: see WORK_PER_SECOND
+    max_work: int | None = None  # of a guided search: see WORK_PER_SECOND
     tolerated: tuple[str, ...] = ()  # the kinds of evaluation errors that only end a walk of a guided search
     #: A long native search gives a part of its time to a guided one. That changes no result of a search that finishes.
     hunt: bool = field(default=False, compare=False)

@@ -2,14 +2,12 @@ import pytest
 
 from pyspec import run
 from pyspec.check.larger import hunt
-from pyspec.native.search import guided
 
 
 @pytest.fixture
 def little_work(monkeypatch, unoptimized):
     """Enough for models of some hundred states."""
-    monkeypatch.setattr(hunt, "USUAL_WORK", 20_000_000)
-    monkeypatch.setattr(guided, "WORK_PER_CHARACTER", 0)
+    monkeypatch.setattr(hunt, "USUAL_WORK", 60_000_000)
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from dataclasses import replace
 from unittest import mock
 
 from pyspec.check.larger import hunt
-from pyspec.native.search import build, guided, side_hunt
+from pyspec.native.search import build, side_hunt
 from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session, compare_checks
 
 
@@ -25,8 +25,7 @@ def hunt_in_larger(session: Session, question: Question) -> None:
     path = session.write(replace(subject, settings=(*subject.settings, "keep crashes")))
     before = session.check(path, only=holding)
     with (
-        mock.patch.object(hunt, "USUAL_WORK", 5_000_000),
-        mock.patch.object(guided, "WORK_PER_CHARACTER", 0),
+        mock.patch.object(hunt, "USUAL_WORK", 30_000_000),
         mock.patch.object(build, "FAST", build.DRAFT),
     ):
         result = session.call("check", path, **session.complete({"only": holding, "larger": True, "engine": "auto"}))

@@ -1,7 +1,8 @@
 """Shares a budget of work among the rungs of the ladder, until a violation that the file does not expect.
 
-The rungs are searched in order and their work is counted, so the result depends on the seed alone. What a small model
-does not use goes to the others. With a time limit, the ladder is climbed again and again, with twice the work.
+Most bugs show within a second on the right rung, so the ladder is climbed quickly first, and then with the rest of the
+work. What a small model does not use goes to the others. Rungs are searched in order and their work is counted, so the
+result depends on the seed alone. With a time limit, each climb has twice the work of the one before.
 """
 
 from __future__ import annotations
@@ -14,7 +15,6 @@ from dataclasses import dataclass, field
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.interrupts import ending_at_interrupt
-from pyspec.base.resources import processors
 from pyspec.check import plan
 from pyspec.check.larger.ladder import FittedModel, fit_model, plan_ladder
 from pyspec.check.larger.lowering import LargerFinding, Lowering
@@ -27,16 +27,18 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 
 USUAL_WORK = 60 * WORK_PER_SECOND
-#: A search for a known violation with one lower setting gets this part of the usual work.
-LOWERING_PARTS = 20
-#: The ladder is climbed again if more than this part of the work is left.
-LEFTOVER_PARTS = 4
+#: Parts of that work: for the first climb without its compiling, for the second at least, and for a search for a known
+#: violation with one lower setting.
+FIRST_CLIMB = 1 / 8
+LEAST_CLIMB = 1 / 3
+LOWERING = 1 / 30
 #: These errors say that the file has no room for the larger model: a range was written as a number, or the dropped
 #: limit kept a counter small. So they accuse nobody, and the runs that they end are listed as skipped.
 NO_ROOM = ("range", "overflow", "capacity", "recursion")
 
-#: Called before each search with its model, and with the instances of that search and the next ones.
-OnModel = Callable[[LargerModel, Iterator[Instance]], None]
+#: Called before each search with its model, and with the instances of that search and the next ones. It returns the
+#: work of compiling.
+OnModel = Callable[[LargerModel, Iterator[Instance]], int]
 
 
 @dataclass
@@ -72,20 +74,20 @@ class LargerHunt:
         self._record = HuntRecord()
         self._fitted: dict[LargerModel, FittedModel] = {}
         self._searches = 0
+        self._compiled = 0
         self._began = time.monotonic()
 
     def run(self) -> HuntRecord:
         """Hunts until a violation is found, the budget is spent, or no model has new states."""
-        seconds = self._options.max_seconds
-        budget = USUAL_WORK
-        if seconds is not None:
-            budget = int(min(budget, seconds * (self._options.threads or processors()) * WORK_PER_SECOND))
+        work = int(FIRST_CLIMB * USUAL_WORK)
         try:
             with ending_at_interrupt():
-                work = budget
-                while self._ladder and not self._record.finding and work > budget // LEFTOVER_PARTS:
-                    left = self._climb(work)
-                    work = left if seconds is None else 2 * work
+                spent = work - self._climb(work) + self._compiled
+                if self._options.max_seconds is None:
+                    self._climb(max(USUAL_WORK - spent, int(LEAST_CLIMB * USUAL_WORK)))
+                while self._options.max_seconds is not None and self._ladder and not self._record.finding:
+                    work *= 2
+                    self._climb(work)
         except OutOfTime:
             self._record.is_late = True
         except KeyboardInterrupt:
@@ -95,8 +97,9 @@ class LargerHunt:
     def _climb(self, work: int) -> int:
         """Searches each rung once. Returns the work that is left."""
         waiting = list(self._ladder)
-        while waiting and work > 0 and not self._record.finding:
-            share = max(work * self._ladder[waiting[0]] // sum(self._ladder[rung] for rung in waiting), 1)
+        least = work // max(sum(self._ladder.values()), 1) // 2  # so that every rung gets its turn
+        while waiting and not self._record.finding:
+            share = max(work * self._ladder[waiting[0]] // sum(self._ladder[rung] for rung in waiting), least)
             known = len(self._record.expected)
             work -= self._hunt_in(waiting, share)
             # An expected violation ends a search, so the rung is searched again for the other claims.
@@ -114,7 +117,8 @@ class LargerHunt:
             if fitted.instance is None:
                 del self._ladder[rung]
                 return 0
-            self._on_model(fitted.model, filter(None, (self._fit(later).instance for later in waiting)))
+            instances = (self._fit(later).instance for later in waiting)
+            self._compiled += self._on_model(fitted.model, filter(None, instances))
         result = self._search(fitted.model, fitted.instance, share)
         if result is None:
             del self._ladder[rung]
@@ -201,8 +205,9 @@ class LargerHunt:
 
     def _hunt_briefly(self, model: LargerModel, instance: Instance) -> CheckResult | None:
         with suppress(OutOfTime):
-            self._on_model(model, iter(()))
-            result = self._search(model, instance, USUAL_WORK // LOWERING_PARTS)
+            with time_limit(self._require_time()):
+                self._on_model(model, iter([instance]))
+            result = self._search(model, instance, int(LOWERING * USUAL_WORK))
             if result is not None and result.verdict != "violated":
                 self._require_time()
             return result

@@ -28,10 +28,10 @@ class Rise(NamedTuple):
 
 #: For the first starting model. The weights follow the work that the library's flaws need on each rung.
 RISES = (
-    Rise(nodes=0, values=0, bound=1, faults=0, weight=3),
-    Rise(nodes=1, values=1, bound=1, faults=0, weight=3),
+    Rise(nodes=0, values=0, bound=1, faults=0, weight=2),
+    Rise(nodes=1, values=1, bound=1, faults=0, weight=2),
     Rise(nodes=0, values=0, bound=2, faults=1, weight=5),
-    Rise(nodes=2, values=0, bound=1, faults=0, weight=5),
+    Rise(nodes=2, values=0, bound=1, faults=0, weight=7),
     Rise(nodes=2, values=2, bound=2, faults=1, weight=3),
 )
 #: For each of the others, which share most of their text with the first.

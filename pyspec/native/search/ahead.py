@@ -9,11 +9,15 @@ from contextlib import suppress
 from itertools import islice
 from typing import Self
 
+from pyspec.check.options import WORK_PER_SECOND
 from pyspec.model.instances.instance import Instance
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import build_in_time
 from pyspec.native.search.guided import generate_guided
+
+WORK_PER_CHARACTER = WORK_PER_SECOND // 65_000  #: of generated C, to compile it
+RUNTIME_CHARACTERS = 20_000  #: what the headers add to that
 
 
 class AheadCompiler:
@@ -22,7 +26,8 @@ class AheadCompiler:
     def __init__(self, threads: int) -> None:
         self._threads = threads
         self._pool = ThreadPoolExecutor(threads)
-        self._builds: dict[int, tuple[Instance, Future[Library]]] = {}  # by identity, which the entry keeps unique
+        self._builds: dict[str, Future[Library]] = {}  # by their source
+        self._paid: set[str] = set()
 
     def __enter__(self) -> Self:
         return self
@@ -30,23 +35,29 @@ class AheadCompiler:
     def __exit__(self, *_: object) -> None:
         self._pool.shutdown(cancel_futures=True)
 
-    def prepare(self, instances: Iterator[Instance]) -> None:
-        """Waits for the code of the first instance. If that is not yet begun, the next ones are compiled beside it."""
-        first = next(instances, None)
-        if first is None or self._threads == 1:
-            return
-        if id(first) not in self._builds:
-            self._begin(first)
-            for later in islice(instances, self._threads - 1):
-                self._begin(later)
-        if id(first) in self._builds:
-            self._builds[id(first)][1].exception()
+    def prepare(self, instances: Iterator[Instance]) -> int:
+        """Waits for the code of the first instance. If that is not yet begun, the next ones are compiled beside it.
 
-    def _begin(self, instance: Instance) -> None:
-        with suppress(CannotEmit):
-            source = generate_guided(instance).source
+        Returns the work of compiling it, the first time. That counts even if the cache has it, so that a seed repeats.
+        """
+        source = _generate(next(instances))
+        if source is None or source in self._paid:
+            return 0
+        self._paid.add(source)
+        if source not in self._builds:
+            self._begin(source)
+            for later in islice(instances, self._threads - 1):
+                self._begin(_generate(later))
+        self._builds[source].exception()
+        return WORK_PER_CHARACTER * (len(source) + RUNTIME_CHARACTERS)
+
+    def _begin(self, source: str | None) -> None:
+        if source is not None and source not in self._builds:
             # The context has the time limit, at which a compiler is killed.
-            self._builds[id(instance)] = (
-                instance,
-                self._pool.submit(contextvars.copy_context().run, build_in_time, source),
-            )
+            self._builds[source] = self._pool.submit(contextvars.copy_context().run, build_in_time, source)
+
+
+def _generate(instance: Instance) -> str | None:
+    with suppress(CannotEmit):
+        return generate_guided(instance).source
+    return None

@@ -24,7 +24,7 @@ from pyspec.base.resources import memory_limit, peak_memory, processors, residen
 from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import Span
 from pyspec.base.words import plural
-from pyspec.check.options import WORK_PER_SECOND, SearchOptions
+from pyspec.check.options import SearchOptions
 from pyspec.check.shorten import shorten_to_error
 from pyspec.check.simulate import Walks, result_of
 from pyspec.check.temporal.graph import LIVENESS
@@ -52,8 +52,6 @@ COUNTED_LOG2 = 27  #: the bits of the table that counts distinct states
 STALE_PER_STATE, LEAST_STALE = 200, 1 << 18
 AIMING = 3  #: one of so many trials follows a distance, which decides on numbers and adds little on protocols
 LEAST_TRIALS = 8  #: for a budget of work, since each trial has its own habits
-WORK_PER_CHARACTER = WORK_PER_SECOND // 65_000  #: of generated C, to compile it
-RUNTIME_CHARACTERS = 20_000  #: what the headers add to that
 POLL = 0.02  #: seconds
 ENDINGS = {
     "time": "the time budget (--max-seconds) ran out",
@@ -144,12 +142,9 @@ class Swarm:
         self.depth = 0
         self.limited = False
         self.cuts: dict[tuple[str, Span], None] = {}  # the tolerated errors
-        # Compiling counts even if the cache had the code, or a seed would not repeat.
-        self.work = WORK_PER_CHARACTER * (len(compiled.made.source) + RUNTIME_CHARACTERS)
-        self._most_work = ANY_WORK
-        if asked.max_work is not None:
-            self._most_work = max(asked.max_work, self.work + asked.max_work // 2)
-        self._trial_work = (self._most_work - self.work) // LEAST_TRIALS
+        self.work = 0
+        self._most_work = asked.max_work or ANY_WORK
+        self._trial_work = self._most_work // LEAST_TRIALS
         self._plan = enumerate(plan_trials(asked.max_states))
         self.ending: str | None = None  # a key of ENDINGS, "interrupt" or "decided"
         self._last_new = 0  # the visits until the end of the last trial that met a new state

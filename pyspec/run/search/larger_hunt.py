@@ -80,11 +80,11 @@ def _hunt(starts: Sequence[StartingModel], request: Request, progress: ProgressL
                 f"larger models, {duration(shown - began)}: {count(distinct)} states with {settings}"[:_COLUMNS]
             )
 
-    def begin_model(model: LargerModel, instances: Iterator[Instance]) -> None:
+    def begin_model(model: LargerModel, instances: Iterator[Instance]) -> int:
         nonlocal settings
         settings = model.describe()
         show_states(0)
-        compiler.prepare(instances)
+        return compiler.prepare(instances)
 
     with AheadCompiler(request.threads or processors()) as compiler:
         options = replace(request, progress=show_states)
@@ -141,9 +141,8 @@ def _list_skipped(record: HuntRecord, starts: Sequence[StartingModel], request: 
         return
     tried = {model.start for model in (*record.sampled, *record.unsampled)}
     for start in starts:
-        if start not in tried and any(setting.name not in record.refused for setting in start.growing):
-            reason = BUDGETS["time"] if record.is_late else "the work was spent; -m names one model"
-            yield SkippedClaim(f"{LARGER_MODELS} from {start.model.name}", reason, excused=True)
+        if record.is_late and start.growing and start not in tried:
+            yield SkippedClaim(f"{LARGER_MODELS} from {start.model.name}", BUDGETS["time"], excused=True)
     kinds = {prop.kind for prop in claims_of(starts[0].spec, request.only)}
     if record.sampled and not kinds.isdisjoint(core.LIVENESS):
         yield SkippedClaim(f"liveness in {LARGER_MODELS}", "a sample cannot decide it", excused=True)
