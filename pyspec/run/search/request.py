@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from pyspec.check.options import SearchOptions
@@ -21,6 +21,7 @@ NEUTRAL = frozenset(
         "explain",  # it concerns only a search that does not finish
         *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
         *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
+        "hunt",  # a result to which it has added is not cached
         "interlude",  # it can only end a search at a violation
         *("path", "use_cache", "progress"),  # the key has the texts instead of their place
     }
@@ -43,10 +44,22 @@ class Request(SearchOptions):
     pins_counts: bool = False  # for a snapshot: which search counts a TLA+ model must not depend on the clock
     soon: bool = False  # interactive: try the Python engine first
     named_only: bool = False  # the search without a flaw checks only the properties that flaws name
+    larger: bool = False  # then hunt in larger models
 
     def decides(self) -> dict[str, object]:
         """The options on which the answer depends; with the text of the specification they make the cache key."""
         return deciding_fields(self, NEUTRAL)
+
+    def before_hunt(self) -> Request:
+        """The request for the search that `larger` follows. It shares its cache record with a plain check."""
+        return replace(self, larger=False, seed=self.seed if self.recheck else 0) if self.larger else self
+
+    def list_instance_options(self) -> list[str]:
+        """The words of a command line that choose the same instance."""
+        options = [("-m", self.model)] if self.model else []
+        options += [("-c", f"{name}={value}") for name, value in dict(self.consts).items()]
+        options += [("--flaw", flaw) for flaw in self.flaws]
+        return [word for option in options for word in option]
 
 
 #: The instance, the request for its first search, and its `expect` lines.

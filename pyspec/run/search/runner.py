@@ -36,6 +36,8 @@ if TYPE_CHECKING:
     from pyspec.run.reports.schema import ContextFields, EngineReport, MistakeReport, Report
     from pyspec.run.search.together import Together
 
+HUNTED = "a guided search found the counterexample, so it may not be the shortest; --no-hunt turns that off"
+
 
 @dataclass
 class Loaded:
@@ -216,9 +218,9 @@ def load_cached(name: cache.Key) -> Report | None:
 
 
 def _cut_short(request: Request, report: Report) -> bool:
-    """Whether a budget may have ended the search after the first violation, and so hidden others."""
+    """Whether a budget may have ended the search after the first violation, and so hidden others, or a hunt did."""
     budget = request.max_states or request.max_seconds or request.memory
-    return bool(budget) and _leaves_open(report)
+    return (bool(budget) and _leaves_open(report)) or report.get("hunted", False)
 
 
 def _may_get_further(request: Request, stored: Report) -> bool:
@@ -244,6 +246,7 @@ def search_and_report(
     """
     from pyspec.check import plan
     from pyspec.check.claims import add_recheck, scope_of_search
+    from pyspec.check.larger.starts import can_grow
     from pyspec.check.plan.beyond import list_expected
     from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.warnings import add_search_warnings
@@ -278,6 +281,8 @@ def search_and_report(
         "not_tried": find_untried(spec, instance),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
+    if can_grow(loaded, given.model, dict(given.consts)):
+        context["not_tried"]["larger"] = [*given.list_instance_options(), "--larger"]
     if spec.scenarios:
         context["scenarios"] = [scenario.name for scenario in spec.scenarios]
     if result.sample is not None and result.verdict != "violated":
@@ -293,6 +298,9 @@ def search_and_report(
     skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
+    if result.hunted:
+        context["hunted"] = True
+        context["notes"].append(HUNTED)
     if request.guided:
         context["seed"] = request.seed
         context["guided"] = True
