@@ -10,6 +10,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 
+from pyspec.check.reorder import reorder
 from pyspec.check.shorten import shortened
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -42,7 +43,7 @@ def refit_trace(trace: Trace, instance: Instance) -> Trace | None:
             if not machine.within_limits(step.state):
                 return None
             if violates(machine, trace.failing.name, states):
-                return shortened(machine, replace(trace, steps=tuple(steps), instance=instance))
+                return reorder(shortened(machine, replace(trace, steps=tuple(steps), instance=instance)))
     except EvaluationError:
         return None
     return None
