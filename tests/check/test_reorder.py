@@ -182,15 +182,15 @@ invariant never_both: all c in Client, s in Server: not (c.worked and s.heard)
 model ci: Client = 1, Server = 1
 """
 FORGING = """protocol forging
-message Ping from Node via bag
+message Ping from Node
 var worked, heard: bool = false
 byzantine role Node:
     idle: bool = true
 action work:
-    when len(network.Ping) > 0 or heard
+    when heard or exists n in Node: Ping(from = n) in network
     worked = true
 on Ping: heard = true
-invariant never_both: not (worked and heard)
+invariant never_both: not (worked and heard and len(network.Ping) == 1)
 model ci: Node = 1, byzantine = 1
 """
 
