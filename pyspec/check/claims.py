@@ -129,7 +129,7 @@ def _add_departures(
             skipped.append(SkippedClaim(f"the claims of {departure.other} with these values", departure.problem))
         if departure.apart is not None:
             reason = f"no search of {departure.other} with these values has shown it"
-            skipped += [SkippedClaim(p.name, reason) for p in departure.apart.properties if p.name not in decided]
+            skipped += [SkippedClaim(name, reason) for name in departure.list_apart() if name not in decided]
         skipped.append(departure.skip_other_files())
 
 

@@ -22,6 +22,7 @@ from pyspec.lang.desugar.departures import (
     drop_hypotheses,
     list_claimed,
     list_unmet,
+    list_unmet_in_chain,
     map_claims,
     restate_abstract,
 )
@@ -67,8 +68,10 @@ class RefinementProver:
         until = started + self.options.max_seconds
         departing = []
         for refines in list_claimed(spec):
-            unmet = list_unmet(spec, refines, self.holds)
-            if self.is_any_size:
+            if not self.is_any_size:
+                unmet = list_unmet_in_chain(spec, refines, self.holds)
+            else:  # such a proof of the abstract file covers its own refinements, for all values that it allows
+                unmet = list_unmet(spec, refines, self.holds)
                 unmet += tuple(f"{sort} is finite" for sort in refines.infinite_sorts)
             if unmet:
                 departing.append((refines, unmet))
@@ -104,13 +107,15 @@ class RefinementProver:
             with suppress(SpecError):
                 again = self.prove_again(variant, limits)
                 proved = {prop.name for prop in again.properties if prop.fate == "proved"}
-                if proved.issuperset(names) and again.satisfiable:
+                if proved.issuperset(names) and again.verdict in ("proved", "inductive"):
                     return _adopt(carried, claim, again)
                 unproved = unproved or [name for name in names if name not in proved]
         if is_infinite:
             return demand_finite_sorts(replace(spec, refines=(refines,)), result)
         message = f"a proof of {refines.other} does not carry over: it may assume that {' and that '.join(unmet)}"
-        hint = f"add lemmas or an `assume` here, to prove {', '.join(unproved) or 'its claims'} without that"
+        hint = f"add lemmas or an `assume` here, to prove {', '.join(unproved)} without that"
+        if not unproved:
+            hint = "`pyspec check` evaluates its claims with the values of a model"
         if result.verdict in ("proved", "inductive"):
             result = replace(result, verdict="undecided")
         return _put(result, replace(claim, fate="undecided", problem=Diagnostic("E0888", message, refines.span, hint)))
@@ -120,9 +125,11 @@ class RefinementProver:
     ) -> Iterator[tuple[core.Spec, list[str]]]:
         """Yields specifications that state all abstract claims, each with the names of those."""
         try:
-            abstract = restate_abstract(spec, refines)
+            abstract = restate_abstract(spec, refines, self.holds)
         except SpecError:
             return
+        if abstract.scenarios or any(prop.kind in core.LIVENESS for prop in abstract.properties):
+            return  # only a search decides these
         yield abstract, [prop.name for prop in abstract.properties if prop.kind != "assume"]
         mapped, claims, departures = map_claims(spec, refines, unmet, self.holds)
         is_infinite_above = any(above.infinite_sorts for above in abstract.refines)

@@ -211,3 +211,84 @@ def test_listed_quorums(tmp_path, quorums, code, between):
     low = f"{COPIES}model ci: Node = {{a, b, c}}, Q = {quorums}, crashes <= 1"
     report = expect(code, "check", "--json", write_chain(tmp_path, high, *[COPIES] * between, low))
     assert code or "p0.twice" in report
+
+
+EARLY = "scenario early is impossible"
+#: Further claims that a finite run can refute, like `CLAIMS`.
+OF_RUNS = {
+    "never": (f"liveness safe: not eventually not ({SAFE})", 1),
+    "steps": ("liveness safe: always (taken(admit) implies knocks > F)", 1),
+    "parameter": ("liveness safe(n: 0..4): always (knocks == n and n <= F implies door == shut)", 1),
+    "half live": (f"liveness safe: (always ({SAFE})) and eventually door == ajar", 1),
+    "fair": (f"assume eager: weakly_fair(taken(knock))\nliveness safe: always ({SAFE})", 1),
+    "until": ("liveness safe: door == shut until knocks > F", 3),
+    "nested": ("liveness safe: always (door == ajar implies always knocks > F)", 3),
+    "range": ("    spare = knocks - F\nghost var spare: 1..4 = 1", 3),
+    "division": ("    share = 4 // (knocks - F)\nghost var share: int = 1", 3),
+    "scenario": (f"{EARLY}:\n    knock\n    admit", 3),
+    "gap": (f"reachable few: knocks <= F\n{EARLY}:\n    ...\n    admit\n    when few", 3),
+    "own constant": (f"{EARLY} with F = 2:\n    knock\n    knock\n    knock\n    when F == 1 or NEED <= F", 3),
+    "own value": (f"{EARLY} with NEED = 2:\n    knock\n    admit", 3),
+}
+
+
+@pytest.mark.parametrize("place", ["refined", "above", "imported"])
+@pytest.mark.parametrize("kind", [*OF_RUNS, "invariant"])
+def test_whatever_a_finite_run_refutes_is_inherited(tmp_path, kind, place):
+    claim, code = (CLAIMS | OF_RUNS)[kind]
+    high = gate(more=claim)
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{high}\n")
+    chain = {"refined": [high], "above": [high, gate()], "imported": ["import base"]}[place]
+    for need, wanted in (("F + 2", 0), ("F", code)):
+        low = gate(need).replace("action knock", "fair action knock")
+        expect(wanted, "check", write_chain(tmp_path, *chain, low), "--engine", "python")
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("options", [(), ("-c", "F=1")])
+@pytest.mark.parametrize(("kind", "code"), [("steps", 0), ("range", 0), ("division", 0), ("until", 3), ("gap", 3)])
+def test_a_proof_passes_only_with_all_of_them(tmp_path, kind, code, options):
+    high = gate(more=OF_RUNS[kind][0])
+    expect(code, "prove", write_chain(tmp_path, high, gate("F + 2")), *options)
+    expect(3, "prove", write_chain(tmp_path, high, gate("F")), *options)
+
+
+@pytest.mark.parametrize("between", [0, 1])
+@pytest.mark.parametrize(("quorums", "code"), [("{{a, b}, {b, c}}", 0), ("{{c}}", 3)])
+def test_the_nodes_of_a_scenario_stand_for_any(tmp_path, quorums, code, between):
+    high = f"{COPIES}model ci: Node = 3\n{EARLY}:\n    Node1.save\n    ack\n"
+    high += "scenario same is impossible with Node = {n, m}:\n    lane user\n    n.save\n    user: when m.saved"
+    low = f"{COPIES}model ci: Node = {{a, b, c}}, Q = {quorums}"
+    expect(code, "check", write_chain(tmp_path, high, *[COPIES] * between, low), "--engine", "python")
+
+
+@pytest.mark.parametrize(("most", "code"), [("F + 2", 0), ("F", 3)])
+def test_a_scenario_keeps_its_budgets(tmp_path, most, code):
+    high = f"model ci: Lamp = 1, Lamp.crashes <= 1\n{EARLY}:\n    ...\n    when Lamp1.uses > min(MOST, 2)"
+    low = LAMP.format(most=most) + "model ci: Lamp = 1, crashes <= 2"
+    expect(code, "check", write_chain(tmp_path, LAMP.format(most="F + 1") + high, low), "--engine", "python")
+
+
+@pytest.mark.parametrize("other_model", ["", "model ci: Lamp = 1\n"])
+@pytest.mark.parametrize("setting", ["F = 2", "crashes <= 1"])
+def test_an_expected_violation_excuses_only_its_own_settings(tmp_path, setting, other_model):
+    claim = "invariant once: F == 1 and MOST > F and all l in Lamp: l.uses < 2\n"
+    high = f"{LAMP.format(most='F + 1')}{claim}{other_model}model bad: Lamp = 1, {setting}, expect violated once"
+    harmless = LAMP.format(most="F + 2") + f"model ci: Lamp = 1, {setting}"
+    assert "p0.once" not in expect(0, "check", "--json", write_chain(tmp_path, high, harmless))
+    expect(1, "check", write_chain(tmp_path, high, LAMP.format(most="F") + "model ci: Lamp = 1"))
+
+
+@pytest.mark.parametrize("between", [1, 2])
+@pytest.mark.parametrize(("need", "code"), [("2", 0), ("3", 0), ("1", 1)])
+def test_a_departure_only_from_the_top_of_a_chain(tmp_path, need, code, between):
+    chain = (gate(more=f"invariant safe: {SAFE}"), *[gate("2")] * between, gate(need))
+    expect(code, "check", write_chain(tmp_path, *chain))
+
+
+def test_an_imported_claim_may_be_shadowed_or_known_false(tmp_path):
+    claims = f"invariant safe: {SAFE}\ninvariant closed: door == shut\nmodel ci: F = 1, expect violated closed"
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{gate(more=claims)}\n")
+    high = "import base\ninvariant safe: knocks < 5\nmodel ci: F = 1"
+    assert "warning W07" not in expect(0, "check", write_chain(tmp_path, high, gate("F + 2", "invariant i: asked > 0")))
+    expect(1, "check", write_chain(tmp_path, high, gate("F")))

@@ -12,11 +12,14 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import CheckedClaim
 from pyspec.check.claims import scope_of_search
 from pyspec.check.plan.ledger import Ledger
+from pyspec.check.scenario.scenario_product import add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.lang import core
 from pyspec.lang.core.substitute import expand_statements
-from pyspec.lang.core.typeops import INT
-from pyspec.lang.core.types import Range
-from pyspec.model.instances.instance import Instance
+from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.core.types import Range, Set
+from pyspec.lang.core.walk import rewritten, variables_read
+from pyspec.lang.desugar.abstract_claims import AbstractSpec
+from pyspec.model.instances.instance import Instance, InstanceRecipe
 from pyspec.model.traces.result import CheckResult
 
 #: These end the search, which no `limit` bounds. Beside random walks it is a sample too, and must not outlast them.
@@ -33,11 +36,72 @@ def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch,
             continue
         if not is_sample and verdicts != ["holds"]:
             continue
-        outcome = _search_apart(instance, departure.apart, search, is_sample)
-        if isinstance(outcome, str):
-            ledger.doubt(departure.claim, outcome)
-        else:
+        if instance.recipe is None or _needs_ticks(departure.apart):
+            ledger.doubt(departure.claim, f"{departure.other} with these values cannot be searched")
+            continue
+        for recipe in _list_searches(instance.recipe, departure.apart):
+            outcome = _search_apart(recipe, search, is_sample)
+            if isinstance(outcome, str):
+                ledger.doubt(departure.claim, outcome)
+                break
             ledger.state(checked_apart=outcome)
+
+
+def _has_only_laws(abstract: core.Spec) -> bool:
+    return all(prop.kind == "law" for prop in abstract.properties)
+
+
+def _needs_ticks(abstract: core.Spec) -> bool:
+    needs_steps = bool(abstract.scenarios) or not _has_only_laws(abstract)
+    return needs_steps and any(action.timing == "tick" for action in abstract.actions)
+
+
+def _list_searches(recipe: InstanceRecipe, abstract: AbstractSpec) -> Iterator[InstanceRecipe]:
+    """Yields one for the properties, and one for each scenario."""
+    if abstract.properties:
+        # The refinement does not claim the abstract fairness.
+        actions = () if _has_only_laws(abstract) else tuple(replace(action, fair=None) for action in abstract.actions)
+        yield recipe.for_abstract(_lift_budgets(replace(abstract, actions=actions, scenarios=())))
+    for scenario in abstract.scenarios:
+        yield _take_settings(recipe.for_abstract(_forbid_scenario(abstract, scenario)), scenario)
+
+
+def _forbid_scenario(abstract: AbstractSpec, scenario: core.Scenario) -> core.Spec:
+    """The runs that fit the scenario, for any choice of its elements, with the invariant that none reaches its end."""
+    elements = {decl.name: decl.type for decl in abstract.elements}
+    chosen: dict[str, core.Var] = {}
+
+    def choose(expr: core.Expr) -> core.Expr | None:
+        if not (isinstance(expr, core.Const) and expr.name in elements):
+            return None
+        kind = elements[expr.name]
+        chosen[expr.name] = core.Var(expr.name, kind, None, core.Domain(Set(value_type(kind)), kind))
+        return core.StateVar(expr.type, expr.name)
+
+    lines = []
+    for line in add_unwritten_steps(scenario.lines, list_unwritten_steps(abstract, scenario.lines)):
+        patterns = tuple(
+            replace(pattern, tests=tuple((place, rewritten(test, choose)) for place, test in pattern.tests))
+            for pattern in line.patterns
+        )
+        lines.append(replace(line, patterns=patterns, condition=line.condition and rewritten(line.condition, choose)))
+    product, _ = build_product(abstract, core.Model("", ()), lines)
+    end = product.properties[-1].body if product.properties else core.Lit(BOOL, True)
+    claim = core.Property("invariant", scenario.name, core.Op(BOOL, "not", (end,)), span=scenario.span)
+    return replace(product, vars=(*product.vars, *chosen.values()), properties=(claim,))
+
+
+def _take_settings(recipe: InstanceRecipe, scenario: core.Scenario) -> InstanceRecipe:
+    """A scenario is impossible only within its own budgets. But the number of Byzantine nodes goes with the sizes."""
+    budgets = {decl.name.removeprefix("budget.") for decl in recipe.spec.consts if decl.is_budget}
+    traitors = {name for name in budgets if name.rpartition(".")[2] == "byzantine"}
+    own = [setting for setting in scenario.overrides if setting.name not in traitors]
+    replaced = (budgets - traitors) | {setting.name for setting in own}
+    settings = (*(setting for setting in recipe.model.settings if setting.name not in replaced), *own)
+    overrides = {
+        name: value for name, value in recipe.overrides.items() if name.removeprefix("budget.") not in replaced
+    }
+    return replace(recipe, model=replace(recipe.model, settings=settings), overrides=overrides)
 
 
 def _lift_budgets(abstract: core.Spec) -> core.Spec:
@@ -54,26 +118,23 @@ def _lift_budgets(abstract: core.Spec) -> core.Spec:
     return replace(abstract, vars=tuple(variables), actions=tuple(actions))
 
 
-def _search_apart(
-    instance: Instance, abstract: core.Spec, search: AbstractSearch, is_sample: bool
-) -> tuple[CheckedClaim, ...] | str:
-    """All claims of the abstract protocol, or the reason why one is open."""
+def _search_apart(recipe: InstanceRecipe, search: AbstractSearch, is_sample: bool) -> tuple[CheckedClaim, ...] | str:
+    """All claims of one search, or the reason why one is open."""
+    abstract = recipe.spec
     place = f"{abstract.name} with these values"
-    advice = "; map its ghosts too"
-    if all(prop.kind == "law" for prop in abstract.properties):
-        abstract = replace(abstract, actions=())
-        advice = ""
-    if instance.recipe is None or any(action.timing == "tick" for action in abstract.actions):
-        return f"{place} cannot be searched{advice}"
+    read = variables_read(abstract.properties, {function.name: function for function in abstract.functions})
+    advice = "; map its ghosts too" if any(var.ghost and var.name in read for var in abstract.vars) else ""
     try:
-        searched = instance.recipe.for_abstract(_lift_budgets(abstract)).make()
+        searched = recipe.make()
         result = search(searched)
     except SpecError as wrong:
         return f"in {place}, {wrong.diagnostics[0].message}"
     for prop in result.properties:
         if prop.verdict == "violated":
             return f"{prop.name} is false in {place}{advice}"
-    if result.error is not None or (result.stopped_by and not is_sample):
+    if result.error is not None:
+        return f"in {place}, {result.error.message}"
+    if result.stopped_by and not is_sample:
         return f"a search of {place} did not finish{advice}"
     scope = scope_of_search(searched, result)
     if scope.unexcused and not result.stopped_by:

@@ -17,11 +17,11 @@ from dataclasses import replace
 from pyspec.base.moved import supply_released_names
 from pyspec.check.plan.ledger import Ledger, SearchLedger
 from pyspec.lang import core
+from pyspec.lang.core.safety import is_fairness, safety_part
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.desugar.fairness import FairSpec
 from pyspec.model.instances.concrete import is_lit
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.safety import is_fairness, safety_part
 from pyspec.model.traces.result import CheckResult
 
 _NO_CONTINUATION = (

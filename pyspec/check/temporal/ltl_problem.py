@@ -19,6 +19,7 @@ from pyspec.check.temporal.lasso import confirmed
 from pyspec.check.temporal.ltl_formulas import Case, Formula, TooLarge
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.safety import has_eventuality, is_fairness
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal, operands
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import children, expressions, locals_in, tabulate_reads, variables_read_by_table
@@ -27,7 +28,6 @@ from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.safety import has_eventuality, is_fairness
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.result import PropertyResult
 

@@ -372,6 +372,8 @@ class Refines:
     ends: tuple[tuple[Local, Local], ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: The texts of the obligations that only a proof of OTHER takes as given. See `desugar/departures.py`.
     hypotheses: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: Whether OTHER refines a protocol with further such hypotheses, which are no obligations here.
+    has_hypotheses_above: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Desugars OTHER with its claims, in terms of this protocol's sorts and constants. Raises SpecError.
     restate: Callable[[], Spec] | None = field(default=None, compare=False, repr=False, kw_only=True)
     unmet: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # in this instance

@@ -128,6 +128,11 @@ def expressions(node: object) -> Iterator[core.Expr]:
     return (part for part in descendants(node) if isinstance(part, core.Expr))
 
 
+def is_lit(expr: core.Expr, value: bool) -> bool:
+    """Whether an expression is the literal true or false."""
+    return isinstance(expr, core.Lit) and expr.value is value
+
+
 def parameter_bounds(prop: core.Property) -> tuple[object, ...]:
     """The expressions in the ranges of a property's parameters, which `children` leaves out with the types."""
     return tuple(bound for _, of in prop.params for bound in children(of))

@@ -2,8 +2,8 @@
 
 A proof takes as given that default quorums are the majorities, and that a computed constant has its default. Nobody
 claimed either, so a refinement may have other values. But then no check of the abstract file covers it, and the claims
-of that file are evaluated again: under the mapping, as a part of `refines_OTHER`. A claim about state that the mapping
-omits is left for a search of the abstract protocol itself, with the refinement's values.
+of that file are evaluated again: under the mapping, as a part of `refines_OTHER`. Any other claim is left for a search
+of the abstract protocol itself, with the refinement's values. What neither decides is no pass.
 
 Until an instance or a proof finds a departure, the hypotheses stay among the obligations. So whatever does not call
 this module demands too much, and never too little.
@@ -21,6 +21,7 @@ from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import variables_read, variables_written
+from pyspec.lang.desugar.abstract_claims import AbstractSpec, claim_omitted_ghosts
 from pyspec.lang.desugar.abstract_steps import Rewrite, State
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.conformance import conj
@@ -42,14 +43,20 @@ class Departure:
     #: The names of the claims that are evaluated under the mapping.
     mapped: tuple[str, ...] = ()
     #: The abstract protocol with its other claims, if it has any.
-    apart: c.Spec | None = None
+    apart: AbstractSpec | None = None
     #: Why its claims cannot be stated with these values.
     problem: str = ""
+
+    def list_apart(self) -> list[str]:
+        """The names of the claims that need a search of the abstract protocol."""
+        if self.apart is None:
+            return []
+        return [prop.name for prop in self.apart.properties] + [scenario.name for scenario in self.apart.scenarios]
 
     def skip_other_files(self) -> SkippedClaim:
         """What stays open even if all inherited claims of the abstract file hold."""
         reason = f"a proof may assume that {' and that '.join(self.unmet)}"
-        claim = f"what other files prove of {self.other}, its liveness and scenarios, and the ranges of omitted ghosts"
+        claim = f"what other files prove of {self.other}"
         return SkippedClaim(claim, reason, excused=True)
 
 
@@ -64,6 +71,18 @@ def list_unmet(spec: c.Spec, refines: c.Refines, holds: HypothesisTest) -> tuple
     return tuple(text for text, test in refines.obligations if text in refines.hypotheses and not holds(spec, test))
 
 
+def list_unmet_in_chain(spec: c.Spec, refines: c.Refines, holds: HypothesisTest) -> tuple[str, ...]:
+    """Like `list_unmet`. If there are none, those of the protocols further up a chain."""
+    unmet = list_unmet(spec, refines, holds)
+    if unmet or not refines.has_hypotheses_above:
+        return unmet
+    try:
+        abstract = restate_abstract(spec, refines, holds)
+    except SpecError:
+        return ()  # the refinement meets all that the file below the error assumes
+    return tuple(text for above in list_claimed(abstract) for text in list_unmet_in_chain(abstract, above, holds))
+
+
 def drop_hypotheses(spec: c.Spec, refines: c.Refines) -> c.Spec:
     """The specification in which a refinement need not meet them. The caller must decide the abstract claims."""
     prop = _get_property(spec, refines)
@@ -73,39 +92,43 @@ def drop_hypotheses(spec: c.Spec, refines: c.Refines) -> c.Spec:
         if text in refines.hypotheses and test in start:
             start.remove(test)  # only once: an `assume` may demand the same
     kept = tuple((text, test) for text, test in refines.obligations if text not in refines.hypotheses)
-    return _put(spec, replace(prop, second=conj(start, prop.span)), replace(refines, obligations=kept, hypotheses=()))
+    refines = replace(refines, obligations=kept, hypotheses=(), has_hypotheses_above=False)
+    return _put(spec, replace(prop, second=conj(start, prop.span)), refines)
 
 
 def carry_claims(spec: c.Spec, holds: HypothesisTest) -> tuple[c.Spec, list[Departure]]:
     """Puts the abstract claims in place of the hypotheses, in each refinement that departs from one."""
     departures: list[Departure] = []
     for refines in list_claimed(spec):
-        if unmet := list_unmet(spec, refines, holds):
+        if unmet := list_unmet_in_chain(spec, refines, holds):
             spec, claims, chain = map_claims(drop_hypotheses(spec, refines), refines, unmet, holds)
             spec = _demand(spec, refines.other, claims, unmet)
             departures += chain
     return spec, departures
 
 
-def restate_abstract(spec: c.Spec, refines: c.Refines) -> c.Spec:
+def restate_abstract(spec: c.Spec, refines: c.Refines, holds: HypothesisTest) -> AbstractSpec:
     """The abstract protocol with its claims, and with this one's sorts, constants, assumptions and models.
 
     Raises SpecError if a claim has no meaning with them.
     """
     assert refines.restate is not None
     abstract = refines.restate()
+    assert isinstance(abstract, AbstractSpec)
     own = tuple(prop for prop in spec.properties if prop.kind == "assume")
     # A proof learns from these which constants are parameters, and which faults occur.
     others = (*spec.imported_models, *(c.Model(scenario.name, scenario.overrides) for scenario in spec.scenarios))
-    return replace(
+    abstract = replace(
         abstract,
         consts=tuple({decl.name: decl for decl in (*abstract.consts, *spec.consts)}.values()),
         functions=_add_functions(abstract, spec.functions, (spec.consts, own)),
-        properties=(*own, *abstract.properties),
+        properties=(*own, *abstract.properties, *claim_omitted_ghosts(abstract, refines)),
         flaws=tuple(replace(flaw, violates=(), overrides=keep_values(flaw.overrides)) for flaw in spec.flaws),
         models=tuple(replace(model, settings=keep_values(model.settings), left_out=()) for model in spec.models),
         imported_models=(*abstract.imported_models, *others),
     )
+    waived = {name for name, condition in abstract.waivers if condition == TRUE or holds(abstract, condition)}
+    return replace(abstract, properties=tuple(prop for prop in abstract.properties if prop.name not in waived))
 
 
 def keep_values(settings: Iterable[c.Setting]) -> tuple[c.Setting, ...]:
@@ -123,9 +146,10 @@ def map_claims(
     """
     departure = Departure(refines.name, refines.other, unmet)
     try:
-        abstract, chain = carry_claims(restate_abstract(spec, refines), holds)
+        abstract, chain = carry_claims(restate_abstract(spec, refines, holds), holds)
     except SpecError as wrong:
         return spec, [], [replace(departure, problem=wrong.diagnostics[0].message)]
+    assert isinstance(abstract, AbstractSpec)
     mapper = _ClaimMapper(spec, refines, abstract)
     claims: list[c.Property] = []
     apart: list[c.Property] = []
@@ -137,7 +161,7 @@ def map_claims(
         else:
             apart.append(prop)
     departure = replace(departure, mapped=tuple(dict.fromkeys(claim.name for claim in claims)))
-    if apart:
+    if apart or abstract.scenarios:
         departure = replace(departure, apart=replace(abstract, properties=tuple(apart)))
     known = {decl.name for decl in spec.consts}
     added = tuple(decl for decl in abstract.consts if decl.name not in known and not decl.is_budget)
@@ -173,9 +197,9 @@ class _ClaimMapper(Rewrite):
         self._forged = {name for action in forging for name in variables_written(action.body)}
 
     def can_map(self, prop: c.Property) -> bool:
-        """Whether a claim is about runs, and the mapping gives all that it reads."""
+        """Whether a claim is about one state or step, and the mapping gives all that it reads."""
         read = variables_read(prop, self.unfolder.functions)
-        return prop.kind != "law" and read <= self._mapping.keys() - self._forged
+        return prop.kind not in ("law", *c.LIVENESS) and read <= self._mapping.keys() - self._forged
 
     def map_claim(self, prop: c.Property) -> Iterator[c.Property]:
         """Yields what a claim demands of states and of steps."""

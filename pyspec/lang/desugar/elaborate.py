@@ -53,7 +53,7 @@ from pyspec.lang.desugar.stale_edits import type_with_fitting_edits
 from pyspec.lang.desugar.taken import expand_taken
 from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_liveness
 from pyspec.lang.modules.link import Linked
-from pyspec.lang.modules.refined import Abstract, with_claims
+from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.text.misreadings import warn_of_misreadings
 from pyspec.lang.typing.declare import Refined, declare
@@ -251,6 +251,10 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics += below.found + constant_calls(below.functions, names)
     if diagnostics:
         raise SpecError(diagnostics)
+    if a.claims:
+        from pyspec.lang.desugar.abstract_claims import keep_safety
+
+        keep_safety(below)  # now, since liveness would make a step of each forgery
     if _has_byzantine_role(below):
         from pyspec.lang.desugar.silence import lower_byzantine
 
@@ -281,7 +285,7 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
 
 def _attach_restatements(out: Lowered, linked: Linked, path: tuple[int, ...]) -> None:
     for at, refines in enumerate(out.refines):
-        if refines.hypotheses or refines.infinite_sorts:
+        if refines.hypotheses or refines.has_hypotheses_above or refines.infinite_sorts:
             out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)))
 
 
@@ -301,6 +305,7 @@ class _Restatement:
     def _desugar(self, linked: Linked) -> c.Spec:
         from pyspec.lang.desugar.abstract_claims import assemble_abstract
         from pyspec.lang.desugar.refine import add_faults
+        from pyspec.lang.modules.inherited import with_claims
 
         chain = [with_claims(linked.abstracts[self._path[0]])]
         for at in self._path[1:]:

@@ -35,6 +35,7 @@ from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.desugar.namesakes import convert, find_namesake
 from pyspec.lang.desugar.obligations import Obligation, ProofHypothesis, is_private, list_obligations
 from pyspec.lang.desugar.temporal_obligations import claim_assumptions, prepare_assumptions
+from pyspec.lang.modules.inherited import may_depart_above
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.infer import check
@@ -247,7 +248,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
         a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts, ends=ends
     )
     refines = dataclasses.replace(refines, infinite_sorts=list_infinite_sorts(a, below), hypotheses=hypotheses)
-    return [prop, *private, *temporal], refines
+    return [prop, *private, *temporal], dataclasses.replace(refines, has_hypotheses_above=may_depart_above(a))
 
 
 def _set_apart(

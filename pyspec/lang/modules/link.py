@@ -13,7 +13,7 @@ from copy import copy
 from itertools import chain
 from pathlib import Path
 
-from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import home, list_module_files
 from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
@@ -98,6 +98,8 @@ class Files:
     parsed: dict[Path, s.File] = dataclasses.field(default_factory=dict)
     #: For each cited declaration, the places of all that its protocol declares or imports.
     cited_scopes: dict[Span, set[Span]] = dataclasses.field(default_factory=dict)
+    #: Whether an imported protocol brings its claims too, as `inherited.py` needs.
+    imports_claims: bool = False
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -275,25 +277,25 @@ def _read_abstract(
         citations.refuse_new_matches(d, other, tuple(decl for decl in decls if decl.span not in scope))
     _note_mapped_flaws(d, other, files)
     linked = abstract(d, refined_path, other, decls)
-    if not (chain or linked.quorums or linked.computed):
-        # It has no hypothesis, so the chain is not read. Its claims are then incomplete.
-        unread = (
-            Diagnostic("E0888", "it refines another protocol", x.span) for x in other if isinstance(x, s.RefinesDecl)
-        )
-        return dataclasses.replace(linked, problems=tuple(unread))
     # Two protocols may refine each other, so a line is followed only once.
     chain = (*chain, d.span)
-    lines = [line for line in other if isinstance(line, s.RefinesDecl) and line.span not in chain]
     # Only a departure from a hypothesis needs these. So their edits and their errors are none of this protocol's.
     further = dataclasses.replace(apart, edits={}, selection=EditSelection(), prefixes=set(files.prefixes))
     warnings = copy(files.imports.warnings)
     try:
+        if apart.unimported:
+            whole = dataclasses.replace(further, names=[], shadowed={}, selection=files.selection, imports_claims=True)
+            whole = dataclasses.replace(whole, texts=_ParsedFiles(files.parsed[refined_path], files.parsed))
+            other = _expand(files.parsed[refined_path], refined_path, whole, ())
+            files.generic_patterns.update({span: set() for span in _list_binding_patterns(other)})
+            other = follow_shadowing(other, files.shadowed, {entry.name for entry in d.mapping})
+        lines = [line for line in other if isinstance(line, s.RefinesDecl) and line.span not in chain]
         above = tuple(_read_abstract(line, refined_path, further, other, chain) for line in lines)
     except SpecError as wrong:
         return dataclasses.replace(linked, problems=tuple(wrong.diagnostics))
     finally:
         files.imports.warnings = warnings
-    return dataclasses.replace(linked, above=above)
+    return dataclasses.replace(linked, above=above, written=other)
 
 
 def _note_mapped_flaws(d: s.RefinesDecl, other: tuple[s.Decl, ...], files: Files) -> None:
@@ -451,7 +453,13 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
         flaws = {decl.name for decl in own if isinstance(decl, s.FlawDecl)}
         off = (decl.name for decl in decls if isinstance(decl, s.FlawDecl) and decl.name not in flaws)
         files.unimported_flaws.extend(f"{name} of {header.name}" for name in off)
-        behaviour = with_default_stated(_keep_behaviour(decls, flaws, cited.values()), header.span)
+        kept = [*cited.values()]
+        if files.imports_claims:
+            refined = {line.other for line in own if isinstance(line, s.RefinesDecl)}
+            kept += (line for line in decls if isinstance(line, s.RefinesDecl) and line.other not in refined)
+            kept += (claim for claim in decls if isinstance(claim, s.LivenessDecl | s.ScenarioDecl))
+            kept += (claim for claim in decls if isinstance(claim, s.PropertyDecl) and claim.kind not in _NO_CLAIMS)
+        behaviour = with_default_stated(_keep_behaviour(decls, flaws, kept), header.span)
         declared = tuple(decl for decl in decls if isinstance(decl, s.FlawDecl))
         return _Imported(d, header, (*behaviour, *_imported_models(decls, header.name)), declared, cited)
     for scenario in (decl for decl in decls if isinstance(decl, s.ScenarioDecl)):

@@ -35,8 +35,6 @@ _LEFT_BEHIND = (
     s.ScenarioDecl,
     s.MachineDecl,
 )
-#: The kinds of properties that carry over to a refinement.
-INHERITED = ("invariant", "lemma", "initially", "step", "law")
 _TYPES = (s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.RoleDecl)
 _NOMINAL = (s.EnumDecl, s.UnionDecl, s.RecordDecl)
 _CONSTANTS = (s.ConstDeclaration, s.QuorumDecl)
@@ -62,6 +60,15 @@ class Quorums:
 
 
 @dataclasses.dataclass(frozen=True)
+class Waiver:
+    """A property is known to be false if the constants pass `tests`, and the budgets are at least `budgets`."""
+
+    claim: str
+    tests: tuple[s.Expr, ...] = ()
+    budgets: tuple[s.SettingDecl, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
 class Abstract:
     """The abstract protocol: its declarations under the prefix `alias.`, and the mapping of its variables.
 
@@ -78,17 +85,18 @@ class Abstract:
     settings: frozenset[str] = frozenset()
     model_settings: frozenset[str] = frozenset()
     computed: frozenset[str] = frozenset()
-    #: For `with_claims`: its declarations as written, the values that the mapping gives, and the shared names.
+    #: For `inherited.py`: its declarations as written, the values that the mapping gives, and the shared names.
     written: Decls = ()
     given: Mapping[str, s.Expr] = dataclasses.field(default_factory=dict)
     shared: frozenset[str] = frozenset()
     claims: Decls = ()
+    waivers: tuple[Waiver, ...] = ()
     #: The protocols that it refines in turn, or why one of them could not be read.
     above: tuple[Abstract, ...] = ()
     problems: tuple[Diagnostic, ...] = ()
     #: The prefix of the refining protocol's names, if that is itself refined.
     owner: str = ""
-    #: Whether a computed constant has got another default: see `_with_defaults`.
+    #: Whether a computed constant has got another default: see `inherited.py`.
     is_redefined: bool = False
 
     def namesake(self, full: str) -> str:
@@ -113,7 +121,7 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     }
     same = ((types & _named(concrete, _TYPES)) | (constants & _named(concrete, _CONSTANTS))) - {*given}
     same -= _different(tuple(x for x in other if getattr(x, "name", None) not in given), concrete)
-    change = _change(alias, other, given, same)
+    change = build_renaming(alias, other, given, same)
     kept = (_without(x, same | {*given}) for x in with_network(other, DEFAULT) if _is_kept(x))
     moved = tuple(change.apply(x) for x in kept if x is not None)
     used = {f"{alias}.{name}": use for name, use in {**change.uses, **change.given}.items()}
@@ -127,94 +135,6 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     computed = frozenset(x.name for x in other if isinstance(x, s.ConstDeclaration) and _has_name(x.default))
     linked = Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, by_models, computed)
     return dataclasses.replace(linked, written=other, given=given, shared=frozenset(same))
-
-
-def with_claims(a: Abstract) -> Abstract:
-    """The abstract protocol with its safety claims, and with the protocols `above` it under its prefix too."""
-    false = _list_known_false(a)
-    above = [with_claims(top) for top in a.above if f"refines_{top.alias}" not in false]
-    above = [_with_defaults(top, a.written) for top in above]
-    change = _change(a.alias, (*a.written, *_list_declarations(above)), a.given, a.shared)
-    stated = (*a.written, *_restate_as_invariants(a.written))
-    claims = (d for d in stated if isinstance(d, s.PropertyDecl) and d.kind in INHERITED and d.name not in false)
-    moved = tuple(_move_under(top, a.alias, change) for top in above)
-    return dataclasses.replace(a, claims=tuple(map(change.apply, claims)), above=moved)
-
-
-def _restate_as_invariants(decls: Decls) -> Iterator[s.PropertyDecl]:
-    """Yields P for each `liveness always P` about single states. Under a temporal assumption, P may be no invariant."""
-    if any(_is_assumption(d) and _is_about_runs(d) for d in decls):
-        return
-    for d in decls:
-        match d:
-            case s.LivenessDecl(params=(), body=s.Temporal(op="always", items=(body,))) if not _is_about_runs(body):
-                yield s.PropertyDecl("invariant", d.name, (), (s.ReturnStmt(body, span=d.span),), span=d.span)
-
-
-def _is_about_runs(tree: object) -> bool:
-    return any(
-        isinstance(node, s.Temporal | s.PrimeExpr) or (isinstance(node, s.Name) and node.name in (*FAIRNESS, "taken"))
-        for node in list_nodes(tree)
-    )
-
-
-def _list_known_false(a: Abstract) -> set[str]:
-    """The properties that it does not claim: every model expects a violation, or the mapping turns their flaw on."""
-    expected: dict[str, set[str]] = {}
-    false: set[str] = set()
-    sizes = _named(a.written, (s.SortDecl, s.RoleDecl))
-    for d in a.written:
-        if isinstance(d, s.ModelDecl):
-            expected[d.name] = {line.words[-1] for line in d.settings if line.kind == "violated"}
-            if d.base and not any(line.kind in ("violated", "count") for line in d.settings):
-                expected[d.name] = expected.get(d.base.name, set())
-            # A constant or a budget may be what breaks the property, which is then claimed for other values.
-            if any(line.kind in ("=", "<=") and line.name not in sizes for line in d.settings):
-                expected[d.name] = set()
-        elif isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True):
-            false.update(claim.name for claim in d.violates)
-    if expected:
-        false |= set.intersection(*expected.values())
-    return false
-
-
-def _with_defaults(top: Abstract, middle: Decls) -> Abstract:
-    """Gives the constants of `top` the values from the default model of the protocol that refines it.
-
-    No model further down the chain can set them.
-    """
-    models = (d for d in middle if isinstance(d, s.ModelDecl))
-    model = min(models, key=lambda d: d.name != "ci", default=None)
-    if model is None:
-        return top
-    values = {line.name: line.value for line in model.settings if line.kind == "="}
-    decls = (
-        dataclasses.replace(d, default=values[d.name]) if isinstance(d, s.ConstDeclaration) and d.name in values else d
-        for d in top.decls
-    )
-    # The new default hides the definition from which the value may depart.
-    is_redefined = not top.computed.isdisjoint(top.own_name(name) for name in values if name != top.own_name(name))
-    return dataclasses.replace(top, decls=tuple(decls), is_redefined=is_redefined)
-
-
-def _list_declarations(chain: Iterable[Abstract]) -> Iterator[s.Decl]:
-    for top in chain:
-        yield from (*top.decls, *top.claims, *_list_declarations(top.above))
-
-
-def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
-    """A protocol further up a chain, renamed like the protocol `alias` below it."""
-    replaced = (Replaced(item.name, change.apply(item.decl), change.expr(item.by)) for item in top.replaced)
-    return dataclasses.replace(
-        top,
-        alias=f"{alias}.{top.alias}",
-        owner=f"{alias}.{top.owner}",
-        decls=tuple(d if isinstance(d, Refined) else change.apply(d) for d in top.decls),
-        claims=tuple(map(change.apply, top.claims)),
-        mapping={name: dataclasses.replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},
-        replaced=tuple(replaced),
-        above=tuple(_move_under(higher, alias, change) for higher in top.above),
-    )
 
 
 def _has_name(tree: object) -> bool:
@@ -333,7 +253,7 @@ def _declared(decls: Decls) -> set[str]:
     return {name for d in decls for name in declared(d)}
 
 
-def _change(alias: str, other: Decls, given: Mapping[str, s.Expr], same: Iterable[str]) -> Renaming:
+def build_renaming(alias: str, other: Decls, given: Mapping[str, s.Expr], same: Iterable[str]) -> Renaming:
     """The renaming of the abstract protocol: unshared names get the prefix, and so do roles with a shared sort."""
     known = vocabulary(other)
     roles = {d.name for d in other if isinstance(d, s.RoleDecl)}

@@ -25,6 +25,7 @@ from pyspec.lang.core.binders import DECLARATIONS
 from pyspec.lang.core.calls import cycles
 from pyspec.lang.core.shared_queues import list_shared_queues
 from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.walk import is_lit as is_lit
 from pyspec.lang.core.walk import locals_in
 from pyspec.model.data.domains import bound, cardinality, describe, member, needs_check, values_of
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
@@ -473,11 +474,6 @@ def has_capacity(of: ty.Type) -> bool:
 
 
 # -------------------------------------------------------------------------------------------- simplification
-
-
-def is_lit(expr: core.Expr, value: bool) -> bool:
-    """Whether an expression is the literal true or false."""
-    return isinstance(expr, core.Lit) and expr.value is value
 
 
 def simplify(expr: core.Expr) -> core.Expr:

@@ -151,7 +151,7 @@ class InstanceRecipe:
             given = Given(spec, block, self.overrides, self.capped)
             make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             departures: list[Departure] = []
-            if any(refines.hypotheses for refines in spec.refines):
+            if any(refines.hypotheses or refines.has_hypotheses_above for refines in spec.refines):
                 from pyspec.lang.desugar.departures import carry_claims
 
                 spec, departures = carry_claims(spec, partial(holds_in_model, make))
@@ -399,7 +399,8 @@ def _fold_refines(make: Concretizer, refines: core.Refines) -> core.Refines:
     ends = tuple((make.node(before), make.node(after)) for before, after in refines.ends)
     folded = dataclasses.replace(refines, mapping=mapping, steps=steps, obligations=obligations, ends=ends)
     # The hypotheses that are left hold with these values.
-    return dataclasses.replace(folded, claims=tuple(map(make.node, refines.claims)), hypotheses=(), restate=None)
+    claims = tuple(map(make.node, refines.claims))
+    return dataclasses.replace(folded, claims=claims, hypotheses=(), has_hypotheses_above=False, restate=None)
 
 
 def _check_domains(spec: core.Spec) -> None:

@@ -186,7 +186,7 @@ def _temporal_lines(trace: TraceData, instance: Instance, prop: core.Property, f
 
 def _prefix_lines(run: Run, prop: core.Property, failing: Failing) -> list[str]:
     """Why every run that begins like this one violates a temporal formula."""
-    from pyspec.model.instances.safety import safety_part
+    from pyspec.lang.core.safety import safety_part
     from pyspec.model.traces.temporal import Explanation
 
     refuted = safety_part(prop.body)

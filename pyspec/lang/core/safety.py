@@ -11,7 +11,7 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, is_temporal
 from pyspec.lang.core.typeops import BOOL
-from pyspec.model.instances.concrete import is_lit
+from pyspec.lang.core.walk import is_lit
 
 
 def safety_part(formula: core.Expr, positive: bool = True) -> core.Expr:

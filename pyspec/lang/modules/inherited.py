@@ -1,0 +1,263 @@
+"""Links the claims of an abstract protocol, for a refinement that departs from a hypothesis (`desugar/departures.py`).
+
+The refinement has its own models. So what the abstract models say about a claim is attached to that claim: the settings
+with which it is known to be false, and those of a scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from itertools import combinations
+
+from pyspec.lang import syntax as s
+from pyspec.lang.core.quorums import list_quorum_hypotheses
+from pyspec.lang.modules.refined import Abstract, Replaced, Waiver, build_renaming, list_nodes
+from pyspec.lang.modules.rename import Decls, declared, vocabulary
+from pyspec.lang.modules.resolved import TopLevel
+from pyspec.lang.modules.scopes import Renaming, dotted
+from pyspec.lang.typing.declare import Refined
+
+#: The kinds of properties that carry over to a refinement as they are.
+INHERITED = ("invariant", "lemma", "initially", "step", "law")
+_RUN_LINES = (s.ScenarioStep, s.ScenarioGap, s.ScenarioCondition)
+#: The sizes, constants and budgets of a model, by name.
+_Settings = dict[str, s.SettingDecl]
+
+
+def with_claims(a: Abstract) -> Abstract:
+    """The abstract protocol with its claims, and with the protocols `above` it under its prefix too."""
+    above = [_with_defaults(with_claims(top), a.written) for top in a.above]
+    scenarios = tuple(part for d in a.written if isinstance(d, s.ScenarioDecl) for part in _detach_scenario(d, a))
+    mentioned = _list_names(scenarios)  # a condition may name a goal
+    stated = (d for d in a.written if isinstance(d, s.PropertyDecl) and d.kind != "assume")
+    claims: list[s.PropertyDecl | s.LivenessDecl] = [d for d in stated if d.kind in INHERITED or d.name in mentioned]
+    claims += (d for d in a.written if isinstance(d, s.LivenessDecl))
+    visible = (*a.written, *scenarios, *_list_declarations(above))
+    change = build_renaming(a.alias, visible, a.given, a.shared)
+    properties = {
+        d.name: s.Name(change.full_name("property", d.name)) for d in visible if isinstance(d, s.PropertyDecl)
+    }
+    change = replace(change, uses={**properties, **change.uses})
+    waivers = [waiver for d in claims for waiver in _list_waivers(d.name, d, a)]
+    waivers += (waiver for top in above for waiver in _list_waivers(f"refines_{top.alias}", top.decl, a))
+    refinements = {f"refines_{alias}": f"refines_{a.alias}.{alias}" for alias in _list_aliases(above)}
+    change = replace(change, declared={**change.declared, **refinements})
+    return replace(
+        a,
+        claims=tuple(map(change.apply, (*claims, *scenarios))),
+        waivers=tuple(_rename_waiver(waiver, change) for waiver in waivers),
+        above=tuple(_move_under(top, a.alias, change) for top in above),
+    )
+
+
+def may_depart_above(a: Abstract) -> bool:
+    """Whether a protocol further up the chain has a hypothesis that `a` does not repeat."""
+    own = {d.name: replace(d, doc=None) for d in a.written if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
+    for top in a.above:
+        fixed = _list_fixed(top)
+        for d in top.written:
+            if isinstance(d, s.ConstDeclaration | s.QuorumDecl) and d.name in fixed:
+                is_shared = d.name in top.shared or (d.name in top.given and dotted(top.given[d.name]) == d.name)
+                if not (is_shared and d.name in _list_fixed(a) and own[d.name] == replace(d, doc=None)):
+                    return True
+    return any(map(may_depart_above, a.above))
+
+
+def _list_fixed(a: Abstract) -> set[str]:
+    """The constants and quorum systems whose values a proof may take as given."""
+    fixed = set(a.computed - a.model_settings)
+    for system in a.quorums:
+        if "majorities" in list_quorum_hypotheses(
+            system.kind, is_assumed=bool(system.assumptions), is_listed=system.listed
+        ):
+            fixed.add(system.name)
+    return fixed
+
+
+# -------------------------------------------------------------------------------------------------------- models
+
+
+def _list_models(claim: s.Decl, decls: Decls) -> list[s.ModelDecl]:
+    """The models in which a claim is checked, with the default one first."""
+    # See `link._imported_models` for these names.
+    models = [d for d in decls if isinstance(d, s.ModelDecl) and not d.name.startswith("flaw ")]
+    own = [model for model in models if model.span.file == claim.span.file]
+    own = own or [model for model in models if " " not in model.name]
+    return sorted(own, key=lambda model: model.name.split()[0] != "ci")
+
+
+def _list_bases(model: s.ModelDecl | None, decls: Decls) -> Iterator[s.ModelDecl]:
+    """Yields the model, its base, and so on."""
+    left = {d.name: d for d in decls if isinstance(d, s.ModelDecl)}
+    while model is not None:
+        yield model
+        model = left.pop(model.base.name, None) if model.base else None
+
+
+def _collect_settings(model: s.ModelDecl | None, decls: Decls, more: tuple[s.SettingDecl, ...] = ()) -> _Settings:
+    lines = [line for block in reversed(list(_list_bases(model, decls))) for line in block.settings]
+    return {line.name: line for line in (*lines, *more) if line.kind in ("=", "<=")}
+
+
+def _expects_violation(model: s.ModelDecl, claim: str, decls: Decls) -> bool:
+    for block in _list_bases(model, decls):
+        if any(line.kind in ("violated", "count") for line in block.settings):
+            return any(line.kind == "violated" and line.words[-1] == claim for line in block.settings)
+    return False
+
+
+def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
+    """Yields a waiver for each model that expects a violation, and for a flaw that the mapping turns on."""
+    for d in a.written:
+        if isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True) and name in _list_names(d.violates):
+            yield Waiver(name)
+    models = _list_models(claim, a.written)
+    failing = [model for model in models if _expects_violation(model, name, a.written)]
+    passing = [_collect_settings(model, a.written) for model in models if model not in failing]
+    sorts = _list_sorts(a.written)
+    constants = {d.name: d for d in a.written if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
+    defaults = {d.name: s.SettingDecl("=", d.name, d.default) for d in constants.values() if d.default}
+    for model in failing:
+        tests: list[s.Expr] = []
+        budgets = []
+        for line in (defaults | _collect_settings(model, a.written)).values():
+            assert line.value is not None
+            const = constants.get(line.name)
+            is_size = line.name in sorts or (isinstance(const, s.ConstDeclaration) and const.is_bound)
+            # Any setting may be what breaks the property, but a size or a default only if another one does not.
+            is_common = all((defaults | other).get(line.name) == line for other in passing)
+            if is_common and (is_size or line == defaults.get(line.name)):
+                continue
+            if line.name in sorts:
+                size = s.Literal(len(line.value.items)) if isinstance(line.value, s.SetDisplay) else line.value
+                tests.append(s.Compare((s.CallExpr(s.Name("len"), (s.Name(line.name),)), size), ("==",)))
+            elif const is not None:
+                tests.append(s.Compare((s.Name(line.name), line.value), ("==",)))
+            elif line.value != s.Literal(0):
+                budgets.append(line)
+        yield Waiver(name, tuple(tests), tuple(budgets))
+
+
+def _rename_waiver(waiver: Waiver, change: Renaming) -> Waiver:
+    change = replace(change, unknown=None)  # typing drops a waiver that names the elements of its model
+    model = change.apply(s.ModelDecl("", None, waiver.budgets, None))
+    assert isinstance(model, s.ModelDecl)
+    return Waiver(change.full_name("property", waiver.claim), tuple(map(change.expr, waiver.tests)), model.settings)
+
+
+# ----------------------------------------------------------------------------------------------------- scenarios
+
+
+def _detach_scenario(d: s.ScenarioDecl, a: Abstract) -> Iterator[s.Decl]:
+    """If it is claimed to be impossible, yields it without its model, after a constant for each element that it names.
+
+    It keeps its budgets, and the constants in which it differs from the default model, unless a hypothesis fixes them.
+    """
+    flaws = {flaw.name for flaw in a.written if isinstance(flaw, s.FlawDecl)}
+    on = {flaw for flaw in flaws if a.given.get(flaw) == s.Literal(True)}
+    is_impossible = d.claim is not None and d.claim.name == "impossible"
+    if not on.isdisjoint(_list_names(d.unless)):
+        is_impossible = not is_impossible
+    if not is_impossible or any(line.name in flaws - on for line in d.settings):
+        return
+    models = _list_models(d, a.written)
+    default = next(iter(models), None)
+    named = (
+        m for m in (*models, *a.written) if isinstance(m, s.ModelDecl) and m.name.split()[0] in _list_names(d.model)
+    )
+    settings = _collect_settings(next(named, default), a.written, d.settings)
+    lines = [line for line in d.lines if isinstance(line, _RUN_LINES)]
+    lines = [replace(line, lane=None) if isinstance(line, s.ScenarioCondition) else line for line in lines]
+    elements, tests = _generalize_elements(_list_names(tuple(lines)), settings, a.written)
+    for element, sort in elements.items():
+        yield s.ConstDeclaration(f"{d.name}..element {element}", s.Name(sort), None, None, span=d.span)
+    usual = _collect_settings(default, a.written)
+    taken_over = {*_list_sorts(a.written), *a.computed, *a.given, *(quorums.name for quorums in a.quorums)}
+    constants = (const.name for const in a.written if isinstance(const, s.ConstDeclaration))
+    taken_over |= flaws | {name for name in constants if settings.get(name) == usual.get(name)}
+    known = vocabulary(a.written).names()
+    kept = tuple(line for line in settings.values() if line.name not in taken_over and _list_names(line.value) <= known)
+    if tests:
+        lines.insert(0, s.ScenarioCondition(s.Logic("and", (s.Literal(True), *tests)), span=d.span))
+    detached = replace(d, claim=s.Name("impossible"), unless=(), model=None, settings=kept, lines=tuple(lines))
+    yield Renaming(given={name: TopLevel(f"{d.name}..element {name}") for name in elements}).apply(detached)
+
+
+def _generalize_elements(names: set[str], settings: _Settings, decls: Decls) -> tuple[dict[str, str], list[s.Expr]]:
+    """The sort of each of these names that is an element, and what any elements that stand for them must satisfy."""
+    names = names - vocabulary(decls).names()
+    elements: dict[str, str] = {}
+    tests: list[s.Expr] = []
+    for sort, is_ordered in _list_sorts(decls).items():
+        match settings.get(sort):
+            case s.SettingDecl(value=s.SetDisplay(items=items)):
+                listed = [item.name for item in items if isinstance(item, s.Name)]
+            case s.SettingDecl(value=s.Literal(value=int(size))):
+                listed = [f"{sort}{number + 1}" for number in range(size)]
+            case _:
+                continue
+        used = [name for name in listed if name in names]
+        elements |= dict.fromkeys(used, sort)
+        tests += (s.Compare(pair, ("<" if is_ordered else "!=",)) for pair in combinations(map(s.Name, used), 2))
+    for line in settings.values():
+        if isinstance(line.value, s.Name) and line.value.name in elements:
+            tests.append(s.Compare((s.Name(line.name), line.value), ("==",)))
+    return elements, tests
+
+
+def _list_sorts(decls: Decls) -> dict[str, bool]:
+    """Whether each sort or role is ordered."""
+    roles = {d.name: False for d in decls if isinstance(d, s.RoleDecl)}
+    return roles | {name: d.ordered for d in decls if isinstance(d, s.SortDecl) for name in declared(d)}
+
+
+def _list_names(tree: object) -> set[str]:
+    return {node.name for node in list_nodes(tree) if isinstance(node, s.Name)}
+
+
+# -------------------------------------------------------------------------------------------------------- chains
+
+
+def _list_aliases(chain: Iterable[Abstract]) -> Iterator[str]:
+    for top in chain:
+        yield from (top.alias, *_list_aliases(top.above))
+
+
+def _with_defaults(top: Abstract, middle: Decls) -> Abstract:
+    """Gives the constants of `top` the values from the default model of the protocol that refines it.
+
+    No model further down the chain can set them.
+    """
+    model = next(iter(_list_models(top.decl, middle)), None)
+    if model is None:
+        return top
+    values = {line.name: line.value for line in model.settings if line.kind == "="}
+    decls = (
+        replace(d, default=values[d.name]) if isinstance(d, s.ConstDeclaration) and d.name in values else d
+        for d in top.decls
+    )
+    # The new default hides the definition from which the value may depart.
+    is_redefined = not top.computed.isdisjoint(top.own_name(name) for name in values if name != top.own_name(name))
+    return replace(top, decls=tuple(decls), is_redefined=is_redefined)
+
+
+def _list_declarations(chain: Iterable[Abstract]) -> Iterator[s.Decl]:
+    for top in chain:
+        yield from (*top.decls, *top.claims, *_list_declarations(top.above))
+
+
+def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
+    """A protocol further up a chain, renamed like the protocol `alias` below it."""
+    replaced = (Replaced(item.name, change.apply(item.decl), change.expr(item.by)) for item in top.replaced)
+    return replace(
+        top,
+        alias=f"{alias}.{top.alias}",
+        owner=f"{alias}.{top.owner}",
+        decls=tuple(d if isinstance(d, Refined) else change.apply(d) for d in top.decls),
+        claims=tuple(map(change.apply, top.claims)),
+        waivers=tuple(_rename_waiver(waiver, change) for waiver in top.waivers),
+        mapping={name: replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},
+        replaced=tuple(replaced),
+        above=tuple(_move_under(higher, alias, change) for higher in top.above),
+    )
