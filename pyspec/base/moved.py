@@ -1,6 +1,6 @@
 """Modules that moved can still be imported by the name they had in a release. The tables are in `moves/`.
 
-A module is left out where its old package has a function of that name, as `pyspec.draw.protocol_map`.
+A package that has a function of a module's old name enters that module itself, as `pyspec.draw` does.
 `install` is called when `pyspec` is imported. The old name of a module gives the module itself, not a copy of it.
 The old name of a package gives a stand-in that forwards to the new one.
 Code that only old names reach is in `pyspec._released`.

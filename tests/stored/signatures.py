@@ -20,8 +20,6 @@ from typing import Any
 PACKAGES = ("pyspec", "impl", "refinement")
 RECORDS = Path(__file__).resolve().with_name("parameters")
 PUBLIC_NAMES = Path(__file__).resolve().with_name("public_names.txt")
-#: An import of this module of 0.1.0 would replace the documented function of the same name.
-HIDDEN_BY_A_FUNCTION = {"pyspec.draw.protocol_map": "pyspec.draw.diagrams.protocol_map"}
 
 
 def list_exports(module: Any) -> list[str]:

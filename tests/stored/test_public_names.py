@@ -5,7 +5,7 @@ import re
 
 from pyspec.base.moved import moved, renamed
 from tests.repository import ROOT
-from tests.stored.signatures import HIDDEN_BY_A_FUNCTION, PACKAGES, PUBLIC_NAMES, list_exports
+from tests.stored.signatures import PACKAGES, PUBLIC_NAMES, list_exports
 
 RELEASED = [tuple(line.split(":")) for line in PUBLIC_NAMES.read_text(encoding="utf-8").split()]
 FOR_MAINTAINERS = {"architecture.md", "contributing.md"}
@@ -20,7 +20,7 @@ def is_documented(module: str, name: str, pages: list[str]) -> bool:
 def test_no_released_name_disappears() -> None:
     assert len(RELEASED) >= 748
     for module, name in RELEASED:
-        assert hasattr(importlib.import_module(HIDDEN_BY_A_FUNCTION.get(module, module)), name), (module, name)
+        assert hasattr(importlib.import_module(module), name), (module, name)
 
 
 def test_a_new_export_is_in_the_manual() -> None:

@@ -10,11 +10,12 @@ from pyspec.base.source import Span
 from pyspec.lang.core import Action
 from pyspec.model.traces.result import CheckResult
 from pyspec.run import PropertyVerdict
+from pyspec.run.reports.outcomes import flaw_note
 from tests.stored import signatures
 from tests.stored.releases import RELEASES
 
 #: These tell their released forms apart by the arguments. `ProcessNode` is tested with the processes, the rest below.
-TWO_FORMS = {"Action", "CheckResult", "ProcessNode", "PropertyVerdict.of"}
+TWO_FORMS = {"Action", "CheckResult", "ProcessNode", "PropertyVerdict.of", "flaw_note"}
 _HOOKS = ("view", "says", "follow", "restarted")
 _OF_CAMPAIGNS = ("load", "small", "of", "resized", "living", "size", "alike", "beyond", "glance", "demands")
 #: What had changed before 9029895e. The hooks of a mapping, which pyspec calls by position, renamed `walk`. The base
@@ -29,7 +30,7 @@ CHANGED = {
 }
 #: Parts of the engines that a plain module's `__all__` listed, and that had changed before 09614407. Add none.
 LOST = {
-    *("Names", "Lock", "flaw_note", "RulePlan", "Induction"),
+    *("Names", "Lock", "Induction"),
     *(f"RulePlan.{name}" for name in ("after", "applies", "values", "fits")),
     *(f"Induction.{name}" for name in ("add", "counterexamples", "inductive", "needed")),
 }
@@ -38,7 +39,6 @@ EXPORTED_BY = {
     "pyspec.prove.lemma_search": "pyspec.prove.suggest",
     "pyspec.prove.reading": "pyspec.prove.obligations",
     "pyspec.prove.encoding.reading": "pyspec.prove.conditions.obligations",
-    **signatures.HIDDEN_BY_A_FUNCTION,
 }
 
 
@@ -93,6 +93,16 @@ def test_an_action_takes_its_span_with_and_without_restarts() -> None:
     span = Span("p.pspec", 3)
     actions = (Action(*first, span), Action(*first, True, span))
     assert [(action.restarts, action.span) for action in actions] == [(False, span), (True, span)]
+
+
+def test_a_note_takes_its_flaw_by_both_names() -> None:
+    flaw = {"violates": ["safe"], "verdict": "caught", "steps": None}
+    assert flaw_note(flaw) == flaw_note(flaw=flaw) == flaw_note(found=flaw) == "violates safe"
+
+
+def test_a_released_module_does_not_hide_the_function_of_its_name() -> None:
+    assert callable(pkgutil.resolve_name("pyspec.draw.protocol_map:sends"))
+    assert callable(pkgutil.resolve_name("pyspec.draw:protocol_map"))
 
 
 def test_a_verdict_takes_its_entry_by_both_names() -> None:

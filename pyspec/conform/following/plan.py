@@ -45,7 +45,7 @@ class RulePlan:
     """A compiled rule."""
 
     def __init__(
-        self, typed: TypedRule, model: FastModel, naming: Naming, problems: Problems, bounded: Bounded
+        self, typed: TypedRule, model: FastModel, naming: Naming, problems: Problems, bounded: Bounded = lambda of: of
     ) -> None:
         self.typed = typed
         self.model = model

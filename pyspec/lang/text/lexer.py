@@ -31,14 +31,14 @@ from pyspec.lang.text.timer_syntax import find_timer_words
 #: Reserved words: keywords in every position.
 HARD = frozenset(
     """and or not in implies all exists choose fold if else elif is where from to as of true false none let any for
-    with""".split()  # noqa: SIM905
+    with""".split()  # noqa: SIM905 - a list would take a line for each
 )
 #: Soft keywords: keywords at the start of a line (and after the words in FOLLOW), ordinary names elsewhere.
 SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry procedure hint initially
-    clocks delay machine bound""".split()  # noqa: SIM905
+    clocks delay machine bound""".split()  # noqa: SIM905 - a list would take a line for each
 ) | {word.text for word in select_words("soft")}
 #: Soft keywords that may follow a colon on the same line (`if x: send M`).
 STATEMENT_WORDS = frozenset(word.text for word in select_words("soft") if word.after_colon)
@@ -71,7 +71,7 @@ WITHIN = {
 #: First words of lines that open a block when the line ends with a colon.
 OPENERS = frozenset(
     """role action on invariant step reachable terminal lemma assume law def model init
-    liveness fair strongly byzantine procedure ghost record union enum initially""".split()  # noqa: SIM905
+    liveness fair strongly byzantine procedure ghost record union enum initially""".split()  # noqa: SIM905 - a list would take a line for each
 ) | {word.text for word in STATEMENT_TABLE if word.opens_block and word.scope != "sequential"}
 OPERATORS = ("..", "==", "!=", "<=", ">=", "+=", "-=", "|=", "&=", "//", "->", *"()[]{}:,.=<>+-*/%|&'?!@;^~$`\\")
 MAX_NESTING = 100

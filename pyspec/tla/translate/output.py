@@ -21,7 +21,8 @@ from pyspec.tla.translate.terms import Symbol, Term
 RESERVED = frozenset(BUILTINS) | frozenset(
     """_ all and any as choose elif else exists false fold for from if implies in is let none not of or to true where
     with network others map set bag seq bool int enabled taken always eventually until leads weakly_fair strongly_fair
-    when either pass match case assert send reply return disconnect deadlock assuming""".split()  # noqa: SIM905
+    when either pass match case assert send reply return disconnect
+    deadlock assuming""".split()  # noqa: SIM905 - a list would take a line for each
 )
 #: Stands for the name of a declaration in its own text, so that equal declarations can be merged.
 SELF = "\N{SECTION SIGN}"
