@@ -115,6 +115,9 @@ def run_adapter(cls: type, config: pytest.Config) -> None:
         seconds=config.getoption("--pspec-max-seconds", None) or None,
         replay=str(config.invocation_params.dir / replay) if replay else None,  # a fixture may change the folder
     )
+    for check in result.checks:
+        for warning in check.findings.spec_warnings:
+            _record_warning(config, warning, check.file, nodeid="")
     found = [warning for check in result.checks for warning in check.findings.warnings]
     if not result.ok or (found and config.getoption("--pspec-strict", False)):
         pytest.fail(result.text, pytrace=False)
@@ -205,11 +208,14 @@ def _pass_on_warnings(node: pytest.Item | pytest.Collector, result: run.Result) 
         if (whole := _diagnostic(warning, file.path)) in told:
             continue
         told.add(whole)
-        text = UserWarning(_describe_warning(warning))
-        place = warning.span.file if warning.span.line else str(file.path)
-        message = warnings.WarningMessage(text, UserWarning, place, warning.span.line)
-        record = {"warning_message": message, "when": "runtest", "nodeid": file.nodeid, "location": None}
-        node.ihook.pytest_warning_recorded.call_historic(kwargs=record)
+        _record_warning(node.config, warning, str(file.path), file.nodeid)
+
+
+def _record_warning(config: pytest.Config, warning: Diagnostic, file: str, nodeid: str) -> None:
+    place = warning.span.file if warning.span.line else file
+    message = warnings.WarningMessage(UserWarning(_describe_warning(warning)), UserWarning, place, warning.span.line)
+    record = {"warning_message": message, "when": "runtest", "nodeid": nodeid, "location": None}
+    config.hook.pytest_warning_recorded.call_historic(kwargs=record)
 
 
 def _describe_warning(warning: Diagnostic) -> str:

@@ -13,7 +13,7 @@ LAYERS: dict[str, set[str]] = {
     "conform": {"base", "lang", "model", "check", "judge", "inference"},
     "histories": {"base", "native"},  # native compiles its search in C
     "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
-    "editor": {"base", "lang"},
+    "editor": {"base", "lang", "check"},  # check has the one list of warnings
     "observe": {"base", "histories"},
     "runtime": {"base"},
     "sim": {"base"},

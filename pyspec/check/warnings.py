@@ -8,10 +8,11 @@ with its result. A TLA+ module gets its warnings from its `Origin`, since nobody
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.check.sizing.traitors import count_traitors
 from pyspec.lang import core
 from pyspec.lang.queries.idle_constants import warn_of_idle_settings
@@ -22,7 +23,7 @@ from pyspec.model.instances.instance import Instance, choose_model
 from pyspec.model.traces.result import CheckResult
 
 #: These say that a search has no use for something. A log or its mapping may have one.
-_OF_UNUSED = frozenset({"W0701", "W0702", "W0703", "W0704", "W0706", "W0707", "W0712", "W0714"})
+_OF_UNUSED = frozenset({"W0701", "W0702", "W0703", "W0704", "W0706", "W0707", "W0710", "W0712", "W0714"})
 
 
 def list_warnings(
@@ -30,16 +31,23 @@ def list_warnings(
 ) -> list[Diagnostic]:
     """The warnings of a specification as it was loaded, and of a model of it.
 
-    Without a model, as in a proof for any size, no budget is missing.
+    Without a model, as in a proof for any size, they are those of the default model, if the file has one.
     """
     if spec.origin is not None:
         return []
     overrides = overrides or {}
     warnings = [*_lint_once(_LintedSpec(id(spec), spec))]
     warnings += warn_of_idle_settings(spec, choose_model(spec, model), overrides)
-    if model is not None:
-        warnings += warn_of_no_traitor(spec, model, overrides)
+    if model is not None or spec.models:
+        with suppress(SpecError):  # whatever uses the model reports its errors
+            warnings += warn_of_no_traitor(spec, choose_model(spec, model), overrides)
     return warnings
+
+
+def list_warnings_of_all_models(spec: core.Spec) -> list[Diagnostic]:
+    """Each warning that the check of some model would give, once."""
+    models = spec.models or (choose_model(spec, None),)
+    return list(dict.fromkeys(warning for model in models for warning in list_warnings(spec, model)))
 
 
 def list_warnings_for_logs(spec: core.Spec) -> list[Diagnostic]:

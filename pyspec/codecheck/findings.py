@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Literal
 
@@ -94,6 +94,7 @@ class Findings:
     # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
     possibly_exposed_flaws: tuple[str, ...] = ()
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
+    spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
 
 
 def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:

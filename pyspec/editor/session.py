@@ -21,7 +21,6 @@ from pyspec.lang import load
 from pyspec.lang import syntax as s
 from pyspec.lang.desugar.elaborate import elaborate
 from pyspec.lang.modules.link import Linked, Texts, link_file, read
-from pyspec.lang.queries.lints import lint
 from pyspec.lang.text.pieces import Piece, Reader
 from pyspec.lang.text.tokens import Words
 
@@ -128,7 +127,9 @@ class Session(Texts):
 
     def linked(self, path: Path) -> Linked:
         """Link a file with its imports. A module is linked as a standalone protocol."""
-        return link_file(s.File(str(path), standing_alone(self.version(path).decls)), self)
+        version = self.version(path)
+        text = "" if version.wrong else version.text  # a broken declaration has the places of an earlier text
+        return link_file(s.File(str(path), standing_alone(version.decls), text=text), self)
 
     def readable(self, path: Path) -> Linked:
         """Like `linked`, but skips variants, imports and `network` lines that fail, and supplies a missing header."""
@@ -186,7 +187,11 @@ class Session(Texts):
             spec = elaborate(linked)
         except SpecError as wrong:
             return list(wrong.diagnostics) if self.is_protocol(path) else self._as_imported(path, wrong)
-        return lint(spec) if lints and self.is_protocol(path) else []
+        if not lints or not self.is_protocol(path):
+            return []
+        from pyspec.check.warnings import list_warnings_of_all_models
+
+        return list_warnings_of_all_models(spec)
 
     def is_protocol(self, path: Path) -> bool:
         """Whether the file is a protocol. A module can be checked only where it is imported."""

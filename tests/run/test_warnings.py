@@ -3,10 +3,14 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
 import pyspec
 from pyspec import run
 from pyspec.base.codes import codes, whole
+from pyspec.base.deadline import OutOfTime
+from pyspec.cli.main import cli
+from pyspec.editor.session import Session
 from pyspec.run.search.shards import Shard
 
 pytest_plugins = ["pytester"]
@@ -97,10 +101,7 @@ def test_prove_warns(code, tmp_path):
     path = write_example(code, tmp_path)
     require_once(code, run.prove(path, only="in_range", consts={"TOP": 1}, search=False, threads=1))
     for_any_size = run.prove(path, only="in_range", search=False, threads=1)
-    if code == "W0710":  # such a proof covers every number of Byzantine nodes
-        assert code not in for_any_size.text
-    else:
-        require_once(code, for_any_size)
+    require_once(code, for_any_size)
     assert for_any_size.text.splitlines()[-1].startswith("PROVED")
 
 
@@ -156,6 +157,64 @@ def test_pytest_shows_a_warning_and_fails_only_if_strict(code, pytester):
         assert pytester.runpytest_inprocess(*options, "--pspec-strict").ret == 1
 
 
+@pytest.mark.parametrize("code", EXAMPLES)
+def test_the_editor_warns(code, tmp_path):
+    assert [warning.code for warning in Session().diagnose(write_example(code, tmp_path))].count(code) == 1
+
+
+@pytest.mark.parametrize("code", ["W0710", "W0715"])
+@pytest.mark.parametrize(
+    "words",
+    [
+        "show",
+        "show --json",
+        "diff example.pspec",
+        "diagram --map -o map.dot",
+        "explore --no-browser",
+        "explore --site out",
+    ],
+)
+def test_commands_without_a_verdict_warn_on_standard_error(words, code, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("pyspec.explorer.server.Explorer.serve_forever", lambda server: None)
+    arguments = [*words.split(), str(write_example(code, tmp_path))]
+    result = CliRunner().invoke(cli, arguments, standalone_mode=False, catch_exceptions=False)
+    assert (result.return_value, result.stdout.count(code), result.stderr.count(f"warning {code}")) == (0, 0, 1)
+
+
+PROGRAM = """import contextvars, pytest, pyspec
+TENANT = contextvars.ContextVar("tenant")
+
+@pytest.fixture(autouse=True)
+def tenant():
+    token = TENANT.set("first")
+    yield
+    TENANT.reset(token)
+
+@pyspec.implements("example.pspec", roles={"Dial": 1}, faults=[], runs=1)
+class TestDial:
+    def start(self, me): return {"dial": 0}
+    def client(self, node, random): node["dial"] = 1
+    def view(self, node): return dict(node)
+"""
+
+
+@pytest.mark.processes
+def test_refine_warns(tmp_path):
+    write_example("W0715", tmp_path)
+    (tmp_path / "dial.py").write_text(PROGRAM)
+    result = CliRunner().invoke(cli, ["refine", "test", str(tmp_path / "dial.py")], standalone_mode=False)
+    assert (result.return_value, result.stderr.count("warning W0715")) == (0, 1), result.output
+
+
+@pytest.mark.processes
+def test_a_test_of_a_program_warns_of_the_text_and_of_a_context_variable(pytester):
+    write_example("W0715", pytester.path)
+    result = pytester.runpytest_inprocess(pytester.makepyfile(test_dial=PROGRAM), "--assert=plain", "-Wdefault")
+    assert (result.ret, result.stdout.str().count("UserWarning: W0715")) == (0, 1)
+    result.stdout.fnmatch_lines(["*W0885*TENANT*context variable*"])
+
+
 @pytest.fixture
 def module(tmp_path):
     body = "VARIABLE x\nInit == x = 0\nNext == x' = 1 - x\nLow == x \\in 0..1\nZero == x = 0\nFact == 1 < 2"
@@ -179,6 +238,20 @@ def test_a_configuration_gets_its_warnings(verb, options, module):
     result = getattr(run, verb)(module, **options)
     require_once("W0705", result)
     require_once("W0727", result)
+
+
+@pytest.mark.parametrize(
+    ("verb", "options"),
+    [("simulate", {"runs": 2, **PYTHON}), pytest.param("prove", {"threads": 1}, marks=pytest.mark.solver)],
+)
+def test_warnings_that_take_too_long_are_skipped(verb, options, module, monkeypatch):
+    def run_out(seconds):
+        raise OutOfTime
+
+    monkeypatch.setattr("pyspec.run.search.tla_verdicts.limited", run_out)
+    module.write_text(module.read_text() + "Not in the cache.")
+    result = getattr(run, verb)(module, **options)
+    assert result.ok and any("W0727" in omission.claim for omission in result.skipped)
 
 
 def test_a_loaded_module_warns(module):

@@ -58,8 +58,10 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
     folder. --flaw, --reach and --property draw message charts. If SPEC is a folder, it draws the refinement chain.
     """
     from pyspec.base.diagnostics import SpecError
+    from pyspec.cli.output.text_warnings import show_warnings
     from pyspec.lang.queries.projection import PLACE
     from pyspec.run.reports import diagnostics
+    from pyspec.run.search.warnings import report_warnings_aside
     from pyspec.run.verbs.diagrams import BudgetSpent, Wanted, draw
 
     with usage_errors():
@@ -77,6 +79,7 @@ def command(spec: str, as_json: bool, **asked: Any) -> int:
 
         diagnostics.show(make_console(stderr=True), wrong.diagnostics, {PLACE: wanted.by or ""})
         return exits.WRONG
+    show_warnings(report_warnings_aside(wanted.spec, wanted.model, wanted.consts))
     if as_json:
         print(json.dumps(drawn.report()))
     elif drawn.printed is not None:

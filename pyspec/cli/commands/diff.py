@@ -9,6 +9,7 @@ import click
 from pyspec import run
 from pyspec.base.scope import VerdictScope
 from pyspec.cli.output.github import CHART_LIMIT, MOST_CHARTS, SUMMARY_LIMIT, fenced, inline
+from pyspec.cli.output.text_warnings import show_warnings
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
@@ -37,12 +38,13 @@ def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
 
     The exit code is 0 for the same behaviour, 1 for a difference, and 3 if the comparison did not finish.
     """
-    if not as_markdown:
-        return call(run.diff, spec, new, **given).exit_code
-    if given["as_json"]:
+    if as_markdown and given["as_json"]:
         raise click.UsageError("--markdown and --json exclude each other")
-    result = call(_silent_diff, spec, new, **given)
-    print(markdown(cast("DiffReport", result.to_json())))
+    result = call(_silent_diff if as_markdown else run.diff, spec, new, **given)
+    if as_markdown:
+        print(markdown(cast("DiffReport", result.to_json())))
+    if not given["as_json"]:
+        show_warnings(result.to_json()["warnings"])
     return result.exit_code
 
 

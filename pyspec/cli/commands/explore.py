@@ -52,10 +52,12 @@ def command(
     to a folder for any web host instead. See docs/exploring.md.
     """
     from pyspec.check.walker import WalkError
+    from pyspec.cli.output.text_warnings import show_warnings
     from pyspec.explorer.choice import Choice
     from pyspec.explorer.server import Explorer
     from pyspec.explorer.session import Session
     from pyspec.lang.modules.link import read
+    from pyspec.run.search.warnings import report_warnings_aside
 
     if bool(logs) != bool(mapping):
         raise click.UsageError("--log and --map must be given together")
@@ -63,13 +65,16 @@ def command(
         if logs or place is not None or port or browser:
             raise click.UsageError("--site starts no server: leave out --log, --at, --port and --browser")
         chosen = {"model": model, "consts": consts, "flaws": flaws, "trace": trace, "scenario": scenario}
-        return call(run.site, spec, site, as_json=False, ci=None, pyodide=pyodide, **chosen).exit_code
+        written = call(run.site, spec, site, as_json=False, ci=None, pyodide=pyodide, **chosen)
+        show_warnings(written.to_json()["warnings"])
+        return written.exit_code
     if pyodide is not None:
         raise click.UsageError("--pyodide needs --site")
     if scenario is not None and (model or consts or trace or logs or place):
         raise click.UsageError("a scenario has its own model and run; leave out -m, -c, --trace, --log and --at")
     spec = tla.fitted(spec, "roomy")
     session = Session(read(spec), Choice(model, consts, flaws))
+    show_warnings(report_warnings_aside(spec, model, consts))
     code = RunResult(tla.report_omissions(make_console(stderr=True), spec)).exit_code
     try:
         if place is not None:

@@ -15,6 +15,7 @@ from pyspec import run
 from pyspec.base.implementations import protocols
 from pyspec.cli.commands import refine_code, refine_maelstrom
 from pyspec.cli.output.help import MANUAL, UncutGroup
+from pyspec.cli.output.text_warnings import show_warnings
 from pyspec.cli.running import shards
 from pyspec.cli.running.calling import run_verb
 from pyspec.cli.running.reporting import ReportingCommand, Reports
@@ -82,6 +83,8 @@ def run_and_exit(
     result = run_verb(verb, on_line=on_line, ci=ci, **options)
     if as_json:
         click.echo(json.dumps(result.to_json(), indent=None if options.get("shard") else 2))
+    elif isinstance(result, run.CoreRun):
+        show_warnings(result.to_json().get("warnings", ()))
     click.get_current_context().exit(result.exit_code)
 
 

@@ -8,6 +8,7 @@ import click
 
 from pyspec import run
 from pyspec.cli.output.help import MANUAL
+from pyspec.cli.output.text_warnings import show_warnings
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.cli.running.reporting import ReportingCommand
@@ -36,4 +37,7 @@ def command(target: str, **given: Any) -> int:
     Exit codes: 0 no run failed, 1 a run failed, 2 the adapter or the command line is wrong, 3 the checker could not
     decide a run.
     """
-    return call(run.refine, target, progress=True, **given).exit_code
+    result = call(run.refine, target, progress=True, **given)
+    if not given["as_json"]:
+        show_warnings(result.to_json()["warnings"])
+    return result.exit_code

@@ -33,7 +33,9 @@ def command(
     as_json: bool,
 ) -> int:
     """Print a summary of a specification, its desugared form (--core), or its model in Python (--python)."""
+    from pyspec.cli.output.text_warnings import show_warnings
     from pyspec.lang.queries.unparse import spec_lines
+    from pyspec.run.search.warnings import report_warnings_aside
 
     if as_core and as_python:
         raise click.UsageError("--core and --python exclude each other")
@@ -45,6 +47,7 @@ def command(
         text = generate(instantiate(loaded, model, dict(consts), flaws)).source
     else:
         text = "\n".join(spec_lines(loaded) if as_core else summary(loaded))
+    show_warnings(report_warnings_aside(spec, model, consts))
     if as_json:
         print(json.dumps({"file": spec, "protocol": loaded.name, "text": text}))
     else:

@@ -62,6 +62,7 @@ class Abstract:
         properties = tuple(prop for prop in spec.properties if prop.kind != "refines" and prop.name not in unwatched)
         plain = dataclasses.replace(spec, refines=(), properties=properties, actions=tuple(map(_guarded, spec.actions)))
         self.path = path
+        self.as_written = spec
         self.hears = hears
         self.start = dict(start or {})
         self.instance: Instance = instantiate(plain, model, dict(sizes), searched=False)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Protocol, cast
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.origin import ForeignPath
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports.report import of_result
 from pyspec.run.search import tla
 from pyspec.run.search.request import Request
@@ -121,6 +122,10 @@ def _amend(report: Report, notes: Sequence[str], warnings: list[DiagnosticReport
     return {**report, "notes": list(dict.fromkeys([*report.get("notes", ()), *notes])), "warnings": warnings}
 
 
+def _skip(report: Report, skipped: Sequence[SkippedClaim]) -> Report:
+    return {**report, "skipped": [*report["skipped"], *VerdictScope(skipped=tuple(skipped)).to_json()["skipped"]]}
+
+
 def search_either_way(request: Request, typed: TypedSearch, progress: Progress | None) -> Report:
     """The report of a search without types, or of `typed`, which searches the translation."""
     if not isinstance(request.path, ForeignPath):
@@ -128,7 +133,7 @@ def search_either_way(request: Request, typed: TypedSearch, progress: Progress |
     request = replace(request, progress=progress)
     is_tlc = isinstance(request, TlcRequest)
     return TwoSearches(
-        request, lambda watch: typed(progress=watch), report_search, lambda same: same, _amend, is_tlc
+        request, lambda watch: typed(progress=watch), report_search, lambda same: same, _amend, is_tlc, skip=_skip
     ).decide()
 
 
@@ -147,7 +152,8 @@ def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, st
     """Like `search_either_way`, for random walks."""
     if not isinstance(request.path, ForeignPath):
         return typed()
-    return TwoSearches(request, lambda _: typed(), partial(report_walks, runs, steps), lambda same: same, _amend).walk()
+    general = partial(report_walks, runs, steps)
+    return TwoSearches(request, lambda _: typed(), general, lambda same: same, _amend, skip=_skip).walk()
 
 
 def is_without_types(report: Report) -> bool:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from pyspec.base.scope import SkippedClaim
 from pyspec.check import driver, plan
 from pyspec.check.ask import Asker
 from pyspec.check.claims import scope_of_search, scope_of_walks
@@ -65,7 +66,7 @@ class TlaStateModel(StateModel):
         asked = {name: value for name, value in options.items() if name != "fallback"}
         request = Request(self._path, engine=engine, **asked)
         typed = partial(self._check_translation, engine, options)
-        _, result, scope = TwoSearches(request, typed, check_without_types, self._report, _amend).decide()
+        _, result, scope = TwoSearches(request, typed, check_without_types, self._report, _amend, skip=_skip).decide()
         return replace(result, assess=partial(Assessment, result.verdict == "holds" and scope.is_complete, (), scope))
 
     def _check_translation(self, engine: str, options: dict[str, Any], progress: Progress | None) -> Checked:
@@ -89,7 +90,7 @@ class TlaStateModel(StateModel):
             return instance, result, scope_of_walks(instance, result, runs, seed)
 
         general = partial(walk_without_types, runs, depth)
-        _, result, scope = TwoSearches(request, walk_translation, general, self._report, _amend).walk()
+        _, result, scope = TwoSearches(request, walk_translation, general, self._report, _amend, skip=_skip).walk()
         is_translated = all(warning.code != NOT_TRANSLATED for warning in result.warnings)
         passed = result.verdict != "violated" and scope.is_complete and is_translated
         return replace(result, assess=partial(Assessment, passed, (), scope))
@@ -101,6 +102,11 @@ class TlaStateModel(StateModel):
 def _amend(checked: Checked, notes: Sequence[str], warnings: list[DiagnosticReport]) -> Checked:
     instance, result, scope = checked
     return instance, replace(result, notes=(*result.notes, *notes), warnings=tuple(map(from_json, warnings))), scope
+
+
+def _skip(checked: Checked, skipped: Sequence[SkippedClaim]) -> Checked:
+    instance, result, scope = checked
+    return instance, result, replace(scope, skipped=(*scope.skipped, *skipped))
 
 
 def _origin(spec: core.Spec) -> ModelOrigin:

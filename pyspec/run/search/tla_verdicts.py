@@ -14,13 +14,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Generic, TypeVar, cast
 
 from pyspec.base import stop
 from pyspec.base.deadline import OutOfTime, limited, uninterrupted
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.scope import SkippedClaim
 from pyspec.check.options import NativeUnavailable, Progress
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
@@ -99,8 +100,8 @@ def _unite(typed: EngineReport, general: EngineReport) -> list[DiagnosticReport]
 
 def report_misfits(
     path: str, consts: Sequence[tuple[str, str]], *, only_claims: bool = False
-) -> list[DiagnosticReport]:
-    """The warnings about a configuration, where no search without types has given them."""
+) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
+    """The warnings about a configuration, where no search without types has given them; or that they are skipped."""
     from pyspec.tla.general.checking import compile_model
     from pyspec.tla.general.misfits import list_misfits, list_weak_claims
     from pyspec.tla.loading import read_config
@@ -108,9 +109,12 @@ def report_misfits(
     try:
         files = tla.model(tla.with_constants(path, consts))
         with limited(MISFIT_SECONDS), compile_model(files, read_config(files)) as model:
-            return list(map(to_json, list_weak_claims(model) if only_claims else list_misfits(model)))
-    except (SpecError, OutOfTime):  # only the translation can read this module
-        return []
+            return list(map(to_json, list_weak_claims(model) if only_claims else list_misfits(model))), []
+    except SpecError:
+        reason = "only the translation can read this module"
+    except OutOfTime:
+        reason = f"reading the module took over {MISFIT_SECONDS:g} seconds"
+    return [], [SkippedClaim("whether a claim says too little (W0705, W0727)", reason, excused=True)]
 
 
 @dataclass(frozen=True)
@@ -123,6 +127,7 @@ class TwoSearches(Generic[T]):
     read: Callable[[T], EngineReport]
     amend: Callable[[T, Sequence[str], list[DiagnosticReport]], T]  # adds notes, and replaces the warnings
     is_tlc: bool = False
+    skip: Callable[[T, Sequence[SkippedClaim]], T] = field(kw_only=True)
 
     def decide(self) -> T:
         """The result of an exhaustive search."""
@@ -188,7 +193,9 @@ class TwoSearches(Generic[T]):
 
     def _add_misfits(self, typed: T) -> T:
         with uninterrupted():  # the time limit may be what ended the search, and must not cost its result
-            misfits = report_misfits(self.request.path, self.request.consts)
+            misfits, skipped = report_misfits(self.request.path, self.request.consts)
+        if skipped:
+            return self.skip(typed, skipped)
         return self.amend(typed, [], [*self.read(typed)["warnings"], *misfits]) if misfits else typed
 
     def _asks_for_types(self) -> bool:

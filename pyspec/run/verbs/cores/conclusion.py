@@ -9,12 +9,14 @@ from typing import Any, Literal
 
 from pyspec.base.files import write_whole
 from pyspec.base.scope import VerdictScope
+from pyspec.check.warnings import list_warnings_for_logs
 from pyspec.refine import saving, unevaluated
 from pyspec.refine.loading import reference
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.strategies import report
 from pyspec.refine.strategies.campaign import Found
 from pyspec.run.reports import exits
+from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, wrap
@@ -66,6 +68,7 @@ def conclude(
     notes = list(unevaluated.lines(left_out or []))
     scope = find_scope(mapping, data, None if failure is None else failure.rejection.kind)
     data = data | dict(scope.to_json())
+    data["warnings"] = list(map(to_json, list_warnings_for_logs(mapping.abstract.as_written)))
     if failure is None:
         out = Transcript()
         out.print("\n".join([*map(wrap, data["summary"].splitlines()), *(wrap(f"    {note}", 6) for note in notes)]))

@@ -13,12 +13,13 @@ from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_trace
-from pyspec.run.reports.schema import Report
+from pyspec.run.reports.schema import DiagnosticReport, Report
 from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.search import runner, sources, tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.request import Request
+from pyspec.run.search.warnings import report_warnings_aside
 from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_constants, known_engine, positive
 from pyspec.run.verbs.diff import report as diff_report
 from pyspec.run.verbs.diff import scope as diff_scope
@@ -104,7 +105,7 @@ def diff(
             before = _Version(name, loaded, replace(request, path=copy, use_cache=False))
             unchanged = sources.resolve(copy).fingerprint == sources.resolve(path).fingerprint
             report = _compare(before, after, unchanged=unchanged)
-    return _result(report, Transcript(on_line))
+    return _result(report, Transcript(on_line), report_warnings_aside(path, model, request.consts))
 
 
 @dataclass(frozen=True)
@@ -292,13 +293,13 @@ def _changes(old: Verdicts, new: Verdicts) -> VerdictChanges:
     return {"changed": changed, "undecided": undecided}
 
 
-def _result(findings: DiffFindings, out: Transcript) -> DiffRun:
+def _result(findings: DiffFindings, out: Transcript, warnings: list[DiagnosticReport]) -> DiffRun:
     from pyspec.check.diff.definitions import DefinitionChange
 
     scope = VerdictScope.from_json(findings)
     new = findings["new"]
     result = RunResult.of(diff_report.outcomes_of(findings), scope, f"{new['protocol']}.diff", new["file"])
-    report: DiffReport = {"verdict": _VERDICTS[result.exit_code], **findings}
+    report: DiffReport = {"verdict": _VERDICTS[result.exit_code], **findings, "warnings": warnings}
     diff_report.write(out, report)
     runs = {
         name: trace["text"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal, TypedDict
 
 from pyspec.base.scope import ScopeFields
-from pyspec.run.reports.schema import TraceReport
+from pyspec.run.reports.schema import DiagnosticReport, TraceReport
 
 if TYPE_CHECKING:
     from pyspec.check.diff.behaviour import RunVerdict
@@ -84,3 +84,4 @@ class DiffReport(DiffFindings):
     """The findings with their verdict."""
 
     verdict: DiffVerdict
+    warnings: list[DiagnosticReport]  # about the text of the new version

@@ -305,20 +305,20 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
         if progress is not None:
             progress(0, 0, "", {**interim, "warnings": warnings})
 
-    warnings = list_proof_warnings(path, request)
+    warnings, unsought = list_proof_warnings(path, request)
     report = suggest_file(path, request, request.max_seconds, on_progress, on_news)
     report["warnings"] = warnings
     if not tla.is_tla(path):
         return report
     from pyspec.run.verbs.prove.tla_lemmas import in_tla
 
-    return with_omissions(in_tla(report, path, request), path)
+    return with_omissions(in_tla(report, path, request), path, unsought)
 
 
 def _explain(request: Asked, path: str, progress: Progress) -> FileReport:
     report = explain_file(path, request.flaws)
-    report["warnings"] = list_proof_warnings(path, request)
-    return with_omissions(report, path)
+    report["warnings"], unsought = list_proof_warnings(path, request)
+    return with_omissions(report, path, unsought)
 
 
 def _unread(wrong: OSError, path: str) -> FileReport:

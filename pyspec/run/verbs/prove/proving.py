@@ -78,7 +78,7 @@ def prove_file(
     spec = _asked_for(whole, asked)
     require_claims(spec, asked.only)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
-    warnings = list_proof_warnings(path, asked)
+    warnings, unsought = list_proof_warnings(path, asked)
     began = cpu_time()
 
     def open_report(opening: ProofResult) -> ProofReport:
@@ -103,12 +103,12 @@ def prove_file(
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
     report["warnings"] = warnings
-    report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path)
+    report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path, unsought)
     if asked.export is not None:
         exporting.export(report, _obligations(result), exporting.folder_of(asked.export, path))
     # Whatever is left open may be decided with more time, and the time limits are not in the key.
     decided = report["exit_code"] != exits.BUDGET and not report["out_of_time"] and not needed.is_open(report)
-    if name and decided:
+    if name and decided and not unsought:
         cache.store(name, report, files)
     return report
 

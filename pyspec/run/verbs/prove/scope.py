@@ -17,7 +17,7 @@ from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search import tla
-from pyspec.run.search.warnings import report_warnings
+from pyspec.run.search.warnings import seek_warnings
 from pyspec.run.verbs.prove.request import Asked
 from pyspec.run.verbs.prove.schema import FileFields
 
@@ -85,21 +85,21 @@ def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
     return scoped
 
 
-def with_omissions(report: AnyReport, path: str) -> AnyReport:
-    """The report with the parts of a TLA+ model that are not translated or not used."""
+def with_omissions(report: AnyReport, path: str, unsought: Sequence[SkippedClaim] = ()) -> AnyReport:
+    """The report with the parts of a TLA+ model that are not translated or not used, and its `unsought` warnings."""
     if not isinstance(path, ForeignPath):
         return report
     warnings, skipped = _list_omissions(path)
     scope = VerdictScope.from_json(report)
-    report = with_scope(report, replace(scope, skipped=(*scope.skipped, *skipped)))
+    report = with_scope(report, replace(scope, skipped=(*scope.skipped, *skipped, *unsought)))
     report["warnings"] = [*warnings, *report["warnings"]]
     return report
 
 
-def list_proof_warnings(path: str, asked: Asked) -> list[DiagnosticReport]:
-    """The warnings of a file, and those of a model if the proof is for one."""
+def list_proof_warnings(path: str, asked: Asked) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
+    """The warnings of a file, and of the model of the proof; and those that could not be looked for."""
     is_for_model = asked.model is not None or asked.consts
-    return report_warnings(path, [asked.model] if is_for_model else [], asked.consts)
+    return seek_warnings(path, [asked.model] if is_for_model else [], asked.consts)
 
 
 def _list_omissions(path: ForeignPath) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:

@@ -21,6 +21,7 @@ from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.fixtures.places import FixtureEffects
+from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.text import OnLine, Transcript
@@ -90,7 +91,8 @@ def _check_classes(job: Job, progress: bool, on_line: OnLine | None) -> RefineRu
             out.print(line)
     named = [(check.name, check.findings.scope) for check in checks]
     scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
-    data = {"file": job.file, "checks": [check.to_json() for check in checks]}
+    warnings = dict.fromkeys(warning for check in checks for warning in check.findings.spec_warnings)
+    data = {"file": job.file, "checks": [check.to_json() for check in checks], "warnings": [*map(to_json, warnings)]}
     return RefineRun.conclude((check.outcome() for check in checks), scope, out.text, data, checks=checks)
 
 

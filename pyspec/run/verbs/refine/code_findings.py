@@ -76,7 +76,7 @@ class AdapterCheck:
         """Returns the entry of `checks`."""
         found, data = self.findings.counterexample, dict(vars(self.findings))
         data["warnings"] = [diagnostics.to_json(warning) for warning in self.findings.warnings]
-        del data["scope"], data["warning_schedules"]
+        del data["scope"], data["warning_schedules"], data["spec_warnings"]
         if found is not None:
             stored = {"schedule": found.schedule.to_json(), "saved": self.saved, "replay": self.replay}
             data["counterexample"] = asdict(found) | stored

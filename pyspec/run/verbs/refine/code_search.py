@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from pyspec.base.diagnostics import SpecError, error
@@ -28,6 +28,7 @@ from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
+from pyspec.lang.queries.phrases import load_vocabulary
 from pyspec.sim.replacing import binding_simulated_functions
 
 GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
@@ -106,11 +107,19 @@ class Job:
                 adapter.isolation.fixtures = AppliedFixtures(self.fixtures, cls)
                 adapter.isolation.fixtures.install()
             if schedule is None:
-                return _AdapterSearch(self, adapter, seconds, progress).carry_out()
+                return _add_spec_warnings(_AdapterSearch(self, adapter, seconds, progress).carry_out(), adapter)
             with _silenced():
                 campaign.probe(adapter, form)
             adapter.isolation.ready_copies.modules.clear()
-            return campaign.replay(adapter, schedule)
+            return _add_spec_warnings(campaign.replay(adapter, schedule), adapter)
+
+
+def _add_spec_warnings(findings: Findings, adapter: Adapter) -> Findings:
+    if adapter.spec is None:
+        return findings
+    from pyspec.check.warnings import list_warnings_for_logs
+
+    return replace(findings, spec_warnings=tuple(list_warnings_for_logs(load_vocabulary(adapter.spec).spec)))
 
 
 class _AdapterSearch:

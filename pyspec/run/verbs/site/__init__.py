@@ -47,6 +47,7 @@ def site(
     The page opens at `trace` or `scenario`, if one is given. `pyodide` is a folder with a copy of Pyodide to include.
     """
     from pyspec.explorer.choice import Choice
+    from pyspec.run.search.warnings import report_warnings_aside
     from pyspec.run.verbs.site import editor, folder, pages, runtime, stored
 
     path = locate(spec, folders=False)
@@ -79,7 +80,7 @@ def site(
         [Outcome(path, name, "site")],
         VerdictScope(),
         out.text,
-        report,
+        {**report, "warnings": report_warnings_aside(path, model, as_constants(consts))},
         files=tuple(written),
         runs=runs,
         omitted=tuple(found.omitted),
