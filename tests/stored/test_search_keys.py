@@ -21,6 +21,8 @@ from tests.stored.write_generator import read_sources
 from tests.stored.write_searches import KINDS, ORBITS, SPELL
 
 RELEASES = {"0.3.0": "3b0d4e04", "0.4.0": "95d9c8b0", "0.5.0": "09614407"}
+#: The searches of 0.4.0, after 0.5.0 has resumed them up to 300 states.
+RELEASES["0.4.0, then 0.5.0"] = "95d9c8b0-09614407"
 STATES = {"symmetric": 1360, "full": 8000, "viewed": 2197, "mpi": 1360}
 DIAL = """protocol dial
 enum Mode: slow, fast
@@ -200,7 +202,10 @@ def test_a_released_search_restarts_with_another_meaning_or_layout(change, tmp_p
 
 
 @pytest.mark.compiler
-@pytest.mark.parametrize(("release", "codes"), [("0.4.0", ["W0726", "W0728", "W0801"]), ("0.5.0", [])])
+@pytest.mark.parametrize(
+    ("release", "codes"),
+    [("0.4.0", ["W0726", "W0728", "W0801"]), ("0.4.0, then 0.5.0", ["W0726", "W0728", "W0801"]), ("0.5.0", [])],
+)
 def test_a_released_search_without_types_lists_the_warnings_that_it_cannot_give(release, codes, tmp_path):
     folder = unpack(release, "untyped", tmp_path)
     run.check(SPELL, resume=folder, max_states=300)

@@ -178,8 +178,12 @@ static void read_header(Search *g, const Header *h) {
 static void read_probes(Search *g, Stream *s) {
     SavedProbes saved = {0};
     if (file_holds(s->fd, ((U)s->at + sizeof saved) / sizeof(U) + 1)) stream_read(s, &saved, sizeof saved);
-    if (saved.key == RESUMED_PROBES_KEY) memcpy(g->met, saved.met, sizeof g->met);
+    /* 0.5.0 marked every probe as met when it resumed a search of 0.4.0, so such a record of 0.5.0 shows nothing. */
+    int is_guessed = saved.key != PROBES_KEY;
+    for (int i = 0; i < N_PROBES; i++) is_guessed &= saved.met[i] == MET;
+    if (saved.key == RESUMED_PROBES_KEY && !is_guessed) memcpy(g->met, saved.met, sizeof g->met);
     else memset(g->met, MAYBE_MET, sizeof g->met); /* another version saved the search */
+    if (saved.key == RESUMED_PROBES_KEY && saved.met[N_PROBES] == MET) g->met[N_PROBES] = MET;
 }
 
 enum { NOT_SAVED = -1, OTHER_MODEL = -2, DAMAGED = -3 };

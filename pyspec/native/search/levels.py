@@ -91,7 +91,8 @@ class Levels:
                     continue
                 key, number, log, counters = saved[:4]
                 if probes_key := self._find_probes_key(key):
-                    mine[number] = log, counters, None if form == 1 else saved[4].get(probes_key)
+                    probes = None if form == 1 else saved[4].get(probes_key)
+                    mine[number] = log, counters, _doubt_probes(probes) if form == 2 and probes else probes
         level = max(set(mine).intersection(*self.ranks.allgather(set(mine))), default=None)
         if level is None:
             raise self._nothing("it is damaged, or was saved for another model, number of ranks or version of pyspec")
@@ -139,6 +140,13 @@ def _view(search: Search, function: str) -> c.Array[c.c_char]:
     size = U64()
     address = getattr(search.lib, function)(search.handle, c.byref(size))
     return (c.c_char * size.value).from_address(address)
+
+
+def _doubt_probes(saved: str) -> str:
+    """The probes of 0.5.0, without those that it may have guessed: see `read_probes` in runtime/checkpoint.h."""
+    *probes, standstill = bytes.fromhex(saved)
+    maybe_met = 2
+    return bytes([maybe_met] * len(probes) + [standstill or maybe_met]).hex() if all(probes) else saved
 
 
 def _digest(value: object) -> str:

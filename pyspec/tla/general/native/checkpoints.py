@@ -64,7 +64,7 @@ class UntypedCheckpoint:
         self._claims = len(search.judge.open)
         self._header: dict[str, Any] = {}
         self._arrays_start = 0
-        self._began_in = VERSION
+        self._began_in: int | None = VERSION
         # The saved states were checked only for these claims, and are not checked again.
         claims = [[claim.name, claim.kind] for claim in search.judge.open]
         reductions = [len(search.group), search.view is not None]
@@ -154,11 +154,14 @@ class UntypedCheckpoint:
         self._search.found.reached.update(header["reached"])
         INPUTS.update(header["inputs"])
         MISSES.update(header.get("misses", ()))
-        self._began_in = header.get("began_in", header["version"])
+        # 0.5.0 did not record that it had resumed a search of 0.4.0. But it then kept no watch.
+        is_certain = header["version"] == 2 or header.get("watches")
+        self._began_in = header.get("began_in", header["version"] if is_certain else None)
         if self._began_in == 2:
             message = "0.4.0 saved this search, and did not test its states for a wrong EXCEPT or for vacuous claims"
             hint = "search from the start to test them"
             self._search.found.warnings.append(Diagnostic("W0903", message, NOWHERE, hint, severity="warning"))
+        if self._began_in in (2, None):
             self._search.found.unrecorded += [skip_unrecorded(*check) for check in _NOT_IN_VERSION_2.items()]
         model = self._search.model
         model.watches = [watch for watch in model.watches if watch.number in header.get("watches", ())]
