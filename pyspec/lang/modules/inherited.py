@@ -136,7 +136,8 @@ def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
                 tests.append(s.Compare((s.Name(line.name), line.value), ("==",)))
             elif line.value != s.Literal(0):
                 budgets.append(line)
-        yield Waiver(name, tuple(tests), tuple(budgets))
+        if tests or budgets or not passing:  # otherwise nothing here tells this model from one in which it holds
+            yield Waiver(name, tuple(tests), tuple(budgets))
 
 
 def _rename_waiver(waiver: Waiver, change: Renaming) -> Waiver:

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
-from pyspec.check.scenario.scenario_product import POSITION, add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.check.scenario.scenarios import choose_scenario_model, list_deciding_lines
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL, INT
+from pyspec.lang.desugar.scenario_product import POSITION, add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.tla.export.files import scenario_prefix
 from pyspec.tla.export.names import identifier
 

@@ -38,8 +38,7 @@ _RANGE_OF: Final = {name: extent for extent, names in _RANGES.items() for name i
 _RELATION = (5, 5)  # all other operators
 _ASSOCIATIVE = frozenset(
     """land lor cdot compose cap cup dol doldol qq hashhash uplus sqcap sqcup plus plusplus oplus vert vertvert modmod
-    times minus minusminus ominus mul mulmul amp ampamp odot otimes star circ
-    bigcirc bullet""".split()  # noqa: SIM905 - a list would take a line for each
+    times minus minusminus ominus mul mulmul amp ampamp odot otimes star circ bigcirc bullet""".split()  # noqa: SIM905 - a list would take a line for each
 )
 _PREFIX = frozenset({"lnot", "always", "eventually", "enabled", "unchanged", "powerset", "union", "domain", "negative"})
 _APPLICATIONS = ("bound_infix_op", "bound_prefix_op", "bound_postfix_op")
