@@ -45,7 +45,7 @@ FAULTS = {
         122,
     ),
     "no_forging_between_lines": (
-        "check.scenario.scenario_product:list_unwritten_steps",
+        "lang.desugar.scenario_product:list_unwritten_steps",
         "*filter(is_forging, spec.actions)",
         "*()",
         20,

@@ -12,13 +12,13 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import CheckedClaim
 from pyspec.check.claims import scope_of_search
 from pyspec.check.plan.ledger import Ledger
-from pyspec.check.scenario.scenario_product import add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.lang import core
 from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.types import Range, Set
 from pyspec.lang.core.walk import rewritten, variables_read
 from pyspec.lang.desugar.abstract_claims import AbstractSpec
+from pyspec.lang.desugar.scenario_product import add_unwritten_steps, build_product, list_unwritten_steps
 from pyspec.model.instances.instance import Instance, InstanceRecipe
 from pyspec.model.traces.result import CheckResult
 

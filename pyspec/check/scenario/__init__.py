@@ -8,7 +8,7 @@ product shows that there is none.
 
 Read in this order:
 
-1. `scenario_product.py`: the product.
+1. `lang/desugar/scenario_product.py`: the product.
 2. `scenarios.py`: its searches, and the verdict.
 3. `scenario_vacuity.py`, `scenario_reasons.py`: why no run fits.
 """

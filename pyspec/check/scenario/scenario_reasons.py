@@ -11,11 +11,11 @@ from pathlib import Path
 
 from pyspec.base.source import NOWHERE
 from pyspec.base.words import plural
-from pyspec.check.scenario.scenario_product import POSITION, build_product, is_forging, read_action_name
 from pyspec.lang import core
 from pyspec.lang.core.type_walk import messages_in
 from pyspec.lang.core.walk import expressions, variables_named
 from pyspec.lang.desugar.clocks import name_overdue
+from pyspec.lang.desugar.scenario_product import POSITION, build_product, is_forging, read_action_name
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Bag, Map, Rec, Value, ordered, show

@@ -28,7 +28,12 @@ from pyspec.check.realtime.gaps import find_gaps, is_timed
 from pyspec.check.realtime.rational import is_real
 from pyspec.check.realtime.reads import ABOUT_TICKS, Detail, TimeReads
 from pyspec.check.realtime.subdivided import build_subdivided, keeps_meaning, list_subdivisions
-from pyspec.check.scenario.scenario_product import (
+from pyspec.check.scenario.scenario_reasons import explain_block
+from pyspec.check.scenario.scenario_vacuity import explain_unfit, find_vacuity
+from pyspec.check.warnings import warn_of_no_traitor
+from pyspec.check.widening import DefaultCapacities, Widening
+from pyspec.lang import core
+from pyspec.lang.desugar.scenario_product import (
     POSITION,
     add_unwritten_steps,
     build_product,
@@ -37,11 +42,6 @@ from pyspec.check.scenario.scenario_product import (
     name_goal,
     read_action_name,
 )
-from pyspec.check.scenario.scenario_reasons import explain_block
-from pyspec.check.scenario.scenario_vacuity import explain_unfit, find_vacuity
-from pyspec.check.warnings import warn_of_no_traitor
-from pyspec.check.widening import DefaultCapacities, Widening
-from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.instances.concrete import FoldedParts
 from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model, instantiate
