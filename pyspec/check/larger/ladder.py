@@ -30,22 +30,27 @@ class Rise(NamedTuple):
 RISES = (
     Rise(nodes=0, values=0, bound=1, faults=0, weight=2),
     Rise(nodes=1, values=1, bound=1, faults=0, weight=2),
-    Rise(nodes=0, values=0, bound=2, faults=1, weight=5),
-    Rise(nodes=2, values=0, bound=1, faults=0, weight=7),
-    Rise(nodes=2, values=2, bound=2, faults=1, weight=3),
+    Rise(nodes=0, values=0, bound=2, faults=1, weight=4),
+    Rise(nodes=2, values=0, bound=1, faults=0, weight=6),
+    Rise(nodes=2, values=2, bound=2, faults=1, weight=2),
 )
 #: For each of the others, which share most of their text with the first.
 OTHER_RISES = (
     Rise(nodes=0, values=0, bound=1, faults=0, weight=2),
     Rise(nodes=1, values=1, bound=2, faults=1, weight=1),
 )
+#: Each bound is also raised alone. Raft's Figure 8 needs two more terms, and is found several times sooner that way.
+ALONE = Rise(nodes=0, values=0, bound=2, faults=0, weight=3)
+#: Each rung must be compiled. So only this many bounds are raised alone, and this many others get their second rung.
+MOST_ALONE = 4
+MOST_SECOND_RUNGS = 2
 
 
 def plan_ladder(starts: Sequence[StartingModel]) -> dict[LargerModel, int]:
     """The models to hunt in with their weights, in order. Some may not fit the specification: see `fit_model`."""
     ladder: dict[LargerModel, int] = {}
-    for start, rise in _list_rises(starts):
-        model = LargerModel(start, tuple(_raise(setting, rise) for setting in start.growing))
+    for model, rise in _list_rungs(starts):
+        start = model.start
         if model.raised:
             ladder[model] = ladder.get(model, 0) + rise.weight
         # Claims that are made only without faults need a rung of their own.
@@ -55,16 +60,23 @@ def plan_ladder(starts: Sequence[StartingModel]) -> dict[LargerModel, int]:
     return ladder
 
 
-def _list_rises(starts: Sequence[StartingModel]) -> Iterator[tuple[StartingModel, Rise]]:
+def _list_rungs(starts: Sequence[StartingModel]) -> Iterator[tuple[LargerModel, Rise]]:
     first, *others = starts
-    yield from ((first, rise) for rise in RISES[:2])
-    yield from ((start, OTHER_RISES[0]) for start in others)
-    yield from ((first, rise) for rise in RISES[2:])
-    yield from ((start, OTHER_RISES[1]) for start in others)
+    bounds = [setting for setting in first.growing if setting.kind == "bound"]
+    limits = [setting for setting in first.growing if setting.kind == "limit"]
+    yield from (_climb(first, first.growing, rise) for rise in RISES[:2])
+    yield from (_climb(first, [bound, *limits], ALONE) for bound in bounds[:MOST_ALONE])
+    yield from (_climb(start, start.growing, OTHER_RISES[0]) for start in others)
+    yield from (_climb(first, first.growing, rise) for rise in RISES[2:])
+    yield from (_climb(start, start.growing, OTHER_RISES[1]) for start in others[:MOST_SECOND_RUNGS])
+
+
+def _climb(start: StartingModel, settings: Sequence[GrowingSetting], rise: Rise) -> tuple[LargerModel, Rise]:
+    return LargerModel.of(start).change({setting: _raise(setting, rise) for setting in settings}), rise
 
 
 def _raise(setting: GrowingSetting, rise: Rise) -> int:
-    """Every rung has at least two values to confuse and one fault, and has no limit."""
+    """At least two values to confuse, at least one fault, and no limit."""
     return {
         "nodes": setting.value + rise.nodes,
         "values": max(setting.value + rise.values, 2),
