@@ -36,7 +36,7 @@ jobs:
         run: |
           git cat-file -e "$BASE" 2>/dev/null || BASE=$(git hash-object -t tree /dev/null)
           mapfile -d '' changed < <(git diff -z --name-only --diff-filter=d "$BASE" HEAD -- '*.pspec')
-          pyspec check --changed --larger --github -- "${changed[@]}"
+          pyspec check --changed --larger --github "${changed[@]/#/./}"
   prove:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -45,6 +45,7 @@ invariant small: n < 3
     ids=range(8),
 )
 def test_one_line_names_what_was_not_tried(pyspec_command, options, text, untried):
+    text = text.replace("model ci: Disk = 1", "model ci: Disk = 1, keep Disk, crashes")  # so no larger one is offered
     lines = pyspec_command(f"check spec.pspec --engine python {options}", text).out.splitlines()
     assert [line.removeprefix("  not tried: ") for line in lines if "not tried" in line] == untried
 
@@ -55,6 +56,7 @@ def test_each_file_of_a_folder_names_them(pyspec_command):
     assert pyspec_command("check spec.pspec --json").json["not_tried"] == {
         "models": ["ci_crash", "deep"],
         "crashes": True,
+        "larger": ["--larger"],
     }
 
 

@@ -247,11 +247,12 @@ def search_and_report(
     from pyspec.check import plan
     from pyspec.check.claims import add_recheck, scope_of_search
     from pyspec.check.larger.starts import can_grow
-    from pyspec.check.plan.beyond import list_expected
+    from pyspec.check.plan.beyond import has_assertions, list_expected
     from pyspec.check.sizing.traitors import count_traitors
     from pyspec.check.warnings import add_search_warnings
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import describe_constants
+    from pyspec.model.traces.result import SAFETY
 
     spec = spec or load(request.path)
     given = request
@@ -281,7 +282,8 @@ def search_and_report(
         "not_tried": find_untried(spec, instance),
         "notes": _list_notes(request, spec, instance, result, full_only),
     }
-    if can_grow(loaded, given.model, dict(given.consts)):
+    has_safety = any(prop.kind in SAFETY for prop in result.properties) or has_assertions(instance)
+    if has_safety and can_grow(loaded, given.model, dict(given.consts)):
         context["not_tried"]["larger"] = [*given.list_instance_options(), "--larger"]
     if spec.scenarios:
         context["scenarios"] = [scenario.name for scenario in spec.scenarios]
