@@ -93,6 +93,7 @@ def test_a_loaded_model_warns(code, tmp_path):
             results.append(model.check(only=("in_range",), **PYTHON))
         for result in results:
             assert [warning.code for warning in result.warnings].count(code) == 1
+            assert str(result).count(f"warning {code}") == 1
 
 
 @pytest.mark.solver

@@ -182,7 +182,7 @@ class CheckResult:
         return f"<{self.protocol}, model {self.model}: {self.verdict}, {self.distinct:,} distinct states>"
 
     def __str__(self) -> str:
-        """The verdicts, followed by the counterexamples."""
+        """The verdicts, followed by the counterexamples and the warnings."""
         counts = f"{self.distinct:,} states, {self.generated:,} generated, depth {self.depth}"
         lines = [f"{self.protocol}, model {self.model}: {self.verdict}; {counts}"]
         lines += [f"  {p.kind.replace('_', ' ')} {p.name}  {p.verdict} ({p.evidence})" for p in self.properties]
@@ -193,6 +193,11 @@ class CheckResult:
             lines += ["", "A guided search found this, so it may not be the shortest; hunt=False turns that off."]
         if self.error is not None:
             lines += ["", f"{self.error.code} {self.error.message}", str(self.error_trace or "")]
+        for warning in self.warnings:
+            place = "" if warning.span == NOWHERE else f"{warning.span}: "
+            lines.append(f"{place}{warning.severity} {warning.code}: {warning.message}")
+            if warning.hint:
+                lines.append(f"  hint: {warning.hint}")
         return "\n".join(lines).rstrip()
 
     def _repr_html_(self) -> str:
