@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from pyspec.base.user_modules import is_user_module
-from pyspec.codecheck.fixtures.packing import pack_effects
+from pyspec.codecheck.fixtures.leftovers import LeftoverWatch
+from pyspec.codecheck.fixtures.packing import list_settings, pack_effects
 from pyspec.codecheck.fixtures.places import TEST_CLASS, TEST_INSTANCE, TEST_MODULE, FixtureEffects
 from pyspec.codecheck.fixtures.watching import ChangeWatch
 from pyspec.run.reports.paths import shown
@@ -26,7 +27,9 @@ class FixtureWatch:
             name for item in searches for mark in item.iter_markers("usefixtures") for name in mark.args
         }
         self._watched: set[Any] = set()
-        self._changes = ChangeWatch()
+        self._waiting = set(searches)
+        self._leftovers = LeftoverWatch()
+        self._changes = ChangeWatch(self._leftovers.note_fixture)
         self._decorators = ExitStack()
         self._item: Any = None  # the search that is being set up or run
 
@@ -34,6 +37,15 @@ class FixtureWatch:
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
         """Notes whose fixtures follow."""
         self._item = item if item in self._searches else None
+        self._waiting.discard(item)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_call(self) -> Generator[None, object, object]:
+        """Watches another test, if a search may follow."""
+        if self._item is not None or not self._waiting:
+            return (yield)
+        with self._leftovers.watching(list_settings(self._changes)):
+            return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
@@ -64,7 +76,9 @@ class FixtureWatch:
         if not self._is_decorated() and not any(fixture.argname in item.fixturenames for fixture in self._watched):
             return None
         test = f"{shown(str(item.path))}::{item.nodeid.partition('::')[2]}"
-        return pack_effects(test, self._changes, self._list_roots(), list(item.config.pluginmanager.get_plugins()))
+        plugins = list(item.config.pluginmanager.get_plugins())
+        with self._leftovers.set_aside():
+            return pack_effects(test, self._changes, self._list_roots(), plugins)
 
     def _is_decorated(self) -> bool:
         return self._item is not None and hasattr(self._item.function, "__wrapped__")

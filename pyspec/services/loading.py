@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -17,7 +17,15 @@ _HOMES = {
     "zookeeper": ("pyspec.services.zookeeper", "ZooKeeperService", "kazoo.client"),
     "mongodb": ("pyspec.services.mongodb.service", "MongoService", "pymongo"),
 }
+_CLIENT_PACKAGES = {"redis": ("redis", "valkey"), "zookeeper": ("kazoo",), "mongodb": ("pymongo", "motor")}
 ServiceClass = Callable[[str, Any, Simulation], SimulatedService]
+
+
+def list_client_packages(services: object) -> frozenset[str]:
+    """Returns the packages that talk to the services of a test. Its argument `services` may still be invalid."""
+    given = services.values() if isinstance(services, Mapping) else ()
+    kinds = (service.kind if isinstance(service, Deployment) else str(service) for service in given)
+    return frozenset(package for kind in kinds for package in _CLIENT_PACKAGES.get(kind, ()))
 
 
 def load_service(deployment: Deployment) -> ServiceClass:

@@ -19,6 +19,17 @@ def find_entries(function: Any) -> dict[object, object] | None:
     return tables[-1] if tables else None
 
 
+def read_results(function: Any) -> dict[object, object]:
+    """Return the result for each key of a cached function, without calling it."""
+    entries = find_entries(function) or {}
+    if not entries or CachedFunction.cache_info(function).maxsize is None:
+        return dict(entries)
+    # The table of a bounded cache has links. The collector sees each as its key, its result and its type.
+    link = type(next(iter(entries.values())))
+    parts = gc.get_referents(function)
+    return {parts[at - 2]: parts[at - 1] for at, part in enumerate(parts) if part is link}
+
+
 def prepare_reset(function: Any) -> Callable[[], object]:
     """Return a function that drops the results which are cached from now on.
 

@@ -213,3 +213,97 @@ def test_a_failure_that_needs_a_fixture_is_shrunk_and_replays(tmp_path):
     assert "The schedule has 2 events" in output
     replayed = run_pytest(tmp_path, *shlex.split(output.partition("Replay: pytest ")[2].splitlines()[0]))
     assert "replay: 1 run" in replayed and "AssertionError: oversold" in replayed
+
+
+STORE = """
+import collections, enum, functools
+class Settings: safe = True
+class Flags(list): pass
+class Tags(set): pass
+Stage = enum.Enum("Stage", "LIVE")
+@functools.lru_cache
+def get(name): return Settings()
+@functools.lru_cache(maxsize=None, typed=True)
+def hosts(zone, port): return []
+get("early")
+flags, tags, pair = Flags(), Tags(), collections.namedtuple("Pair", "first")(Settings())
+sold, stock, count = None, [], None
+"""
+ONLY_FIXTURES = """
+import pytest, pyspec, store
+
+@pytest.fixture(autouse=True, scope="session")
+def fresh():
+    store.sold, store.count, store.level = {"seats": []}, 0, 0
+    store.stock.append("fixture")
+
+@pytest.fixture
+def unsafe(monkeypatch):
+    for settings in (store.get("early"), store.get("late"), store.get(store.Stage.LIVE), store.pair.first):
+        monkeypatch.setattr(settings, "safe", False)
+    store.hosts("eu", port=1).append("a")
+    store.flags.append("a")
+    store.tags.add("a")
+    store.level = 1
+
+@pytest.mark.parametrize("name", "ab")
+def test_before(name, monkeypatch):
+    store.sold["seats"].append(name)
+    store.stock.append(name)
+    store.count += 1
+    monkeypatch.setattr(store, "level", 1)
+
+@pytest.mark.usefixtures("unsafe")
+@pyspec.implements(nodes=1, timescale=1, faults=[], runs=2)
+class TestStore:
+    def start(self, me):
+        assert (store.sold, store.stock, store.count, store.level) == ({"seats": []}, ["fixture"], 0, 1)
+        assert not (store.get("early").safe or store.get("late").safe or store.pair.first.safe)
+        assert store.hosts("eu", port=1) == store.flags == list(store.tags) == ["a"]
+        return me
+
+def test_after():
+    assert (store.sold, store.count) == ({"seats": ["a", "b"]}, 2)
+"""
+
+
+@pytest.mark.processes
+def test_the_runs_see_caches_and_containers_as_fixtures_left_them_and_not_as_other_tests_did(tmp_path):
+    (tmp_path / "store.py").write_text(STORE)
+    (tmp_path / "test_store.py").write_text(ONLY_FIXTURES)
+    output = run_pytest(tmp_path)
+    assert "4 passed" in output, output
+    assert {part.partition(":")[0] for part in output.split("a fixture's change of ")[1:]} == {"store.get(...)"}
+
+
+GUARDED = """
+import pytest, pyspec, redis
+from redis import from_url
+
+@pytest.fixture(autouse=True)
+def no_real_server(monkeypatch):
+    monkeypatch.setattr(redis.Connection, "_connect", lambda self: 1 / 0)
+    monkeypatch.setattr(redis.Connection, "connect", lambda self: 1 / 0)
+    monkeypatch.setitem(globals(), "from_url", lambda url: "fake")
+    monkeypatch.setitem(globals(), "KEY", "k")
+
+@pyspec.implements(nodes=1, faults=[], runs=1, steps=60, services={"cache": "redis"})
+class TestSimulated:
+    def start(self, me): return from_url(me.services["cache"].url)
+    def client(self, node, random): node.incr(KEY)
+
+@pyspec.implements(nodes=1, timescale=1, faults=[], runs=1)
+class TestFaked:
+    def start(self, me):
+        assert from_url("") == "fake"
+        return me
+"""
+
+
+@pytest.mark.processes
+@pytest.mark.parametrize("name", ["TestSimulated", "TestFaked"])
+def test_a_client_is_patched_only_if_its_service_is_not_simulated(tmp_path, name):
+    (tmp_path / "test_guarded.py").write_text(GUARDED)
+    output = run_pytest(tmp_path, "-k", name)
+    assert "1 passed" in output, output
+    assert ("Connection._connect: the simulator needs its own" in output) == (name == "TestSimulated")
