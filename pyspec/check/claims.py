@@ -130,7 +130,7 @@ def _add_departures(
         if departure.apart is not None:
             reason = f"no search of {departure.other} with these values has shown it"
             skipped += [SkippedClaim(name, reason) for name in departure.list_apart() if name not in decided]
-        skipped.append(departure.skip_other_files())
+        skipped += departure.list_skipped()
 
 
 def add_recheck(scope: VerdictScope, result: CheckResult, seed: int) -> VerdictScope:

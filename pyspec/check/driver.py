@@ -105,10 +105,18 @@ def walk(
 
 def sample(instance: Instance, attempt: Attempt, options: SearchOptions = USUAL) -> SearchedInstance:
     """Like `repeat`, for a sample of runs whose result is reported. It adds what `plan.decide` adds to a search."""
+    from pyspec.check.plan.excuses import excuse_failure
     from pyspec.check.reorder import reorder_counterexamples
 
     result, sized = sample_abstracts(repeat(instance, attempt, options))
+    if excused := excuse_failure(sized, result, search_briefly):
+        return sample(excused, attempt, options.deduct(result.seconds))
     return SearchedInstance(reorder_counterexamples(result), sized)
+
+
+def search_briefly(abstract: Instance, max_seconds: float | None = None) -> CheckResult:
+    """Searches the first states of a refined protocol."""
+    return search(abstract, SearchOptions(max_states=SAMPLED_STATES, max_seconds=max_seconds)).result
 
 
 def sample_abstracts(sampled: SearchedInstance) -> SearchedInstance:
@@ -116,8 +124,7 @@ def sample_abstracts(sampled: SearchedInstance) -> SearchedInstance:
     if not sampled.instance.departures:
         return sampled
     ledger = Ledger(sampled.result)
-    limits = SearchOptions(max_states=SAMPLED_STATES)
-    search_abstracts(ledger, sampled.instance, lambda abstract: search(abstract, limits).result, is_sample=True)
+    search_abstracts(ledger, sampled.instance, search_briefly, is_sample=True)
     return SearchedInstance(ledger.result, sampled.instance)
 
 

@@ -10,9 +10,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.check.driver import search_briefly
+from pyspec.check.plan.excuses import excuse_claims
 from pyspec.lang import core
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.desugar.departures import (
@@ -26,6 +29,7 @@ from pyspec.lang.desugar.departures import (
     map_claims,
     restate_abstract,
 )
+from pyspec.model.instances.instance import InstanceRecipe
 from pyspec.prove.conditions.beside import SideSolver
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
@@ -61,27 +65,42 @@ class RefinementProver:
     holds: HypothesisTest
     options: Options
     is_any_size: bool
+    #: The model in which a search may excuse a claim.
+    recipe: InstanceRecipe
 
     def prove(self, spec: core.Spec) -> ProofResult:
         """The proof, in which a refinement is proved only if the claims of its abstract protocol carry over."""
         started = cpu_time()
         until = started + self.options.max_seconds
+        result, is_carried = self._prove_with_claims(spec, until)
+        if not is_carried:
+            search = partial(search_briefly, max_seconds=min(self.options.seconds, max(0.0, until - cpu_time())))
+            if excused := excuse_claims(replace(self.recipe, spec=spec), search):
+                result, _ = self._prove_with_claims(excused, until)
+        return replace(result, seconds=cpu_time() - started)
+
+    def _prove_with_claims(self, spec: core.Spec, until: float) -> tuple[ProofResult, bool]:
+        """The proof, and whether the claims have carried over to each refinement whose steps are proved."""
+        is_carried = True
         departing = []
         for refines in list_claimed(spec):
             if not self.is_any_size:
                 unmet = list_unmet_in_chain(spec, refines, self.holds)
             else:  # such a proof of the abstract file covers its own refinements, for all values that it allows
-                unmet = list_unmet(spec, refines, self.holds)
+                assumed = tuple(text for text in refines.hypotheses if text not in refines.unassumed)
+                unmet = list_unmet(spec, replace(refines, hypotheses=assumed), self.holds)
                 unmet += tuple(f"{sort} is finite" for sort in refines.infinite_sorts)
             if unmet:
                 departing.append((refines, unmet))
+            if unmet or (self.is_any_size and refines.unassumed):
                 spec = drop_hypotheses(spec, refines)
         result = self.prove_as_is(spec, replace(self.options, max_seconds=max(0.0, until - cpu_time())))
         for refines, unmet in departing:
             for claim in result.properties:
                 if claim.name == refines.name and claim.fate == "proved":
                     result = self._carry_over(spec, refines, unmet, result, claim, until)
-        return replace(result, seconds=cpu_time() - started)
+                    is_carried &= all(prop.fate == "proved" for prop in result.properties if prop.name == claim.name)
+        return result, is_carried
 
     def _carry_over(
         self,
@@ -93,13 +112,11 @@ class RefinementProver:
         until: float,
     ) -> ProofResult:
         is_infinite = self.is_any_size and bool(refines.infinite_sorts)
-        omission = Departure(refines.name, refines.other, unmet).skip_other_files()
-        carried = replace(result, skipped=(*result.skipped, omission))
+        omissions = Departure(refines.name, refines.other, unmet, excused=refines.excused).list_skipped()
+        carried = replace(result, skipped=(*result.skipped, *omissions))
         unproved: list[str] = []
         for variant, names in self._list_variants(spec, refines, unmet):
             if not names:
-                if is_infinite:
-                    break  # it may match a step that no finite sort allows, and no claim shows that to be harmless
                 return carried
             # The claims may well be false, so the user must not wait for the whole time limit.
             seconds = min(max(0.0, until - cpu_time()) / 2, max(self.options.seconds, PATIENCE * result.seconds))
@@ -130,7 +147,10 @@ class RefinementProver:
             return
         if abstract.scenarios or any(prop.kind in core.LIVENESS for prop in abstract.properties):
             return  # only a search decides these
-        yield abstract, [prop.name for prop in abstract.properties if prop.kind != "assume"]
+        names = [prop.name for prop in abstract.properties if prop.kind != "assume"]
+        if self.is_any_size and refines.infinite_sorts and {*names} <= {prop.name for prop in abstract.evaluations}:
+            return  # it may match a step that no finite sort allows, and no claim shows that to be harmless
+        yield abstract, names
         mapped, claims, departures = map_claims(spec, refines, unmet, self.holds)
         is_infinite_above = any(above.infinite_sorts for above in abstract.refines)
         if is_infinite_above or any(departure.apart or departure.problem for departure in departures):

@@ -24,7 +24,7 @@ from pyspec.lang import core
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
-from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model, describe_constants
 from pyspec.prove import consistency
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.canonical import in_canonical_order
@@ -89,6 +89,7 @@ def prove(
         holds=partial(is_provable, flaws, options),
         options=options,
         is_any_size=True,
+        recipe=InstanceRecipe(spec, choose_model(spec, None), {}, flaws),
     )
     return prover.prove(spec)
 
@@ -137,6 +138,7 @@ def prove_instance(
         holds=partial(holds_in_model, values),
         options=options,
         is_any_size=False,
+        recipe=recipe,
     )
     return prover.prove(recipe.spec)
 

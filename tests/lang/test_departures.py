@@ -223,8 +223,8 @@ OF_RUNS = {
     "fair": (f"assume eager: weakly_fair(taken(knock))\nliveness safe: always ({SAFE})", 1),
     "until": ("liveness safe: door == shut until knocks > F", 3),
     "nested": ("liveness safe: always (door == ajar implies always knocks > F)", 3),
-    "range": ("    spare = knocks - F\nghost var spare: 1..4 = 1", 3),
-    "division": ("    share = 4 // (knocks - F)\nghost var share: int = 1", 3),
+    "range": ("    spare = knocks - F\nghost var spare: 1..4 = 1", 1),
+    "division": ("    share = 4 // (knocks - F)\nghost var share: int = 1", 1),
     "scenario": (f"{EARLY}:\n    knock\n    admit", 3),
     "gap": (f"reachable few: knocks <= F\n{EARLY}:\n    ...\n    admit\n    when few", 3),
     "own constant": (f"{EARLY} with F = 2:\n    knock\n    knock\n    knock\n    when F == 1 or NEED <= F", 3),
@@ -292,3 +292,111 @@ def test_an_imported_claim_may_be_shadowed_or_known_false(tmp_path):
     high = "import base\ninvariant safe: knocks < 5\nmodel ci: F = 1"
     assert "warning W07" not in expect(0, "check", write_chain(tmp_path, high, gate("F + 2", "invariant i: asked > 0")))
     expect(1, "check", write_chain(tmp_path, high, gate("F")))
+
+
+#: Each fails if the door opens after F knocks. The refinement lacks the action.
+FAILING = {
+    "key": "var seen: map[1..4, bool] = {i: false for i in 1..4}\naction mark:\n    OPEN\n    seen[knocks - F] = true",
+    "division": "action share:\n    OPEN\n    asked = min(asked, max(asked, 4 // (knocks - F)))",
+    "range": "var spare: 1..4 = 1\naction count:\n    OPEN\n    spare = knocks - F",
+    "guard": "action peek:\n    OPEN\n    when 4 // (knocks - F) > 9",
+    "loop": "action each:\n    OPEN\n    for d in Door:\n        if 4 // (knocks - F) > 9: asked = 0",
+}
+COMMANDS = [("check", "--engine", "python"), pytest.param(("prove", "--threads", "1"), marks=pytest.mark.solver)]
+
+
+def write_failing(folder: Path, kind: str, need: str, between: int = 0) -> Path:
+    action = FAILING[kind].replace("OPEN", "when door == ajar")
+    variables = action.partition("action")[0]
+    low = gate(need, f"{variables}lemma enough: door == ajar implies knocks >= NEED")
+    return write_chain(folder, gate(more=action), *[gate(more=variables)] * between, low)
+
+
+@pytest.mark.parametrize("between", [0, 1])
+@pytest.mark.parametrize("kind", FAILING)
+def test_the_abstract_actions_must_evaluate(tmp_path, kind, between):
+    expect(0, "check", write_failing(tmp_path, kind, "F + 2", between), "--engine", "python")
+    expect(1, "check", write_failing(tmp_path, kind, "F", between), "--engine", "python")
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("kind", ["key", "division", "range", "guard"])
+def test_a_proof_shows_that_they_evaluate(tmp_path, kind):
+    for need, verdict in (("F + 2", "proved"), ("F", "undecided")):
+        assert prove(load_spec(write_failing(tmp_path, kind, need)), (), Options(threads=1)).verdict == verdict
+
+
+@pytest.mark.compiler
+def test_the_native_engine_evaluates_the_abstract_actions(tmp_path):
+    assert engine.check(instantiate(load_spec(write_failing(tmp_path, "key", "F"))), draft=True).error.code == "E0605"
+
+
+FOR_ONE_SIZE = f"invariant safe: {SAFE}\ninvariant roomy: knocks <= 2 * F\ninvariant any_size: knocks < 5\n"
+
+
+@pytest.mark.parametrize("command", [*COMMANDS, ("simulate", "--runs", "30", "--engine", "python")])
+@pytest.mark.parametrize("way", ["skip", "check", "import", "above", "mapping"])
+def test_a_claim_that_is_left_out_is_excused_only_if_it_fails_anyway(tmp_path, way, command):
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{gate(more=FOR_ONE_SIZE)}model ci: F = 2\n")
+    skips = gate(more=f"{FOR_ONE_SIZE}model ci:\n    skip roomy\n    skip safe\nmodel two: F = 2")
+    chains = {"check": [gate(more=f"{FOR_ONE_SIZE}model ci: check any_size")], "import": ["import base"]}
+    chain = (chains | {"above": [skips, gate()]}).get(way, [skips])
+    for need, code in (("F + 2", 0), ("F", 1)):
+        low = gate(need, "model ci: F = 1\n")
+        if way == "mapping":
+            low = low.replace("NEED", "MINE") + "refines p0 with NEED = MINE"
+        output = expect(code, *command, write_chain(tmp_path, *chain, low))
+        assert ("knocks > 1 is false" if code else "roomy (it is false") in output
+
+
+@pytest.mark.parametrize("high", [gate(more=FOR_ONE_SIZE), "import base\ninvariant base.roomy\n"])
+def test_a_claim_that_every_model_checks_is_never_excused(tmp_path, high):
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{gate(more=FOR_ONE_SIZE)}")
+    expect(1, "check", write_chain(tmp_path, f"{high}model ci: F = 2", gate("F + 2")))
+
+
+@pytest.mark.parametrize(
+    "ghost",
+    [
+        "    h += [knocks]\nghost var h: seq[int] = []\ninvariant safe: F not in h\nmodel ci: limit len(h) <= 2",
+        f"    uses += 1\nghost var uses: 0..3 = 0\ninvariant safe: uses >= 0 and ({SAFE})\nmodel ci: limit uses <= 2",
+    ],
+    ids=["capacity", "range"],
+)
+def test_the_abstract_limit_bounds_a_search_that_needs_it(tmp_path, ghost):
+    command = ("check", "--engine", "python")
+    assert "beyond the limit" in expect(0, *command, write_chain(tmp_path, gate(more=ghost), gate("F + 3")))
+    expect(3, *command, write_chain(tmp_path, gate(more=ghost), gate("F")))
+
+
+def test_the_abstract_limit_hides_nothing_from_a_search_that_ends(tmp_path):
+    high = gate(more=f"{CLAIMS['ghost'][0]}\nmodel ci: limit knocks < 1")
+    expect(3, "check", write_chain(tmp_path, high, gate("F")))
+
+
+def test_an_overflow_is_not_excused_if_the_abstract_models_need_no_limit(tmp_path):
+    high = gate(more="var spare: 0..2 * F = 0\naction count: spare = knocks\nmodel ci: F = 2")
+    expect(1, "check", write_chain(tmp_path, high, gate("F + 2", "refines p0 with spare = 0")))
+
+
+@pytest.mark.parametrize("action", ["uses += 1", "uses = [1, 2, 3][uses]"])
+def test_an_error_that_only_a_limit_avoids_is_no_fault_of_the_refinement(tmp_path, action):
+    counter = f"var uses: 0..3 = 0\naction use: {action}\nmodel ci: limit uses <= 2"
+    high = gate(more=f"{counter}\naction peek: when door == ajar and 4 // (knocks - F) > 9")
+    expect(1, "check", write_chain(tmp_path, high, gate("F", counter)), "--engine", "python")
+    expect(0, "check", write_chain(tmp_path, high, gate("F + 2", counter)), "--engine", "python")
+
+
+@pytest.mark.parametrize("other", ["Q = {{choose n in Node}}, expect violated twice", "Q = {{n for n in Node}}"])
+@pytest.mark.parametrize(("quorums", "code"), [("{{a, b}, {b, c}}", 0), ("{{a}}", 1)])
+def test_quorums_that_an_abstract_model_sets_are_still_a_departure(tmp_path, other, quorums, code):
+    high = f"{COPIES}invariant twice: acked implies len({{n for n in Node where n.saved}}) > 1\n"
+    high += f"model ci: Node = 3\nmodel other from ci: {other}"
+    expect(code, "check", write_chain(tmp_path, high, f"{COPIES}model ci: Node = {{a, b, c}}, Q = {quorums}"))
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize(("need", "code"), [("F + 2", 0), ("F", 1)])
+def test_a_value_that_the_abstract_file_shows_to_be_wrong(tmp_path, command, need, code):
+    high = gate(more=f"invariant safe: {SAFE}\nmodel ci: F = 1\nmodel bad: NEED = 1, expect violated safe")
+    expect(code, *command, write_chain(tmp_path, high, gate(need, "model ci: F = 1")))

@@ -8,7 +8,8 @@ The stages, in order:
 4. `between_ticks.py` decides those claims, and what holds on ticks, for continuous time.
 5. `forged_ahead.py` covers the queues that hold both forged and real messages.
 6. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
-7. `departures.py` searches a refined protocol for the claims that its mapping does not show.
+7. `departures.py` searches a refined protocol for the claims that its mapping does not show. If `excuses.py` finds
+   that a claim fails also without the departure, all begins again without that claim.
 8. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures, and
@@ -86,9 +87,14 @@ def decide(
         recheck(ledger, engines.interpret)
     if instance.departures:
         from pyspec.check.plan.departures import MOST_STATES, search_abstracts
+        from pyspec.check.plan.excuses import excuse_failure
 
         most = options.max_states or MOST_STATES
-        search_abstracts(ledger, ledger.instance, partial(ledger.search, only=None, max_states=most, recheck=False))
+        search = partial(ledger.search, only=None, max_states=most, recheck=False)
+        search_abstracts(ledger, ledger.instance, search)
+        if excused := excuse_failure(ledger.instance, ledger.result, search):
+            rest = replace(options, max_seconds=ledger.seconds_left, checkpoint=None, resume=None)
+            return decide(excused, rest, engines, expected=expected, counts_all=counts_all, omit=omit)
     if any(prop.trace and prop.trace.loop_start is not None for prop in ledger.result.properties):
         from pyspec.check.plan.fairness_advice import advise_fairness
 

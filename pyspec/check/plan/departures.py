@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import CheckedClaim
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.check.claims import scope_of_search
 from pyspec.check.plan.ledger import Ledger
 from pyspec.lang import core
@@ -22,9 +22,10 @@ from pyspec.lang.desugar.scenario_product import add_unwritten_steps, build_prod
 from pyspec.model.instances.instance import Instance, InstanceRecipe
 from pyspec.model.traces.result import CheckResult
 
-#: These end the search, which no `limit` bounds. Beside random walks it is a sample too, and must not outlast them.
+#: These end the search. Beside random walks it is a sample too, and must not outlast them.
 MOST_STATES = 2_000_000
 SAMPLED_STATES = 20_000
+_OUTGROWN = ("E0601", "E0608")  # a range, a capacity
 AbstractSearch = Callable[[Instance], CheckResult]
 
 
@@ -36,22 +37,23 @@ def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch,
             continue
         if not is_sample and verdicts != ["holds"]:
             continue
-        if instance.recipe is None or _needs_ticks(departure.apart):
+        if instance.recipe is None or needs_ticks(departure.apart):
             ledger.doubt(departure.claim, f"{departure.other} with these values cannot be searched")
             continue
         for recipe in _list_searches(instance.recipe, departure.apart):
-            outcome = _search_apart(recipe, search, is_sample)
+            outcome = _search_apart(recipe, search, is_sample, departure.apart.bounds)
             if isinstance(outcome, str):
                 ledger.doubt(departure.claim, outcome)
                 break
-            ledger.state(checked_apart=outcome)
+            ledger.state(checked_apart=outcome.checked, omitted=outcome.skipped)
 
 
 def _has_only_laws(abstract: core.Spec) -> bool:
     return all(prop.kind == "law" for prop in abstract.properties)
 
 
-def _needs_ticks(abstract: core.Spec) -> bool:
+def needs_ticks(abstract: core.Spec) -> bool:
+    """Whether its claims depend on clocks, which a search of an abstract protocol cannot run."""
     needs_steps = bool(abstract.scenarios) or not _has_only_laws(abstract)
     return needs_steps and any(action.timing == "tick" for action in abstract.actions)
 
@@ -118,8 +120,13 @@ def _lift_budgets(abstract: core.Spec) -> core.Spec:
     return replace(abstract, vars=tuple(variables), actions=tuple(actions))
 
 
-def _search_apart(recipe: InstanceRecipe, search: AbstractSearch, is_sample: bool) -> tuple[CheckedClaim, ...] | str:
-    """All claims of one search, or the reason why one is open."""
+def _search_apart(
+    recipe: InstanceRecipe, search: AbstractSearch, is_sample: bool, bounds: tuple[core.Setting, ...] = ()
+) -> VerdictScope | str:
+    """All claims of one search, or the reason why one is open.
+
+    The `bounds` were chosen for other values and may hide a violation. So they apply only if it cannot end without.
+    """
     abstract = recipe.spec
     place = f"{abstract.name} with these values"
     read = variables_read(abstract.properties, {function.name: function for function in abstract.functions})
@@ -132,6 +139,10 @@ def _search_apart(recipe: InstanceRecipe, search: AbstractSearch, is_sample: boo
     for prop in result.properties:
         if prop.verdict == "violated":
             return f"{prop.name} is false in {place}{advice}"
+    has_outgrown = result.error is not None and result.error.code in _OUTGROWN
+    if bounds and (has_outgrown or (result.stopped_by == "states" and not is_sample)):
+        model = replace(recipe.model, settings=(*bounds, *recipe.model.settings))
+        return _search_apart(replace(recipe, model=model), search, is_sample)
     if result.error is not None:
         return f"in {place}, {result.error.message}"
     if result.stopped_by and not is_sample:
@@ -141,4 +152,8 @@ def _search_apart(recipe: InstanceRecipe, search: AbstractSearch, is_sample: boo
         return f"a search of {place} skipped {scope.unexcused[0].claim}"
     evidence = {claim.claim: claim.evidence for claim in scope.checked}
     extent = f"{result.distinct:,} states of {place}"
-    return tuple(CheckedClaim(prop.name, evidence.get(prop.name, "bounded"), extent) for prop in abstract.properties)
+    checked = (CheckedClaim(prop.name, evidence.get(prop.name, "bounded"), extent) for prop in abstract.properties)
+    beyond = SkippedClaim(
+        f"{abstract.name} beyond the limit of its default model", "no search ends without it", excused=True
+    )
+    return VerdictScope(checked=tuple(checked), skipped=(beyond,) if result.limited else ())

@@ -378,6 +378,12 @@ class Refines:
     has_hypotheses_above: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Desugars OTHER with its claims, in terms of this protocol's sorts and constants. Raises SpecError.
     restate: Callable[[], Spec] | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: The same, but OTHER keeps its own majorities and computed constants.
+    restate_own: Callable[[], Spec] | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: The hypotheses that only the default model of OTHER has, and no proof.
+    unassumed: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: The inherited claims that are false also without a departure. See `check/plan/excuses.py`.
+    excused: frozenset[str] = field(default=frozenset(), compare=False, repr=False, kw_only=True)
     unmet: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)  # in this instance
     #: The claims of OTHER that replace unmet hypotheses. `body` must hold initially, and `second` of `ends`.
     claims: tuple[Property, ...] = field(default=(), compare=False, repr=False, kw_only=True)

@@ -15,25 +15,21 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
-from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.safety import is_fairness, safety_part
-from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, OR_STUTTER, is_temporal
 from pyspec.lang.core.typeops import BOOL, INT, value_type
-from pyspec.lang.core.walk import descendants, descendants_through_calls, is_lit, parameter_bounds, variables_written
-from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
-from pyspec.lang.desugar.conformance import conj, inner_types
+from pyspec.lang.core.walk import descendants_through_calls, is_lit, parameter_bounds, variables_written
+from pyspec.lang.desugar.action_claims import ActionClaims, may_raise
+from pyspec.lang.desugar.completes import TRUE
+from pyspec.lang.desugar.conformance import conj, fits, loosen_type
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.desugar.scenarios import lower_scenarios, take_conditions
 from pyspec.lang.desugar.settings import settings_of
 from pyspec.lang.desugar.temporal import build_formula, put_under
-from pyspec.lang.modules.inherited import INHERITED
+from pyspec.lang.modules.inherited import INHERITED, list_fixed, may_need_limit
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.typing.infer import boolean
 from pyspec.lang.typing.written_types import constant_env
-
-#: Whether an assertion has failed in this run of an action. No user can write the name.
-_FAILED = c.StateVar(BOOL, "assertion..failed")
 
 
 @dataclass(frozen=True)
@@ -44,11 +40,34 @@ class AbstractSpec(c.Spec):
     waivers: tuple[tuple[str, c.Expr], ...] = ()
     #: What the scenarios have in place of the elements that they name. They are impossible for all values of these.
     elements: tuple[c.ConstDecl, ...] = ()
+    #: That its actions raise no error. Any search or proof of it shows that, so in `properties` these are just true.
+    evaluations: tuple[c.Property, ...] = ()
+    #: The limits and capacities of its default model.
+    bounds: tuple[c.Setting, ...] = ()
+    #: The claims that its file does not make for all settings.
+    doubtful: frozenset[str] = frozenset()
+    #: The constants that a hypothesis fixes.
+    fixed: frozenset[str] = frozenset()
+
+    def name_in_report(self, claim: str) -> str:
+        """One name stands for all `evaluations`."""
+        return f"{self.name}.evaluation" if any(prop.name == claim for prop in self.evaluations) else claim
+
+    def spell_out(self, prop: c.Property) -> c.Property:
+        """One of its properties, in a form that does not depend on running the actions."""
+        return next((stated for stated in self.evaluations if stated.name == prop.name), prop)
 
 
 def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Spec:
     """The abstract protocol alone. `whole` also describes the roles and messages of the protocol that refines it."""
-    claims = tuple(_list_inherited(abstract, below))  # first, since it adds functions
+    of_actions = ActionClaims(below.vars, below.functions)
+    # These come first, since they add functions.
+    claims = tuple(_list_inherited(abstract, below, of_actions))
+    evaluations = tuple(_claim_evaluation(abstract, below, of_actions))
+    bounds = tuple(_type_bounds(abstract, below))
+    doubtful = abstract.doubtful
+    if may_need_limit(abstract):  # only that may keep a counter in its range
+        doubtful |= {prop.name for prop in evaluations}
     scenarios = _lower_scenarios(abstract, below)
     elements = {d.name for d in abstract.claims if isinstance(d, s.ConstDeclaration)}
     variables = {var.name for var in whole.vars}
@@ -71,7 +90,7 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
         init_where=whole.init_where,
         functions=tuple(below.functions),
         actions=whole.actions,
-        properties=claims,
+        properties=(*claims, *(replace(prop, body=TRUE) for prop in evaluations)),
         flaws=(),
         models=(),
         roles=tuple(role for role in whole.roles if role.name.startswith(f"{abstract.alias}.")),
@@ -79,6 +98,10 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
         refines=whole.refines,
         imported_models=(faults,),
         scenarios=scenarios,
+        evaluations=evaluations,
+        bounds=bounds,
+        doubtful=frozenset() if abstract.is_redefined else doubtful,
+        fixed=frozenset(f"{abstract.alias}.{name}" for name in list_fixed(abstract)),
         waivers=tuple(_type_waivers(abstract, below)),
         elements=tuple(decl for decl in consts if decl.name in elements),
     )
@@ -131,43 +154,22 @@ def _split_formula(formula: c.Expr, is_positive: bool, kind: str) -> Iterator[tu
 
 
 def claim_omitted_ghosts(abstract: c.Spec, refines: c.Refines) -> Iterator[c.Property]:
-    """Yields a property that reads the omitted ghosts, if an update of one may fail.
+    """Yields a property that reads the omitted ghosts, if the initial value of one may fail.
 
-    No mapping shows it, so the abstract protocol itself is searched or proved, and that evaluates the updates.
+    No mapping shows it, so the abstract protocol itself is searched or proved, and that evaluates it.
     """
     omitted = {var.name: var for var in abstract.vars if var.ghost and var.name not in dict(refines.mapping)}
     functions = {function.name: function for function in abstract.functions}
-    updates: list[object] = [*omitted.values()]
-    for node in descendants(abstract.actions):
-        if isinstance(node, c.Assign) and node.var in omitted:
-            updates.append(node)
-        elif isinstance(node, c.If) and not omitted.keys().isdisjoint(variables_written((node,))):
-            updates.append(node.cond)
-    is_bounded = any(_has_bounds(var.type) for var in omitted.values())
-    if is_bounded or any(map(_may_fail, descendants_through_calls(tuple(updates), functions))):
+    if any(_may_start_outside(var) or may_raise(var, functions) for var in omitted.values()):
         values = (c.StateVar(value_type(var.type), var.name) for var in omitted.values())
         body = conj(op("eq", BOOL, refines.span, value, value) for value in values)
-        yield c.Property("invariant", f"{refines.other}.ghost.updates", body, span=refines.span)
+        yield c.Property("invariant", f"{refines.other}.ghost.initial", body, span=refines.span)
 
 
-def _may_fail(node: object) -> bool:
-    if isinstance(node, c.Assign):
-        return any(isinstance(step, c.IndexStep) and not _is_listed(step.key.type) for step in node.path)
-    if isinstance(node, c.RecordExpr | c.CaseExpr | c.With):
-        return _has_bounds(node.type)
-    if isinstance(node, c.Op) and node.op == "map.at":
-        return not _is_listed(node.args[1].type)
-    # These two are limits of the model, and no claims.
-    return isinstance(node, c.Expr) and not {"overflow", "recursion"}.issuperset(error_kinds(node))
-
-
-def _is_listed(key: t.Type) -> bool:
-    return isinstance(key, t.Sort | t.Enum | t.Bool)
-
-
-def _has_bounds(of: t.Type) -> bool:
-    has_capacity = isinstance(of, t.Set | t.Bag | t.Seq) and of.capacity is not None
-    return has_capacity or isinstance(of, t.Range) or any(map(_has_bounds, inner_types(of)))
+def _may_start_outside(var: c.Var) -> bool:
+    if var.init is not None:
+        return fits(var.init, loosen_type(var.init.type), var.type, var.span) != TRUE
+    return loosen_type(var.type) != var.type
 
 
 def _lower_scenarios(abstract: Abstract, below: Lowered) -> tuple[c.Scenario, ...]:
@@ -190,7 +192,7 @@ def _type_waivers(abstract: Abstract, below: Lowered) -> Iterator[tuple[str, c.E
             yield waiver.claim, spell_binders(conj(tests))
 
 
-def _list_inherited(abstract: Abstract, below: Lowered) -> Iterator[c.Property]:
+def _list_inherited(abstract: Abstract, below: Lowered, of_actions: ActionClaims) -> Iterator[c.Property]:
     """Yields the safety claims, with an invariant for the assertions of each action."""
     functions = {function.name: function for function in below.functions}
     stated = {d.name for d in abstract.claims if isinstance(d, s.LivenessDecl)}
@@ -201,44 +203,29 @@ def _list_inherited(abstract: Abstract, below: Lowered) -> Iterator[c.Property]:
                 continue  # other values change nothing about it
         if prop.kind in (*INHERITED, "refines") or (prop.kind in c.LIVENESS and prop.name in stated):
             yield prop
-    types = {var.name: var.type for var in below.vars} | {_FAILED.name: BOOL}
-    completion = Completion(Unfolder(below.functions), types)
     for action in below.actions:
-        if _has_assertion(action.body):
-            run = (c.Assign(_FAILED.name, (), FALSE), *_record_failure(action.body), c.When(_FAILED))
-            body: c.Expr = op("not", BOOL, action.span, completion.completes(run))
-            for param in reversed(action.params):
-                body = c.Quant(BOOL, "all", param.name, param.domain, body, span=action.span)
-            name = f"{abstract.alias}.{abstract.own_name(action.name)}.assert"
-            yield c.Property("invariant", name, body, span=action.span)
+        if body := of_actions.state_assertions(action):
+            yield _claim_of(abstract, action, "assert", body)
 
 
-def _has_assertion(block: c.Block) -> bool:
-    return any(isinstance(node, c.Assert) for node in descendants(block))
+def _claim_of(abstract: Abstract, action: c.Action, aspect: str, body: c.Expr) -> c.Property:
+    name = f"{abstract.alias}.{abstract.own_name(action.name)}.{aspect}"
+    return spell_binders(c.Property("invariant", name, body, span=action.span))
 
 
-def _only_asserts(loop: c.For) -> bool:
-    has_effect = any(isinstance(node, c.Assign | c.When | c.Any) for node in descendants(loop.body))
-    return isinstance(loop.domain.type, t.Set) and not has_effect
-
-
-def _record_failure(block: c.Block) -> c.Block:
-    """The block in which a failed assertion sets `_FAILED` and skips the rest, so that no later guard hides it."""
-    for at, statement in enumerate(block):
-        if not _has_assertion((statement,)):
+def _claim_evaluation(abstract: Abstract, below: Lowered, of_actions: ActionClaims) -> Iterator[c.Property]:
+    """Yields that the user's actions keep each variable in its range, and that they raise no other error."""
+    for action in below.actions:
+        if action.timing == "tick" or action.fault == "forge":
             continue
-        match statement:
-            case c.Assert():
-                statement = c.If(statement.cond, (), (c.Assign(_FAILED.name, (), TRUE),), span=statement.span)
-            case c.If(then=then, other=other):
-                statement = replace(statement, then=_record_failure(then), other=_record_failure(other))
-            case c.Either():
-                statement = replace(statement, branches=tuple(map(_record_failure, statement.branches)))
-            case c.For(var=var, domain=domain, body=body) if _only_asserts(statement):
-                # Any one iteration shows a failure. Unlike a fold, this form keeps symmetry and has a proof.
-                statement = c.Either(((), (c.Any(var, domain, None), *_record_failure(body))), span=statement.span)
-            case _:
-                assert isinstance(statement, c.For)
-                statement = replace(statement, body=(c.If(_FAILED, (), _record_failure(statement.body)),))
-        return (*block[:at], statement, c.If(_FAILED, (), _record_failure(block[at + 1 :])))
-    return block
+        for variable in sorted(variables_written(action.body)):
+            if body := of_actions.state_range(action, variable):
+                yield _claim_of(abstract, action, f"{abstract.own_name(variable)}.range", body)
+        if body := of_actions.state_evaluation(action):
+            yield _claim_of(abstract, action, "evaluation", body)
+
+
+def _type_bounds(abstract: Abstract, below: Lowered) -> Iterator[c.Setting]:
+    for line in abstract.bounds:
+        with suppress(SpecError):  # it names an element of its model, so the search must do without it
+            yield from map(spell_binders, settings_of((line,), below.names, {})[0])

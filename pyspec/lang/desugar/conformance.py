@@ -98,6 +98,15 @@ def _labels(of: t.Type) -> tuple[str, ...]:
     return (of.name,) if isinstance(of, t.Sort) else ()
 
 
+def loosen_type(of: t.Type) -> t.Type:
+    """What is certain about a computed value of this type. A map has its keys, but its values are not checked."""
+    if isinstance(of, t.Map):
+        return t.Map(of.key, loosen_type(of.value))
+    if isinstance(of, t.Tuple):
+        return t.Tuple(tuple(map(loosen_type, of.items)))
+    return type(of)(loosen_type(of.item)) if isinstance(of, t.Option | t.Set | t.Bag | t.Seq) else value_type(of)
+
+
 def fits(value: c.Expr, known: t.Type, wanted: t.Type, span: Span, depth: int = 0) -> c.Expr:
     """Whether a value of the type `known` is one of `wanted`. The two differ at most in ranges and capacities.
 

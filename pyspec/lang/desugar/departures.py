@@ -46,6 +46,8 @@ class Departure:
     apart: AbstractSpec | None = None
     #: Why its claims cannot be stated with these values.
     problem: str = ""
+    #: See `Refines.excused`.
+    excused: frozenset[str] = frozenset()
 
     def list_apart(self) -> list[str]:
         """The names of the claims that need a search of the abstract protocol."""
@@ -53,11 +55,12 @@ class Departure:
             return []
         return [prop.name for prop in self.apart.properties] + [scenario.name for scenario in self.apart.scenarios]
 
-    def skip_other_files(self) -> SkippedClaim:
-        """What stays open even if all inherited claims of the abstract file hold."""
-        reason = f"a proof may assume that {' and that '.join(self.unmet)}"
-        claim = f"what other files prove of {self.other}"
-        return SkippedClaim(claim, reason, excused=True)
+    def list_skipped(self) -> list[SkippedClaim]:
+        """What stays open even if all demanded claims of the abstract file hold."""
+        anyway = "it is false also with the abstract file's own constants and quorums"
+        reasons = dict.fromkeys(sorted(self.excused), anyway)
+        reasons[f"what other files prove of {self.other}"] = f"a proof may assume that {' and that '.join(self.unmet)}"
+        return [SkippedClaim(claim, reason, excused=True) for claim, reason in reasons.items()]
 
 
 def list_claimed(spec: c.Spec) -> list[c.Refines]:
@@ -126,8 +129,10 @@ def restate_abstract(spec: c.Spec, refines: c.Refines, holds: HypothesisTest) ->
         flaws=tuple(replace(flaw, violates=(), overrides=keep_values(flaw.overrides)) for flaw in spec.flaws),
         models=tuple(replace(model, settings=keep_values(model.settings), left_out=()) for model in spec.models),
         imported_models=(*abstract.imported_models, *others),
+        refines=tuple(replace(above, excused=refines.excused) for above in abstract.refines),
     )
     waived = {name for name, condition in abstract.waivers if condition == TRUE or holds(abstract, condition)}
+    waived |= refines.excused
     return replace(abstract, properties=tuple(prop for prop in abstract.properties if prop.name not in waived))
 
 
@@ -144,7 +149,7 @@ def map_claims(
 
     The departures are that of this refinement, and those further up a chain.
     """
-    departure = Departure(refines.name, refines.other, unmet)
+    departure = Departure(refines.name, refines.other, unmet, excused=refines.excused)
     try:
         abstract, chain = carry_claims(restate_abstract(spec, refines, holds), holds)
     except SpecError as wrong:
@@ -156,18 +161,20 @@ def map_claims(
     for prop in abstract.properties:
         if prop.kind == "assume":
             continue
-        if mapper.can_map(prop):
-            claims += mapper.map_claim(prop)
+        stated = abstract.spell_out(prop)
+        if mapper.can_map(stated):
+            claims += mapper.map_claim(stated)
         else:
             apart.append(prop)
-    departure = replace(departure, mapped=tuple(dict.fromkeys(claim.name for claim in claims)))
+    names = (abstract.name_in_report(claim.name) for claim in claims)
+    departure = replace(departure, mapped=tuple(dict.fromkeys(names)))
     if apart or abstract.scenarios:
         departure = replace(departure, apart=replace(abstract, properties=tuple(apart)))
     known = {decl.name for decl in spec.consts}
     added = tuple(decl for decl in abstract.consts if decl.name not in known and not decl.is_budget)
     functions = _add_functions(spec, map(spell_binders, mapper.functions), (tuple(claims), added))
     spec = replace(spec, consts=(*spec.consts, *added), functions=functions, types=abstract.types | spec.types)
-    return spec, claims, [departure, *(replace(above, claim=refines.name) for above in chain)]
+    return spec, claims, [departure, *(replace(above, claim=refines.name, excused=frozenset()) for above in chain)]
 
 
 def bind_ends(refines: c.Refines, step: c.Expr) -> c.Expr:

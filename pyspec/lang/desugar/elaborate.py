@@ -286,13 +286,15 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
 def _attach_restatements(out: Lowered, linked: Linked, path: tuple[int, ...]) -> None:
     for at, refines in enumerate(out.refines):
         if refines.hypotheses or refines.has_hypotheses_above or refines.infinite_sorts:
-            out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)))
+            own = _Restatement(linked, (*path, at), has_own_values=True)
+            out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)), restate_own=own)
 
 
 class _Restatement:
     """`Refines.restate`, which few runs need. `path` has the position of each `refines` up a chain."""
 
-    def __init__(self, linked: Linked, path: tuple[int, ...]) -> None:
+    def __init__(self, linked: Linked, path: tuple[int, ...], has_own_values: bool = False) -> None:
+        self._has_own_values = has_own_values
         self._linked = linked
         self._path = path
         self._spec: c.Spec | None = None
@@ -305,9 +307,10 @@ class _Restatement:
     def _desugar(self, linked: Linked) -> c.Spec:
         from pyspec.lang.desugar.abstract_claims import assemble_abstract
         from pyspec.lang.desugar.refine import add_faults
-        from pyspec.lang.modules.inherited import with_claims
+        from pyspec.lang.modules.inherited import with_claims, with_own_values
 
-        chain = [with_claims(linked.abstracts[self._path[0]])]
+        first = linked.abstracts[self._path[0]]
+        chain = [with_claims(with_own_values(first) if self._has_own_values else first)]
         for at in self._path[1:]:
             chain.append(chain[-1].above[at])
         below = _lower_protocol(linked)

@@ -28,6 +28,7 @@ from pyspec.lang.desugar.hypotheses import (
     state_definition,
 )
 from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.modules.inherited import list_parameters
 from pyspec.lang.modules.refined import Abstract, Replaced
 from pyspec.lang.typing.declare import fields_of
 from pyspec.lang.typing.infer import check
@@ -124,7 +125,7 @@ def _check_constant(replaced: Replaced, abstract: Abstract, names: Names) -> Ite
         wanted,
         is_computed=name in abstract.computed,
         is_bound=isinstance(decl, s.ConstDeclaration) and decl.is_bound,
-        is_set=name in abstract.model_settings,
+        is_set=name in list_parameters(abstract),
     ):
         match hypothesis:
             case "type":
@@ -174,7 +175,7 @@ def _list_unshared_choices(abstract: Abstract, below: Lowered) -> Iterator[Oblig
         if not name.startswith(f"{abstract.alias}.") or isinstance(const.type, t.Sort):
             continue
         own = abstract.own_name(name)
-        for hypothesis in list_declared_hypotheses(const, is_set=own in abstract.model_settings):
+        for hypothesis in list_declared_hypotheses(const, is_set=own in list_parameters(abstract)):
             match hypothesis:
                 case "type":
                     yield f"the type of {own} has a value", has_value(const.type, span)
@@ -237,13 +238,13 @@ def _list_quorum_promises(abstract: Abstract, below: Lowered) -> Iterator[Obliga
             system = c.Const(below.names.consts[f"{abstract.alias}.{name}"].type, f"{abstract.alias}.{name}", span=span)
             node = _node_type(system)
         is_assumed = not assumptions.isdisjoint(quorum.assumptions)
-        for hypothesis in list_quorum_hypotheses(quorum.kind, is_assumed=is_assumed, is_listed=quorum.listed):
+        # A model that lists some quorums shows nothing about others.
+        for hypothesis in list_quorum_hypotheses(quorum.kind, is_assumed=is_assumed, is_listed=False):
             match hypothesis:
                 case "intersection":
                     yield f"any two quorums of {name} intersect", _intersect(system, span)
                 case "majorities":
-                    text = f"a set is a quorum of {name} exactly if it is a majority"
-                    yield ProofHypothesis(text, _are_majorities(system, node, span))
+                    yield ProofHypothesis(_describe_majorities(name), _are_majorities(system, node, span))
                 case "correct node":
                     for var in below.vars:
                         if var.kind == "byzantine" and t.Set(var.type) == system.type:
@@ -251,6 +252,16 @@ def _list_quorum_promises(abstract: Abstract, below: Lowered) -> Iterator[Obliga
                             yield f"any two quorums of {name} share a correct node", _share_a_node(system, faulty, span)
                 case _:
                     assert_never(hypothesis)
+
+
+def list_unassumed(abstract: Abstract) -> tuple[str, ...]:
+    """The hypotheses about quorums that models vary without harm. A proof of that file covers all that intersect."""
+    parameters = list_parameters(abstract)
+    return tuple(_describe_majorities(quorum.name) for quorum in abstract.quorums if quorum.name in parameters)
+
+
+def _describe_majorities(system: str) -> str:
+    return f"a set is a quorum of {system} exactly if it is a majority"
 
 
 def _are_majorities(system: c.Expr, node: t.Type, span: Span) -> c.Expr:

@@ -25,7 +25,7 @@ from pyspec.lang.core.typeops import same as alike
 from pyspec.lang.core.walk import descendants, expressions, variables_written
 from pyspec.lang.desugar.abstract_steps import Rewrite, Steps
 from pyspec.lang.desugar.completes import TRUE, Completion
-from pyspec.lang.desugar.conformance import conj, fits
+from pyspec.lang.desugar.conformance import conj, fits, loosen_type
 from pyspec.lang.desugar.delays import forget_ages
 from pyspec.lang.desugar.faults import crashes, network_faults, reset_fields
 from pyspec.lang.desugar.forging import forge_action, forgeable
@@ -33,7 +33,7 @@ from pyspec.lang.desugar.imported_models import mentions_crashes
 from pyspec.lang.desugar.infinite_sorts import list_infinite_sorts
 from pyspec.lang.desugar.lower import Lowered, op
 from pyspec.lang.desugar.namesakes import convert, find_namesake
-from pyspec.lang.desugar.obligations import Obligation, ProofHypothesis, is_private, list_obligations
+from pyspec.lang.desugar.obligations import Obligation, ProofHypothesis, is_private, list_obligations, list_unassumed
 from pyspec.lang.desugar.temporal_obligations import claim_assumptions, prepare_assumptions
 from pyspec.lang.modules.inherited import may_depart_above
 from pyspec.lang.modules.refined import Abstract
@@ -248,6 +248,7 @@ def refinement(a: Abstract, below: Lowered, out: Lowered) -> tuple[list[c.Proper
         a.alias, tuple(mapping.items()), allowed, span, tuple(obligations), has_assertions=asserts, ends=ends
     )
     refines = dataclasses.replace(refines, infinite_sorts=list_infinite_sorts(a, below), hypotheses=hypotheses)
+    refines = dataclasses.replace(refines, unassumed=list_unassumed(a))
     return [prop, *private, *temporal], dataclasses.replace(refines, has_hypotheses_above=may_depart_above(a))
 
 
@@ -277,7 +278,9 @@ class _Ranges:
         self.span = span
         self.wanted = {var.name: var.type for var in below.vars}
         declared = {var.name: var.type for var in out.vars}
-        self.known = {n: declared[m.name] if isinstance(m, c.StateVar) else _loose(m.type) for n, m in mapping.items()}
+        self.known = {
+            n: declared[m.name] if isinstance(m, c.StateVar) else loosen_type(m.type) for n, m in mapping.items()
+        }
 
     def tests(self, values: Mapping[str, c.Expr]) -> dict[str, c.Expr]:
         """The test for each variable whose value does not fit by its declaration alone."""
@@ -295,15 +298,6 @@ class _Ranges:
             return TRUE
         unfit_before = op("not", BOOL, self.span, conj(self.tests(before).values(), self.span))
         return op("or", BOOL, self.span, conj(tests.values(), self.span), unfit_before)
-
-
-def _loose(of: t.Type) -> t.Type:
-    """What is certain about a computed value of this type. A map has its keys, but its values are not checked."""
-    if isinstance(of, t.Map):
-        return t.Map(of.key, _loose(of.value))
-    if isinstance(of, t.Tuple):
-        return t.Tuple(tuple(map(_loose, of.items)))
-    return type(of)(_loose(of.item)) if isinstance(of, t.Option | t.Set | t.Bag | t.Seq) else value_type(of)
 
 
 def add_faults(a: Abstract, below: Lowered, out: Lowered) -> None:

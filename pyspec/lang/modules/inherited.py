@@ -12,7 +12,7 @@ from itertools import combinations
 
 from pyspec.lang import syntax as s
 from pyspec.lang.core.quorums import list_quorum_hypotheses
-from pyspec.lang.modules.refined import Abstract, Replaced, Waiver, build_renaming, list_nodes
+from pyspec.lang.modules.refined import Abstract, Replaced, Waiver, build_renaming, list_nodes, move_declarations
 from pyspec.lang.modules.rename import Decls, declared, vocabulary
 from pyspec.lang.modules.resolved import TopLevel
 from pyspec.lang.modules.scopes import Renaming, dotted
@@ -47,7 +47,26 @@ def with_claims(a: Abstract) -> Abstract:
         a,
         claims=tuple(map(change.apply, (*claims, *scenarios))),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in waivers),
+        doubtful=frozenset(change.full_name("property", d.name) for d in claims if _is_doubtful(d, a)),
+        bounds=_rename_settings(_list_bounds(a), change),
         above=tuple(_move_under(top, a.alias, change) for top in above),
+    )
+
+
+def with_own_values(a: Abstract) -> Abstract:
+    """The abstract protocol with its own definitions of what a hypothesis fixes, and the rest as before."""
+    bounds = {d.name for d in a.written if isinstance(d, s.ConstDeclaration) and d.is_bound}
+    fixed = list_fixed(a) - bounds
+    given = {name: value for name, value in a.given.items() if name not in fixed}
+    shared = a.shared - fixed
+    change = build_renaming(a.alias, a.written, given, shared)
+    return replace(
+        a,
+        decls=move_declarations(a.decl, a.written, change, {*given, *shared}),
+        given=given,
+        shared=shared,
+        replaced=tuple(item for item in a.replaced if item.name not in fixed),
+        above=tuple(map(with_own_values, a.above)),
     )
 
 
@@ -55,27 +74,61 @@ def may_depart_above(a: Abstract) -> bool:
     """Whether a protocol further up the chain has a hypothesis that `a` does not repeat."""
     own = {d.name: replace(d, doc=None) for d in a.written if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
     for top in a.above:
-        fixed = _list_fixed(top)
+        fixed = list_fixed(top)
         for d in top.written:
             if isinstance(d, s.ConstDeclaration | s.QuorumDecl) and d.name in fixed:
                 is_shared = d.name in top.shared or (d.name in top.given and dotted(top.given[d.name]) == d.name)
-                if not (is_shared and d.name in _list_fixed(a) and own[d.name] == replace(d, doc=None)):
+                if not (is_shared and d.name in list_fixed(a) and own[d.name] == replace(d, doc=None)):
                     return True
     return any(map(may_depart_above, a.above))
 
 
-def _list_fixed(a: Abstract) -> set[str]:
-    """The constants and quorum systems whose values a proof may take as given."""
-    fixed = set(a.computed - a.model_settings)
+def list_fixed(a: Abstract) -> set[str]:
+    """The constants and quorum systems whose values the claims may depend on."""
+    fixed = set(a.computed - list_parameters(a))
     for system in a.quorums:
-        if "majorities" in list_quorum_hypotheses(
-            system.kind, is_assumed=bool(system.assumptions), is_listed=system.listed
-        ):
+        if "majorities" in list_quorum_hypotheses(system.kind, is_assumed=bool(system.assumptions), is_listed=False):
             fixed.add(system.name)
     return fixed
 
 
 # -------------------------------------------------------------------------------------------------------- models
+
+
+def list_parameters(a: Abstract) -> frozenset[str]:
+    """The names that models set, except those with a value that only a model which expects a violation has."""
+    passing: list[s.SettingDecl] = []
+    failing: list[s.SettingDecl] = []
+    for model in a.written:
+        if isinstance(model, s.ModelDecl):
+            lines = failing if _list_expected(model, a.written) else passing
+            lines += _collect_settings(model, a.written).values()
+    return a.model_settings - {line.name for line in failing if line not in passing}
+
+
+def _is_doubtful(claim: s.PropertyDecl | s.LivenessDecl, a: Abstract) -> bool:
+    """Whether the claim is only imported, or some model leaves it out or expects its violation."""
+    if claim.span not in a.stated:
+        return True
+    for model in a.written:
+        if isinstance(model, s.ModelDecl):
+            chosen = [line.words[-1] for line in model.settings if line.kind == "check"]
+            denied = [line.words[-1] for line in model.settings if line.kind in ("skip", "violated")]
+            if claim.name in denied or (chosen and claim.name not in chosen):
+                return True
+    return False
+
+
+def may_need_limit(a: Abstract) -> bool:
+    """Whether a model of the abstract file has a `limit`, or the file leaves the models to others."""
+    models = [d for d in a.written if isinstance(d, s.ModelDecl) and " " not in d.name]
+    return not models or any(line.kind == "limit" for model in models for line in model.settings)
+
+
+def _list_bounds(a: Abstract) -> tuple[s.SettingDecl, ...]:
+    default = next(iter(_list_models(a.decl, a.written)), None)
+    lines = (line for block in reversed(list(_list_bases(default, a.written))) for line in block.settings)
+    return tuple(line for line in lines if line.kind in ("limit", "capacity"))
 
 
 def _list_models(claim: s.Decl, decls: Decls) -> list[s.ModelDecl]:
@@ -100,11 +153,11 @@ def _collect_settings(model: s.ModelDecl | None, decls: Decls, more: tuple[s.Set
     return {line.name: line for line in (*lines, *more) if line.kind in ("=", "<=")}
 
 
-def _expects_violation(model: s.ModelDecl, claim: str, decls: Decls) -> bool:
+def _list_expected(model: s.ModelDecl, decls: Decls) -> list[str]:
     for block in _list_bases(model, decls):
         if any(line.kind in ("violated", "count") for line in block.settings):
-            return any(line.kind == "violated" and line.words[-1] == claim for line in block.settings)
-    return False
+            return [line.words[-1] for line in block.settings if line.kind == "violated"]
+    return []
 
 
 def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
@@ -113,12 +166,15 @@ def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
         if isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True) and name in _list_names(d.violates):
             yield Waiver(name)
     models = _list_models(claim, a.written)
-    failing = [model for model in models if _expects_violation(model, name, a.written)]
+    failing = [model for model in models if name in _list_expected(model, a.written)]
     passing = [_collect_settings(model, a.written) for model in models if model not in failing]
     sorts = _list_sorts(a.written)
     constants = {d.name: d for d in a.written if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
     defaults = {d.name: s.SettingDecl("=", d.name, d.default) for d in constants.values() if d.default}
     for model in failing:
+        departing = (line for line in _collect_settings(model, a.written).values() if line.name in list_fixed(a))
+        if any(all(line not in other.values() for other in passing) for line in departing):
+            continue  # it may show that this very departure is unsafe
         tests: list[s.Expr] = []
         budgets = []
         for line in (defaults | _collect_settings(model, a.written)).values():
@@ -142,9 +198,14 @@ def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
 
 def _rename_waiver(waiver: Waiver, change: Renaming) -> Waiver:
     change = replace(change, unknown=None)  # typing drops a waiver that names the elements of its model
-    model = change.apply(s.ModelDecl("", None, waiver.budgets, None))
+    budgets = _rename_settings(waiver.budgets, change)
+    return Waiver(change.full_name("property", waiver.claim), tuple(map(change.expr, waiver.tests)), budgets)
+
+
+def _rename_settings(lines: tuple[s.SettingDecl, ...], change: Renaming) -> tuple[s.SettingDecl, ...]:
+    model = replace(change, unknown=None).apply(s.ModelDecl("", None, lines, None))
     assert isinstance(model, s.ModelDecl)
-    return Waiver(change.full_name("property", waiver.claim), tuple(map(change.expr, waiver.tests)), model.settings)
+    return model.settings
 
 
 # ----------------------------------------------------------------------------------------------------- scenarios
@@ -258,6 +319,8 @@ def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
         decls=tuple(d if isinstance(d, Refined) else change.apply(d) for d in top.decls),
         claims=tuple(map(change.apply, top.claims)),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in top.waivers),
+        doubtful=frozenset(change.full_name("property", name) for name in top.doubtful),
+        bounds=_rename_settings(top.bounds, change),
         mapping={name: replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},
         replaced=tuple(replaced),
         above=tuple(_move_under(higher, alias, change) for higher in top.above),

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
 from pyspec.lang.modules.networks import DEFAULT, with_network
@@ -98,6 +99,11 @@ class Abstract:
     owner: str = ""
     #: Whether a computed constant has got another default: see `inherited.py`.
     is_redefined: bool = False
+    #: The places of its declarations. An imported claim is among them only if it is cited.
+    stated: frozenset[Span] = frozenset()
+    #: See `AbstractSpec` for these two.
+    doubtful: frozenset[str] = frozenset()
+    bounds: tuple[s.SettingDecl, ...] = ()
 
     def namesake(self, full: str) -> str:
         """What a variable of the same name is called in the refining protocol."""
@@ -122,19 +128,24 @@ def abstract(d: s.RefinesDecl, path: Path, other: Decls, concrete: Decls) -> Abs
     same = ((types & _named(concrete, _TYPES)) | (constants & _named(concrete, _CONSTANTS))) - {*given}
     same -= _different(tuple(x for x in other if getattr(x, "name", None) not in given), concrete)
     change = build_renaming(alias, other, given, same)
-    kept = (_without(x, same | {*given}) for x in with_network(other, DEFAULT) if _is_kept(x))
-    moved = tuple(change.apply(x) for x in kept if x is not None)
     used = {f"{alias}.{name}": use for name, use in {**change.uses, **change.given}.items()}
     mapping = Renaming(uses=used, cases=change.cases, aliases=frozenset({alias}) - _declared(concrete))
     rest = {m.name: dataclasses.replace(m, value=mapping.expr(m.value)) for m in d.mapping if m.name not in given}
     stand_ins = {name: s.Name(name, span=d.span) for name in same} | given
     replaced = tuple(item for x in other for item in _list_replaced(x, stand_ins, change))
     settings = frozenset(line.name for x in other if isinstance(x, s.ModelDecl | s.FlawDecl) for line in x.settings)
-    decls = (Refined(span=d.span), *moved)
+    decls = move_declarations(d, other, change, same | {*given})
     by_models = frozenset(line.name for x in other if isinstance(x, s.ModelDecl) for line in x.settings)
     computed = frozenset(x.name for x in other if isinstance(x, s.ConstDeclaration) and _has_name(x.default))
     linked = Abstract(alias, d, decls, rest, replaced, _list_quorums(other, settings), settings, by_models, computed)
-    return dataclasses.replace(linked, written=other, given=given, shared=frozenset(same))
+    stated = frozenset(x.span for x in other)
+    return dataclasses.replace(linked, written=other, given=given, shared=frozenset(same), stated=stated)
+
+
+def move_declarations(d: s.RefinesDecl, other: Decls, change: Renaming, provided: set[str]) -> Decls:
+    """The renamed declarations of a refined protocol, without its claims and what the refining one has `provided`."""
+    kept = (_without(x, provided) for x in with_network(other, DEFAULT) if _is_kept(x))
+    return (Refined(span=d.span), *(change.apply(x) for x in kept if x is not None))
 
 
 def _has_name(tree: object) -> bool:
