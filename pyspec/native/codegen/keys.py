@@ -48,7 +48,9 @@ def make_keys(instance: Instance, made: Generated) -> SearchKeys:
     behaviour = (spec.vars, spec.init_where, spec.actions, claims, fairness_of(spec), instance.limits, instance.view)
     cells = tuple((name, cell.dom, cell.word, cell.shift) for name, own in made.layout.cells.items() for cell in own)
     streams = tuple((name, made.em.vars[name].dom) for name in made.layout.streams)
-    fingerprints = (made.symmetry, made.is_unpermuted and bool(made.symmetry), made.orbit_pieces)
+    fingerprints: tuple[object, ...] = (made.symmetry, made.is_unpermuted and bool(made.symmetry), made.orbit_pieces)
+    if made.symmetry and instance.view is not None and not made.has_unmixed_view:
+        fingerprints += (b"mixed view",)
     # A checkpoint has its counters and findings in this order.
     occasions = tuple((occasion.prop, occasion.tested) for occasion in made.cover)
     counters = (made.actions, made.properties, occasions[: len(made.em.cover)])

@@ -34,6 +34,9 @@ static U view_key(Cx *cx, const S *s) {
             U key = model_view(cx, &image);
             if (key < least) least = key;
         }
+#ifndef UNMIXED_VIEW
+        least = mix(least); /* the least of several is small, and would crowd the start of the table */
+#endif
         return least;
     }
 #endif

@@ -44,7 +44,7 @@ CORRECTIONS = 0
 #: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "19acac58cbb93291cf3f2231ed1c36d18f0cef51b0f9f72ed242eba4ce4c1aef": (
+    "647e33cfccfa977bec00b2f652893fdc27cad008037570526ed6f42b6fcaa115": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

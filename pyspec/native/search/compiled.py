@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
 
@@ -64,6 +64,8 @@ def compile_model(
             macros += ["SAVED", *(f"{name} {key:#x}ULL" for name, key in zip(names, keys, strict=True))]
     except RecursionError:
         raise CannotEmit("expressions or statements are nested too deeply") from None
+    if made.has_unmixed_view:
+        macros.append("UNMIXED_VIEW")
     if kind.bitstate:
         macros.append("BITSTATE")
     if kind.ranks is not None:
@@ -93,6 +95,8 @@ def _fit_to_saved(
     candidates = [made]
     if made.symmetry and made.is_unpermuted:  # a search that began with representatives must go on with them
         candidates.append(generate(instance, symmetry))
+    if made.symmetry and instance.view is not None:
+        candidates = [replace(made, has_unmixed_view=True)]
     for candidate in candidates:
         released = (text.keys for text in list_released_texts(instance, symmetry, candidate))
         for keys in chain([make_keys(instance, candidate)], released):
