@@ -27,6 +27,7 @@ INSIDE: Final = frozenset(word for words in WITHIN.values() for word in words) |
     "check",
     "skip",
     "keep",
+    "forget",
 }
 DECLARATIONS: Final = sorted(SOFT - STATEMENTS)
 WORDS: Final = sorted((HARD - CONSTANTS) | STATEMENTS)

@@ -52,7 +52,7 @@ ITEMS: Final = (
 )  # fmt: skip
 WORDS: Final = ("all", "choose", "exists", "false", "fold", "if", "let", "none", "not", "true")
 TEMPORAL: Final = ("always", "eventually", "leads to", "strongly_fair", "until", "weakly_fair")
-SETTINGS: Final = ("capacity", "check", "expect", "int in", "keep", "limit", "skip", "symmetry off", "view")
+SETTINGS: Final = ("capacity", "check", "expect", "forget", "int in", "keep", "limit", "skip", "symmetry off", "view")
 TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")
 _ROUNDS = 4
 

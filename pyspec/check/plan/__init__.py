@@ -13,6 +13,8 @@ The stages, in order:
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures.
 
+If the model has `forget` rules, `forgetting.py` makes each search of the instance itself.
+
 Each of their searches is repeated until it has enough room (`rounds.py`), and each round is completed by `engines.py`
 and `liveness.py`. All of them write to a ledger (`ledger.py`), which alone merges results.
 """
@@ -64,6 +66,11 @@ def decide(
         is_changed = instance.overridden or instance.flaws or options.only
         expected = () if is_changed else list_expected(instance.model.expects)
     ledger = SearchLedger(instance, replace(options, symmetry=options.symmetry and not counts_all), engines.search)
+    forgetting = None
+    if instance.forgets:
+        from pyspec.check.plan.forgetting import ForgettingSearch
+
+        ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
     search_safety_first(ledger)
     if "the search beyond a violation" not in omit:
         search_beyond(ledger, expected)
@@ -83,6 +90,8 @@ def decide(
         from pyspec.check.plan.recheck import recheck
 
         recheck(ledger, engines.interpret)
+        if forgetting is not None:
+            forgetting.recheck(ledger)
     if instance.departures:
         from pyspec.check.plan.departures import MOST_STATES, search_abstracts
 

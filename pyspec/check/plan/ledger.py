@@ -221,6 +221,8 @@ class SearchLedger(Ledger):
         self.instance = instance
         self.options = options
         self._search = search
+        #: Searches the instance itself, as opposed to a variant.
+        self.search_own = search
         self._began = time.monotonic()
 
     @property
@@ -242,7 +244,7 @@ class SearchLedger(Ledger):
         paid = self.seconds
         began = time.monotonic()
         try:
-            result, searched = self._search(variant or self.instance, options)
+            result, searched = self._search(variant, options) if variant else self.search_own(self.instance, options)
         except BaseException:
             self._costs["seconds"] = paid + time.monotonic() - began
             raise

@@ -55,7 +55,9 @@ def list_plain_instances(instance: Instance) -> Iterator[Instance]:
     # A limit may read the network, which now has the forged messages too.
     settings = [*(s for model in spec.models for s in model.settings), *(s for f in spec.flaws for s in f.overrides)]
     limits = {setting.span: setting for setting in settings if setting.kind == "limit"}
-    kept = tuple(limits.get(setting.span, setting) for setting in recipe.model.settings if setting.kind != "view")
+    kept = tuple(
+        limits.get(setting.span, setting) for setting in recipe.model.settings if setting.kind not in ("view", "forget")
+    )
     plain = replace(recipe, spec=spec, model=replace(recipe.model, settings=kept)).make()
     yield plain
     if is_timed(plain.spec) and can_subdivide(plain):

@@ -79,7 +79,9 @@ def subdivide(instance: Instance, ticks: int) -> Instance:
     spec = replace(recipe.spec, properties=tuple(prop for prop in recipe.spec.properties if prop.name not in lost))
     rounding = _RoundedReads(spec, ticks)
     # A view could merge the new states with the old ones.
-    settings = tuple(rounding.apply(setting) for setting in recipe.model.settings if setting.kind != "view")
+    settings = tuple(
+        rounding.apply(setting) for setting in recipe.model.settings if setting.kind not in ("view", "forget")
+    )
     return replace(recipe, spec=build_subdivided(spec, ticks), model=replace(recipe.model, settings=settings)).make()
 
 

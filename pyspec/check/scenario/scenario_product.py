@@ -80,7 +80,9 @@ def build_product(
     )
     if isinstance(product, FairSpec):
         product = replace(product, fairness=())
-    settings = tuple(_limit_gaps(setting, lines) for setting in model.settings if setting.kind != "view")
+    settings = tuple(
+        _limit_gaps(setting, lines) for setting in model.settings if setting.kind not in ("view", "forget")
+    )
     return product, replace(model, settings=settings, expects=())
 
 

@@ -241,7 +241,8 @@ class Setting:
     """One line of a model block: `kind` is "size" (name: a sort or role; value an Int expression, or `elements` the
     names), "const", "budget" (name: crashes, losses, duplications, disconnects, byzantine, or "Role.crashes"),
     "capacity" (name: a variable, "network", "network.Msg", the defaults "seq", "bag", "set", or "recursion"), "int"
-    (value, upper: the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool)."""
+    (value, upper: the range of `int`), "limit" (value: a state predicate), "view" (value), "symmetry" (on: bool),
+    "forget" (value: a `Quant` that binds a message, and whose body says that it is obsolete)."""
 
     kind: str
     name: str = ""

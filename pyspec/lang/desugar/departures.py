@@ -110,7 +110,7 @@ def restate_abstract(spec: c.Spec, refines: c.Refines) -> c.Spec:
 
 def keep_values(settings: Iterable[c.Setting]) -> tuple[c.Setting, ...]:
     """The settings that mention no variable, and so also apply to the abstract protocol."""
-    kept = (setting for setting in settings if setting.kind not in ("limit", "view"))
+    kept = (setting for setting in settings if setting.kind not in ("limit", "view", "forget"))
     return tuple(setting for setting in kept if setting.kind != "capacity" or setting.name in COMMON_CAPACITIES)
 
 

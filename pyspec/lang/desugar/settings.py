@@ -10,9 +10,11 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
-from pyspec.lang.core.typeops import INT, value_type
+from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.text.messages import closest
+from pyspec.lang.typing.access import qualified
 from pyspec.lang.typing.infer import boolean, check, infer
+from pyspec.lang.typing.messaging import find_message
 from pyspec.lang.typing.names import Env, Names
 from pyspec.lang.typing.written_types import constant_env
 
@@ -20,6 +22,8 @@ BUDGETS = ("crashes", "losses", "duplications", "disconnects", "byzantine", "pau
 DEADLOCK = "deadlock_free"
 #: So that a huge sort does not fill the table of names. A later element is an unknown name, which is refused.
 _MAX_NAMED_ELEMENTS = 64
+#: These settings add up, and every other replaces that of the base.
+_CUMULATIVE = ("limit", "forget")
 _COUNTS = {"states": "states", "symmetric": "symmetric states", "generated": "generated", "depth": "depth"}
 
 
@@ -145,6 +149,24 @@ def _type_view(d: s.SettingDecl, names: Names) -> c.Setting:
     return c.Setting("view", value=infer(d.value, Env(names)), span=d.span)
 
 
+def _type_forget(d: s.SettingDecl, names: Names) -> c.Setting:
+    assert isinstance(d.value, s.Quantifier)
+    (binder,) = d.value.binders
+    (target,) = binder.targets
+    assert isinstance(target, s.Name)
+    env = Env(names)
+    head, _, name = (qualified(binder.domain, env) or "").partition(".")
+    if head != "network" or not name:
+        hint = "write `forget m in network.MESSAGE: CONDITION`"
+        raise error("E0505", "`forget` is about the messages of one type", binder.domain.span, hint)
+    record = find_message(name, env, binder.domain.span).record
+    message = env.bind(target, record)
+    # The empty set gives the type. A read of the network could change how forging is desugared.
+    nothing = c.SetLit(t.Set(record), (), span=binder.domain.span)
+    rule = c.Quant(BOOL, "exists", message.name, nothing, boolean(d.value.body, env, "a rule"), span=d.span)
+    return c.Setting("forget", value=rule, span=d.span)
+
+
 def _type_capacity(d: s.SettingDecl, names: Names) -> c.Setting:
     assert d.value is not None
     fields = [f for r in names.roles.values() for f in r.fields]
@@ -167,6 +189,7 @@ _SETTING: dict[str, Callable[[s.SettingDecl, Names], c.Setting]] = {
     "in": _type_range,
     "limit": _type_limit,
     "view": _type_view,
+    "forget": _type_forget,
     "capacity": _type_capacity,
     "symmetry": _type_symmetry,
 }
@@ -182,8 +205,7 @@ def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[s
     settings, expects = settings_of(d.settings, names, _inherit_elements(base, names))
     expects = [replace(x, name=_resolve_property(x.name, x.span, properties)) if x.name else x for x in expects]
     _refuse_repeated(settings)
-    # Limits add up, and every other setting replaces the base's.
-    replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
+    replaced = {(x.kind, x.name) for x in settings if x.kind not in _CUMULATIVE}
     inherited = [x for x in base.settings if (x.kind, x.name) not in replaced]
     kept = (*base.kept, *(_resolve_kept(line, names) for line in d.settings if line.kind == "keep"))
     expected = _inherit_expects(base, settings, expects)
@@ -268,7 +290,7 @@ def _resolve_property(name: str, span: Span, properties: list[str]) -> str:
 def _refuse_repeated(settings: list[c.Setting]) -> None:
     seen: set[tuple[str, str]] = set()
     for x in settings:
-        if x.kind != "limit" and (x.kind, x.name) in seen:
+        if x.kind not in _CUMULATIVE and (x.kind, x.name) in seen:
             raise error("E0508", f"`{x.name or x.kind}` is set twice", x.span)
         seen.add((x.kind, x.name))
 

@@ -511,11 +511,11 @@ def _imported_models(decls: tuple[s.Decl, ...], protocol: str) -> tuple[s.ModelD
     models = []
     for d in (d for d in decls if isinstance(d, s.ModelDecl)):
         base = d.base and dataclasses.replace(d.base, name=f"{d.base.name} of {protocol}")
-        settings = tuple(x for x in d.settings if x.kind not in ("limit", "view"))
+        settings = tuple(x for x in d.settings if x.kind not in ("limit", "view", "forget"))
         models.append(dataclasses.replace(d, name=f"{d.name} of {protocol}", base=base, settings=settings))
     for flaw in (d for d in decls if isinstance(d, s.FlawDecl) and d.settings):
         expected = s.SettingDecl("violated", words=("violated", flaw.name), span=flaw.span)
-        settings = (*(x for x in flaw.settings if x.kind not in ("limit", "view")), expected)
+        settings = (*(x for x in flaw.settings if x.kind not in ("limit", "view", "forget")), expected)
         models.append(s.ModelDecl(f"flaw {flaw.name} of {protocol}", None, settings, None, span=flaw.span))
     return tuple(models)
 

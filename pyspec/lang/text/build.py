@@ -434,6 +434,9 @@ DECLARATIONS: dict[str, Rule] = {
     "set_range": _setting("in"),
     "set_limit": lambda sp, c: s.SettingDecl("limit", value=c[0], span=sp),
     "set_view": lambda sp, c: s.SettingDecl("view", value=c[0], span=sp),
+    "set_forget": lambda sp, c: s.SettingDecl(
+        "forget", value=s.Quantifier("exists", (c[0],), None, c[1], span=sp), span=sp
+    ),
     "set_capacity": _setting("capacity"),
     "set_symmetry": lambda sp, c: s.SettingDecl("symmetry", words=(c[0].name,), span=sp),
     "check_properties": _choice("check"),

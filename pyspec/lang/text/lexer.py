@@ -256,13 +256,22 @@ def _mark_fragment(tokens: list[Token]) -> list[Token]:
     return tokens
 
 
+def _mark_rules(tokens: list[Token]) -> list[Token]:
+    """Mark `forget` before `NAME in`. Only the setting `int in` can follow a name in that way."""
+    marked = list(tokens)
+    for at, (word, name, following) in enumerate(zip(tokens, tokens[1:], tokens[2:], strict=False)):
+        if (word.kind, word.text, name.kind, following.kind) == ("name", "forget", "name", "in") and name.text != "int":
+            marked[at] = Token(word.text, word.text, word.span)
+    return marked
+
+
 def _unmark_kept_limit(tokens: list[Token]) -> list[Token]:
     """After `keep`, a `limit` without a condition is the name of that setting."""
     unmarked = list(tokens)
     for at, token in enumerate(tokens):
         if token.kind == "limit" and any(earlier.text == "keep" for earlier in tokens[:at]):
             is_last = at + 1 == len(tokens)
-            if is_last or tokens[at + 1].kind in (",", "string", *WITHIN["model"]):
+            if is_last or tokens[at + 1].kind in (",", "string", "forget", *WITHIN["model"]):
                 unmarked[at] = Token("name", token.text, token.span)
     return unmarked
 
@@ -396,7 +405,7 @@ def lex(source: Source, first: int = 1) -> Lexed:
         is_scenario_line = head == "scenario" and line.indent > 0
         line.tokens = _mark_scenario_line(line.tokens) if is_scenario_line else _mark(line.tokens, within)
         if head == "model":
-            line.tokens = _mark_choices(line.tokens)
+            line.tokens = _mark_choices(_mark_rules(line.tokens))
         if head in ("liveness", "assume"):
             line.tokens = _mark_temporal(line.tokens, functions)
         for at in () if is_scenario_line or head == "model" else find_timer_words(line.tokens):

@@ -69,6 +69,8 @@ class Instance:
     )
     #: The refinements that depart from a hypothesis with these values.
     departures: tuple[Departure, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: The rules of the model's `forget` lines. No engine reads them: `pyspec.check.forgetting` makes another instance.
+    forgets: tuple[core.Quant, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
     recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
 
@@ -242,17 +244,21 @@ def _instantiate(make: Concretizer, block: core.Model, flaws: tuple[str, ...], s
         ),
         None,
     )
+    rules = (setting.value for setting in block.settings if setting.kind == "forget")
+    forgets = tuple(make.node(rule) for rule in rules if isinstance(rule, core.Quant))
     _check_assumptions(folded)
     # On `folded`: unrolling names each key of a map, which looks like a constant that tells elements apart, although
     # the set of initial values is the same.
-    symmetric, notes = _find_symmetry(folded, block, limits if view is None else (*limits, view))
+    symmetric, notes = _find_symmetry(folded, block, (*limits, *forgets) if view is None else (*limits, view))
     permutable = symmetric
     if view is not None and symmetric and (reason := _explain_unreduced_view(folded, block, symmetric)):
         symmetric = ()
         notes = (f"no reduction by symmetry: {reason}",)
     files = make.spec.files
     instance = Instance(unrolled, block, flaws, limits, view, symmetric, constants, notes, files, make.given.capped)
-    return dataclasses.replace(instance, switched_off=switched_off, truncated=make.truncated, permutable=permutable)
+    return dataclasses.replace(
+        instance, switched_off=switched_off, truncated=make.truncated, permutable=permutable, forgets=forgets
+    )
 
 
 def _evaluate_constants(make: Concretizer) -> dict[str, Value]:

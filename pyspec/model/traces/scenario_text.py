@@ -68,7 +68,7 @@ def _write_setting(setting: core.Setting) -> str:
     """Empty for a limit, a view or symmetry, which do not matter to a run without gaps."""
     if setting.elements is not None:
         return f"{setting.name} = {{{', '.join(setting.elements)}}}"
-    if setting.value is None or setting.kind in ("limit", "view"):
+    if setting.value is None or setting.kind in ("limit", "view", "forget"):
         return ""
     if setting.upper is not None:
         return f"int in {expr_text(setting.value)}..{expr_text(setting.upper)}"

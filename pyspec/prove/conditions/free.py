@@ -96,7 +96,11 @@ def _property(prop: core.Property, read: Change, about: bool) -> core.Property:
 
 
 def _model(model: core.Model, free: set[str], first: Change) -> core.Model:
-    kept = (s for s in model.settings if s.kind not in ("limit", "view") and not (s.kind == "const" and s.name in free))
+    kept = (
+        s
+        for s in model.settings
+        if s.kind not in ("limit", "view", "forget") and not (s.kind == "const" and s.name in free)
+    )
     return dataclasses.replace(model, settings=tuple(changed(setting, first) for setting in kept))
 
 

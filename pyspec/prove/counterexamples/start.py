@@ -31,7 +31,7 @@ def without_steps(spec: core.Spec) -> core.Spec:
     """The constants, assumptions and initial values of a specification."""
     assumptions = tuple(prop for prop in spec.properties if prop.kind == "assume")
     models = tuple(
-        replace(model, settings=tuple(one for one in model.settings if one.kind not in ("limit", "view")))
+        replace(model, settings=tuple(one for one in model.settings if one.kind not in ("limit", "view", "forget")))
         for model in spec.models
     )
     return replace(spec, actions=(), properties=assumptions, refines=(), models=models)

@@ -348,7 +348,8 @@ def _compare_expects(
     pinned = [e for e in expects if needs_symmetry(e) is False]
     if not reduced or not pinned or (report["stopped_by"] and request.folder):
         return {**report, "expectations": compared}
-    second = of_result(execute(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
+    count = decide if instance.forgets else execute  # only the plan applies `forget` rules
+    second = of_result(count(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
     compared += expectations(pinned, second, symmetric=False)
     if not second["stopped_by"]:
         return {**report, "expectations": compared}

@@ -103,7 +103,7 @@ def _inherit(model: s.ModelDecl, models: Mapping[str, s.ModelDecl]) -> s.ModelDe
     if model.base is None or model.base.name not in models:
         return model
     base = _inherit(models[model.base.name], models)
-    replaced = {_name_subject(setting) for setting in model.settings if setting.kind not in ("limit", "skip")}
+    replaced = {_name_subject(setting) for setting in model.settings if setting.kind not in ("limit", "skip", "forget")}
     kept = [setting for setting in base.settings if setting.kind != "count" and _name_subject(setting) not in replaced]
     return replace(model, base=base.base, settings=(*kept, *model.settings))
 
