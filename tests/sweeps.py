@@ -43,6 +43,8 @@ SWEEPS = {
     "liveness": Sweep(range(20), 200),  # 0.36
     "shortest_lasso": Sweep(range(100, 110), 50),  # 0.33
     "renaming": Sweep(range(6), 60),  # 0.33
+    "forgetting": Sweep(range(16), 200),  # 0.5
+    "forgetting_native": Sweep(range(2), 20),  # 2
     "partial_order": Sweep(range(6), 80),  # 1.5
     "partial_order_failures": Sweep(range(18), 150),  # 0.44
     "native": Sweep(range(60), 200),  # 0.34

@@ -23,13 +23,18 @@ DEFAULT_SECONDS = 30.0
 MAX_TRIALS = 10
 
 
+def allot_seconds(max_seconds: float | None) -> float:
+    """The time for the trials after a search with this limit."""
+    return DEFAULT_SECONDS if max_seconds is None else max(LEAST_SECONDS, SHARE * max_seconds)
+
+
 class SmallerModelTrials:
     """The searches for one piece of advice."""
 
     def __init__(self, engines: driver.EngineChoice, max_seconds: float | None) -> None:
         self._engines = engines
         self._trials_left = MAX_TRIALS
-        self._seconds_left = DEFAULT_SECONDS if max_seconds is None else max(LEAST_SECONDS, SHARE * max_seconds)
+        self._seconds_left = allot_seconds(max_seconds)
 
     def exercises_properties(self, smaller: Instance) -> bool:
         """Whether a short search fires every action, and reaches every goal and the premise of every invariant."""

@@ -11,6 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.modules.resolved import Pool
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.access import qualified
 from pyspec.lang.typing.infer import boolean, check, infer
@@ -156,7 +157,9 @@ def _type_forget(d: s.SettingDecl, names: Names) -> c.Setting:
     assert isinstance(target, s.Name)
     env = Env(names)
     head, _, name = (qualified(binder.domain, env) or "").partition(".")
-    if head != "network" or not name:
+    if isinstance(binder.domain, Pool):  # a message of a module
+        name = binder.domain.message
+    elif head != "network" or not name:
         hint = "write `forget m in network.MESSAGE: CONDITION`"
         raise error("E0505", "`forget` is about the messages of one type", binder.domain.span, hint)
     record = find_message(name, env, binder.domain.span).record

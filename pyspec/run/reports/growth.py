@@ -35,7 +35,9 @@ def write_growth(out: Printer, growth: GrowthReport) -> None:
         verb = f"  {_VERBS[suggestion['where']]}: "
         remedy = Line.assemble(verb, (plain(suggestion["line"]), "bold"))
         why = f"  # {plain(suggestion['why'])}"
-        if len(remedy) + len(why) <= WIDTH:
+        if not suggestion["why"]:
+            out.print(remedy)
+        elif len(remedy) + len(why) <= WIDTH:
             out.print(Line.assemble(remedy, (why, "dim")))
         else:
             out.print(remedy)  # in one piece, to be pasted

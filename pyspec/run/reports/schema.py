@@ -134,7 +134,9 @@ class VariableReport(TypedDict):
 class SuggestionReport(TypedDict):
     """A line that may let a search finish, and where it goes."""
 
-    kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof", "guided"]
+    kind: Literal[
+        "symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof", "guided", "forget"
+    ]
     where: Literal["command", "model", "module", "specification", "remove", "rewrite", "shell"]
     line: str
     why: str

@@ -7,6 +7,7 @@ import math
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from contextvars import Context
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
@@ -19,6 +20,7 @@ from pyspec.check.sizing.coverage import SmallerModelTrials
 from pyspec.check.sizing.durations import find_longest, scale_down
 from pyspec.check.sizing.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
 from pyspec.check.sizing.gauges import Gauge, write_limit
+from pyspec.check.sizing.rule_trials import propose_rules
 from pyspec.check.sizing.shrinking_lines import (
     SampledLimit,
     choose_limit,
@@ -86,6 +88,7 @@ def explain_growth(
         is_useful = SmallerModelTrials(engines, request.max_seconds).exercises_properties
     suggestions = list(_suggest_unit(spec, instance, is_useful))
     suggestions += _suggest(request, spec, instance, result, sample, parts, growing, estimate, is_useful)
+    rules = [] if growing else list(_suggest_rules(request, instance, result, engines))
     return {
         "levels": levels,
         "factor": factor and round(factor, 2),
@@ -95,7 +98,7 @@ def explain_growth(
         "variables": [_of_variable(part, spec) for part in parts[:MAX_VARIABLES]],
         "unread": [_name(part.var.name, spec) for part in parts if not part.decides_steps and part.values > 2],
         "growing": _list_growing(growing, spec),
-        "suggestions": [*suggestions[:MAX_SUGGESTIONS], *_suggest_guided(request, instance)],
+        "suggestions": [*rules, *suggestions[:MAX_SUGGESTIONS], *_suggest_guided(request, instance)],
     }
 
 
@@ -174,6 +177,22 @@ def _suggest(
         yield from views
     if is_untranslated:
         yield from _suggest_methods(request, instance, parts)
+
+
+def _suggest_rules(
+    request: Request, instance: Instance, result: CheckResult, engines: EngineChoice
+) -> Iterator[SuggestionReport]:
+    """Lines that belong together. The last has the reason for all."""
+    # In a new context, since the time limit of the search may be over.
+    proposed = Context().run(propose_rules, request.path, instance, request, result, engines)
+    if proposed is None:
+        return
+    if proposed.skipped:
+        why = "these may need old messages: check them in a smaller model"
+        yield {"kind": "forget", "where": "model", "line": f"skip {', '.join(proposed.skipped)}", "why": why}
+    for line in proposed.lines:
+        why = f"forgetting loses no behaviour, and {proposed.gain}" if line == proposed.lines[-1] else ""
+        yield {"kind": "forget", "where": "model", "line": line, "why": why}
 
 
 def _suggest_constants(

@@ -1,0 +1,160 @@
+"""Proposes the `forget` rules that a short search confirms, and measures what they gain."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
+
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.source import NOWHERE
+from pyspec.base.words import count, plural
+from pyspec.check.claims import claims_of
+from pyspec.check.driver import EngineChoice
+from pyspec.check.options import SearchOptions
+from pyspec.check.plan.forgetting import ForgettingSearch, name_obstacle
+from pyspec.check.sizing.coverage import NATIVE_STATES, PYTHON_STATES, allot_seconds
+from pyspec.check.sizing.rule_guesses import RuleGuesser
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.typeops import BOOL
+from pyspec.lang.core.walk import variables_read
+from pyspec.lang.queries.phrases import load_vocabulary, phrase
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import SAFETY, CheckResult
+from pyspec.model.traces.sample import LEVELS
+
+#: A search that stopped earlier is a first look, which is not worth a further compilation.
+LEAST_STATES = 2_000
+#: Checking the rules takes time in each state, so a smaller gain is none.
+LEAST_GAIN = 1.5
+#: Seconds. Guessing takes less than one, unless the steps are costly.
+MOST_GUESSING = 8.0
+
+
+class ProposedRules(NamedTuple):
+    """Lines for the model. They help only if the properties in `skipped` are checked elsewhere."""
+
+    lines: tuple[str, ...]
+    skipped: tuple[str, ...]
+    gain: str
+
+
+class _GuessedRule(NamedTuple):
+    line: str
+    setting: core.Setting
+
+
+def propose_rules(
+    path: str, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice
+) -> ProposedRules | None:
+    """The rules for a model without any, whose search did not finish and has a sample."""
+    is_fit = instance.recipe and not (instance.forgets or instance.spec.origin or name_obstacle(instance, asked))
+    if not is_fit or result.stopped_by == "interrupt" or result.distinct < LEAST_STATES:
+        return None
+    with suppress(SpecError, OSError):  # the file may have changed during the search
+        return _RuleTrials(instance, asked, result, engines).propose(path)
+    return None
+
+
+class _RuleTrials:
+    def __init__(self, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice) -> None:
+        self._instance = instance
+        self._result = result
+        self._engines = engines
+        self._claims = [claim for claim in claims_of(instance.spec, asked.only) if claim.kind != "law"]
+        self._functions = {function.name: function for function in instance.spec.functions}
+        self._began = time.monotonic()
+        self._seconds_to_guess = min(MOST_GUESSING, allot_seconds(asked.max_seconds) / 2)
+        most_states = NATIVE_STATES if result.engine == "native" else PYTHON_STATES
+        self._options = SearchOptions(
+            symmetry=asked.symmetry,
+            whole=True,
+            keep_going=True,
+            explain=True,
+            threads=1,
+            memory=asked.memory,
+            max_states=most_states,
+            max_seconds=allot_seconds(asked.max_seconds),
+        )
+
+    def propose(self, path: str) -> ProposedRules | None:
+        guesses = dict(self._guess(path))
+        observed = variables_read(tuple(c for c in self._claims if c.kind not in core.LIVENESS), self._functions)
+        unobserved = {pool: rules for pool, rules in guesses.items() if pool not in observed}
+        return self._try(unobserved) or (self._try(guesses) if len(guesses) > len(unobserved) else None)
+
+    def _guess(self, path: str) -> Iterator[tuple[str, list[_GuessedRule]]]:
+        """The guesses for each variable, read from their texts, so that what is printed is what was tried."""
+        limited = variables_read(self._instance.limits, self._functions)
+        messages = [info for info in self._instance.spec.messages if info.network == "set" and info.var not in limited]
+        if not messages or self._result.sample is None:
+            return
+        guesser = RuleGuesser(self._instance, self._result.sample, self._seconds_to_guess)
+        vocabulary = load_vocabulary(path)
+        records = {info.var: info.type for info in vocabulary.spec.messages}
+        for info in (info for info in messages if info.var in records):
+            record = records[info.var]
+            rules = []
+            for text in guesser.guess(info):
+                with suppress(SpecError):  # not every generated expression can be written
+                    cond = phrase(text, NOWHERE, vocabulary, {guesser.name: record}, want=BOOL)
+                    rule = core.Quant(BOOL, "exists", guesser.name, core.SetLit(ty.Set(record), ()), cond)
+                    line = f"forget {guesser.name} in network.{record.name}: {text}"
+                    rules.append(_GuessedRule(line, core.Setting("forget", value=rule)))
+            if rules:
+                yield info.var, rules
+
+    def _try(self, guesses: dict[str, list[_GuessedRule]]) -> ProposedRules | None:
+        """Searches with the first guess for each variable, and goes on to the next where one fails."""
+        while guesses:
+            claims = [claim for claim in self._claims if not self._needs_messages(claim, guesses)]
+            if not any(claim.kind in SAFETY for claim in claims):
+                return None
+            tried = [rules[0] for rules in guesses.values()]
+            ruled = self._add_rules(tried)
+            options = replace(self._options, only=tuple(claim.name for claim in claims))
+            search = ForgettingSearch(ruled, options, self._engines.search, explains=False)
+            reduced = search(ruled, options.deduct(time.monotonic() - self._began)).result
+            if not search.objections.dropped:
+                skipped = (c.name for c in self._claims if c not in claims or c.name in search.objections.apart)
+                gain = self._describe_gain(reduced, options)
+                return ProposedRules(tuple(rule.line for rule in tried), tuple(skipped), gain) if gain else None
+            left = (
+                rules[1:] if at in search.objections.dropped else rules for at, rules in enumerate(guesses.values())
+            )
+            guesses = {pool: rules for pool, rules in zip(guesses, left, strict=True) if rules}
+        return None
+
+    def _needs_messages(self, claim: core.Property, pools: Collection[str]) -> bool:
+        return claim.kind in core.LIVENESS or not variables_read(claim, self._functions).isdisjoint(pools)
+
+    def _add_rules(self, rules: Sequence[_GuessedRule]) -> Instance:
+        recipe = self._instance.recipe
+        assert recipe is not None
+        settings = (*recipe.model.settings, *(rule.setting for rule in rules))
+        return replace(recipe, model=replace(recipe.model, settings=settings)).make()
+
+    def _describe_gain(self, reduced: CheckResult, options: SearchOptions) -> str:
+        """Empty if there is too little."""
+        if reduced.error or not reduced.distinct:
+            return ""
+        full = self._result
+        enough = math.ceil(LEAST_GAIN * reduced.distinct)
+        if full.distinct < enough or full.symmetry != reduced.symmetry:
+            further = replace(options, max_states=enough).deduct(time.monotonic() - self._began)
+            full = self._engines.search(self._instance, further).result
+        if not reduced.stopped_by:
+            gain = f"the whole search then has {plural(reduced.distinct, 'state')}, not {count(full.distinct)} or more"
+            return gain if full.distinct >= enough else ""
+        # Only a sample with fewer levels begins at the initial states.
+        totals = [
+            run.sample.totals if run.sample and len(run.sample.totals) < LEVELS else () for run in (reduced, full)
+        ]
+        depth = min(map(len, totals)) - 1
+        if depth < 0 or totals[1][depth] < LEAST_GAIN * totals[0][depth]:
+            return ""
+        return f"{plural(depth, 'step')} then reach {plural(totals[0][depth], 'state')}, not {count(totals[1][depth])}"
