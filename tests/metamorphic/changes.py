@@ -172,6 +172,7 @@ CHANGES = (
     _relation(relations.merge_shards, ("text", "search"), 1.0, "check.shard"),
     _relation(relations.run_flaws, ("text", "search"), 1.0, "check.with_flaws", "check.named_only", "check.flaws"),
     _relation(relations.choose_in_model, ("text", "search"), 1.0),
+    _relation(relations.forget_messages, ("search",), 1.0),
     _relation(relations.pause_for_safety, ("text", "search"), 1.0),
     _relation(relations.meet_expectations, ("text", "search"), 1.0),
     _relation(machines.restate_as_machine, ("text", "search"), 1.0),

@@ -122,6 +122,31 @@ def choose_in_model(session: Session, question: Question) -> None:
                 raise Disagreement(f"`{word} {name}` changes the verdict of {kept}")
 
 
+#: By the declaration that they need. Whether one is right depends on the choices in its part.
+FORGET_RULES = {
+    "message Ping": ("network.Ping: qf.to.seen >= qf.level", "network.Pong: qf.to.seen == 1", "network.Notice: true"),
+    "message Vote": ("network.Vote: all qv in correct(Voter): qv.done", "network.Vote: qf.from.voted > qf.round"),
+}
+
+
+def forget_messages(session: Session, question: Question) -> None:
+    """A `forget` line changes no verdict, whether it is right or wrong."""
+    plain = session.reference
+    text = "\n".join(session.subject.declarations)
+    lines = [f"forget qf in {rule}" for needed, rules in FORGET_RULES.items() if needed in text for rule in rules]
+    if not lines or question.exported or question.rewrites or question.must_not_pass or plain.errors or plain.viewed:
+        raise NotCompared("no rule applies")
+    subject = replace(session.subject, settings=(*session.subject.settings, *lines))
+    answer = session.check(session.write(subject), **session.options_for(question))
+    if answer.refused and (question.may_refuse or "budgets" in question.options):
+        raise NotCompared("refused")
+    if answer.refused or answer.errors:
+        raise Disagreement(f"`forget` gives {answer.errors}")
+    for name in answer.verdicts.keys() - answer.counted_as_sent - plain.counted_as_sent:
+        if {answer.verdicts[name], plain.verdicts.get(name)} == {"holds", "violated"}:
+            raise Disagreement(f"`forget` changes the verdict of {name}")
+
+
 def pause_for_safety(session: Session, question: Question) -> None:
     """A search for liveness that pauses at once for the search with symmetry has the same verdicts."""
     options = {"symmetry": True, "max_seconds": 3600.0, "keep_going": session.random.random() < 0.5}

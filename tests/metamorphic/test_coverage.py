@@ -29,6 +29,7 @@ EXCUSED_CONSTRUCTS = {
     "rule old_while": "only quotes a statement, as `old_if` does: tests/processes",
     **dict.fromkeys(("word label", "word local", "word leave"), "kinds of tokens, whose rules are generated"),
     **dict.fromkeys(("rule citation", "rule cited_refinement"), "written by the change `cite_imported_claims`"),
+    **dict.fromkeys(("rule set_forget", "word forget"), "added by the change `forget_messages`"),
     "rule slash": _SLASH,
     "rule assign_slash": _SLASH,
     "word /": _SLASH,

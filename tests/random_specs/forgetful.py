@@ -1,4 +1,4 @@
-"""Random protocols with terms on a set network, and `forget` rules of which about half are wrong."""
+"""Random protocols with terms on a set network, and `forget` rules of which many are wrong."""
 
 from random import Random
 
@@ -12,7 +12,7 @@ message Ask(term: Term) from Node
 message Ack(term: Term, ok: bool) from Node to Node
 var starts: 0..2 = 0
 var seen: bool = false
-<<kind: role ~ role ~ role ~ role ~ byzantine role>> Node:
+<<kind: role ~ role ~ role ~ role ~ role ~ role ~ byzantine role>> Node:
     <<stable term ~ stable term ~ term>>: 0..2 = 0
     waits: bool = false
     action start:
@@ -32,15 +32,15 @@ var seen: bool = false
         waits = false
     action look:
         <<when term > 0 ~ when term > 0 and waits>>
-        << ~ ~ ~ term = <<2 ~ 2 ~ 1>> >>
+        << ~ ~ ~ ~ ~ term = 2>>
         $statement
 def acks(n: Node, t: int) -> set[Ack]: {m in network.Ack where m.to == n and m.term == t}
 def old_ask(m: Ask) -> bool:
-    <<all n in Node: <<n == m.from or ~ >> n.term > m.term ~ all n in Node: n.term <<> ~ >= >> m.term ~ m.from.term > m.term>>
+    all n in Node: <<n == m.from or ~ >> <<n.term > ~ n.term > ~ n.term > ~ n.term >= ~ m.from.term > >> m.term
 def old_ack(m: Ack) -> bool:
     <<m.to.term > m.term ~ m.to.term > m.term ~ m.to.term > m.term ~ m.from.term > m.term ~ not m.ok>>
 def late_ack(m: Ack) -> bool:
-    <<m.to.term >= m.term and not m.to.waits ~ m.to.term >= m.term and <<seen ~ not m.to.waits>> ~ 2 // m.to.term < m.term>>
+    m.to.term >= m.term and <<not m.to.waits ~ not m.to.waits ~ not m.to.waits ~ seen ~ 2 // (m.term - 1) == 2>>
 invariant unseen: <<not seen ~ not seen or exists n in Node: n.term <<> 0 ~ == 2>> >>
 <<invariant ~ reachable>> of_mail: <<all ~ exists>> n in Node where n.term > 0: $claim
 def is_busy() -> bool: exists n in Node: n.term < 2 or n.waits
@@ -48,8 +48,8 @@ step moves: <<seen implies seen' ~ seen implies seen' ~ network.Ack <= network.A
 << ~ deadlock free ~ deadlock free\nterminal over: len(network.Ack) > 1>>
 << ~ ~ reachable can: exists n in Node: enabled(look(n))>>
 model full:
-    Node = 2<<kind:  ~  ~  ~ , crashes <= 1 ~ , byzantine = 1>>
-    << ~  ~  ~ limit not seen ~ limit len(network.Ack) < 2 ~ limit all n in Node: len(acks(n, n.term)) < 1>>
+    Node = 2<<kind: ~ ~ ~  ~  ~ , crashes <= 1 ~ , byzantine = 1>>
+    << ~ ~ ~ ~ ~ limit not seen ~ limit len(network.Ack) < 2 ~ limit all n in Node: len(acks(n, n.term)) < 1>>
 model reduced from full:
     forget m in network.Ask: old_ask(m)
     forget m in network.Ack: old_ack(m)
@@ -96,7 +96,7 @@ READS = (
     "(acks(self, 1) != {} if self.term == <<1 ~ 2>> else false)",
     "{p: acks(p, <<p.term ~ 1>>) for p in Node}[self] != {}",
 )
-TEST = "m.to == self and m.term <<== ~ == ~ <= ~ != >> self.term"
+TEST = "m.to == self and m.term <<== ~ == ~ == ~ <= ~ != >> self.term"
 
 
 def write_forgetful(seed: int) -> str:

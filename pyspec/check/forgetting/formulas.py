@@ -26,7 +26,7 @@ MOST_VALUES = 4096
 
 def both(*parts: Requirement) -> Requirement:
     """The conjunction, from left to right."""
-    needed = tuple(part for part in parts if part is not None)
+    needed = tuple(operand for part in parts if part is not None for operand in list_conjuncts(part))
     if len(needed) > 1:
         return core.Op(BOOL, "and", needed)
     return needed[0] if needed else None

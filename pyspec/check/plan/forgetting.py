@@ -11,14 +11,14 @@ import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.claims import claims_of
 from pyspec.check.forgetting.blame import BrokenDuty, find_broken_duty
 from pyspec.check.forgetting.full_runs import FullRuns
 from pyspec.check.forgetting.objections import ForgetObjections
-from pyspec.check.forgetting.reduction import ForgetReduction, Forgetting
+from pyspec.check.forgetting.reduction import CHECKING_ACTION, ForgetReduction, Forgetting
 from pyspec.check.forgetting.rules import ForgetRules, list_refusals
 from pyspec.check.forgetting.same_states import compare_states
 from pyspec.check.options import SearchOptions
@@ -31,17 +31,21 @@ from pyspec.lang import core
 from pyspec.lang.core.walk import expressions
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, ended_at_violation
-from pyspec.model.traces.text import trace_text
+from pyspec.model.traces.text import label, trace_text
 from pyspec.model.traces.trace import Trace
 from pyspec.model.traces.vacuity import STANDSTILL, is_called_vacuous
 
 DROPPED_RULE = "W0803"
+TOO_DEEP = "E0712"
 #: By engine, the states in which to look for a run that really sends the message of a warning: about a second.
 WITNESS_STATES = {"native": 300_000, "python": 3_000}
 
 
 class ForgettingSearch:
-    """Makes the searches of one check. What one has learned about the rules holds for the later ones."""
+    """Makes the searches of one check. What one has learned about the rules holds for the later ones.
+
+    Unless it `explains`, a warning does not get a search for a better run.
+    """
 
     def __init__(
         self, instance: Instance, options: SearchOptions, search: InstanceSearch, explains: bool = True
@@ -110,7 +114,13 @@ class _ForgettingAttempts:
                 break
             names = tuple(claim.name for claim in self._claims if claim not in apart)
             forgetting = Forgetting(numbers, names, frozenset(self._objections.idle))
-            result, reduced = self._search_reduced(forgetting, bool(apart))
+            try:
+                result, reduced = self._search_reduced(forgetting, bool(apart))
+            except (RecursionError, SpecError) as problem:
+                if isinstance(problem, SpecError) and problem.diagnostics[0].code != TOO_DEEP:
+                    raise
+                self._objections.drop(max(numbers), "the conditions of the rules are nested too deeply", "")
+                continue
             self.full = widen_like(self.full, reduced)
             if confirmed := self._confirm(result, forgetting, rules):
                 self.ledger.make_main(self._with_open(confirmed, apart))
@@ -225,9 +235,9 @@ class _ForgettingAttempts:
             own = [n for n in forgetting.numbers if n == broken.rule or _contains(self.full.forgets[n], place)]
             for number in own or forgetting.numbers:
                 reason = f"its check failed at line {place.line}: {result.error.message}"
-                self._objections.drop(number, reason, _show(runs.repeat(trace)))
+                self._objections.drop(number, reason, _show(runs, trace))
         elif not self._drop_with_witness(replace(forgetting, properties=(), suspect=broken.rule), result.engine):
-            self._objections.drop(broken.rule, broken.describe(is_sent=False), _show(runs.repeat(trace)))
+            self._objections.drop(broken.rule, broken.describe(is_sent=False), _show(runs, trace))
 
     def _drop_with_witness(self, suspecting: Forgetting, engine: str) -> bool:
         """Looks for a run in which a message is really sent, and matters although the suspect calls it obsolete."""
@@ -247,8 +257,8 @@ class _ForgettingAttempts:
         broken = find_broken_duty(ForgetReduction(full, suspecting), result.error_trace)
         if broken is None or broken.duty is None or broken.rule is None:
             return False
-        run = FullRuns(full, suspecting.numbers).repeat(result.error_trace)
-        self._objections.drop(broken.rule, broken.describe(is_sent=True), _show(run))
+        run = _show(FullRuns(full, suspecting.numbers), result.error_trace)
+        self._objections.drop(broken.rule, broken.describe(is_sent=True), run)
         return True
 
 
@@ -264,5 +274,14 @@ def _list_names(claims: Iterable[core.Property]) -> str:
     return ", ".join(claim.name for claim in claims)
 
 
-def _show(run: Trace | None) -> str:
-    return "" if run is None else trace_text(replace(run, failing=None)).rstrip()
+def _show(runs: FullRuns, failed: Trace) -> str:
+    run = runs.repeat(failed)
+    if run is None:
+        return ""
+    text = trace_text(replace(run, failing=None)).rstrip()
+    last = failed.steps[-1]
+    return (
+        f"{text}\nthe next step is {label(run, last)}"
+        if last.state is None and last.action != CHECKING_ACTION
+        else text
+    )

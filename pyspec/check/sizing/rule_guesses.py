@@ -70,10 +70,13 @@ class RuleGuesser:
         bold, cautious = [], []
         for use in uses:
             excuses, moves = self._observe(use, uses.message, info.type)
-            bold.append(self._write(_keep_lasting(excuses, moves), use, uses.message))
+            single = [excuse for excuse in excuses if len(excuse) == 1 and _keep_lasting([excuse], moves)]
+            # A pair may last by chance, unless it extends what lasts alone: "this term, and no candidate".
+            anchors = {fact.question for (fact,) in single}
+            anchored = [excuse for excuse in excuses if any(fact.question in anchors for fact in excuse)]
+            bold.append(self._write(_keep_lasting(anchored or excuses, moves), use, uses.message))
             if not bold[-1] or time.monotonic() > self._end:
                 return []
-            single = [excuse for excuse in excuses if len(excuse) == 1 and _keep_lasting([excuse], moves)]
             cautious.append(self._write(_keep_lasting(single, moves), use, uses.message))
         return list(dict.fromkeys(_join(parts) for parts in (bold, cautious) if parts and all(parts)))
 
