@@ -139,6 +139,9 @@ class CheckResult:
     checked_apart: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)
     #: Whether the verdicts stand with any number of forged messages ahead of a real one.
     covers_forgeries: bool = field(default=False, kw_only=True)
+    work: int = field(default=0, kw_only=True)  # of guided searches: see `SearchOptions.max_work`
+    #: A guided search in the pauses of this one found a counterexample, which may not be the shortest.
+    hunted: bool = field(default=False, kw_only=True)
     #: The actions that never fire; None unless some search saw every state.
     idle_actions: tuple[str, ...] | None = field(default=None, kw_only=True)
 
@@ -186,6 +189,8 @@ class CheckResult:
         for p in by_weight(self.properties):
             if p.verdict == "violated" and p.trace is not None:
                 lines += ["", f"Counterexample to {p.name}", str(p.trace)]
+        if self.hunted:
+            lines += ["", "A guided search found this, so it may not be the shortest; hunt=False turns that off."]
         if self.error is not None:
             lines += ["", f"{self.error.code} {self.error.message}", str(self.error_trace or "")]
         return "\n".join(lines).rstrip()
