@@ -90,6 +90,7 @@ RIGHT = {
     "a timer": BEATS.replace(
         "    heard: bool", "    timer nap\n    on timeout nap: heard = true\n    heard: bool"
     ).replace("term += 1", "term += 1\n        set nap"),
+    "clocks": declare("clocks tick\ntimer nap\naction doze: set nap to 2\non timeout nap: alarm = true"),
     "a process": declare("process watch:\n    await exists m in network.Beat: m.term == 3\n    alarm = true"),
     "two rules": BEATS + "    forget m in network.Beat: m.to.term == m.term and m.to.heard",
     "an error of the protocol": look("n.term += 1"),
@@ -157,6 +158,31 @@ def test_the_warning_has_a_run_that_sends_the_message():
     (warning,) = list_dropped(decide(WRONG["a change"][0]))
     assert "beat" in warning.hint and "can have been sent" not in warning.message
     assert list_dropped(decide(WRONG["a crash"][0]))[0].hint.endswith("the next step is Node1 crashes")
+
+
+VOTES = """protocol votes
+signed message Vote(round: 1..1) from Voter
+message Proof(vote: Vote) from Voter
+byzantine role Voter:
+    round: 0..2 = 0
+    fooled: bool = false
+    action vote:
+        when round < 2
+        round += 1
+        if round == 1: send Vote(1)
+    on Proof(shown):
+        when shown.from == self and round == 2
+        fooled = true
+invariant wise: all v in Voter: not v.fooled
+model ci:
+    Voter = 2, byzantine = 1
+    forget m in network.Vote: m.from.round > m.round
+"""
+
+
+def test_a_signature_that_a_byzantine_node_can_still_show_is_not_forgotten():
+    result = compare(VOTES)
+    assert result.verdict == "violated" and list_dropped(result)
 
 
 def test_the_other_rules_stay():

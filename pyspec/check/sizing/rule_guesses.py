@@ -29,7 +29,7 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Machine
+from pyspec.model.interpreter.machine import Machine, Runner
 from pyspec.model.traces.sample import StateSample, spread
 
 StateValues = Mapping[str, Value]
@@ -37,6 +37,7 @@ Answers = tuple[Value, ...]
 #: The walks are long enough for a few elections, and take a fraction of a second.
 WALKS = 60
 STEPS = 30
+RARELY = 1 / STEPS
 #: On each step, the excuses are tested for so many of the possible messages and nodes.
 BINDINGS = 48
 #: A field with more values is a payload, not a counter.
@@ -199,17 +200,19 @@ def _sample_steps(machine: Machine, sample: StateSample) -> Iterator[tuple[State
     starts = [machine.state(dict(values)) for values in spread(sample.level, WALKS // 2)]
     initial = itertools.cycle(itertools.islice(machine.each_initial(), WALKS))
     for state in itertools.islice(itertools.chain(starts, initial), WALKS):
+        # Each walk neglects some actions. Otherwise the terms are used up before anything has happened in one.
+        rates = {runner: random.choice((1, 1, RARELY)) for runner in machine.runners}
         with suppress(EvaluationError):
             for _ in range(STEPS):
-                following = _take_step(machine, state, random)
+                following = _take_step(machine, state, rates, random)
                 if following is None:
                     break
                 yield state.values(), following.values()
                 state = following
 
 
-def _take_step(machine: Machine, state: State, random: Random) -> State | None:
-    for runner in random.sample(machine.runners, len(machine.runners)):
+def _take_step(machine: Machine, state: State, rates: Mapping[Runner, float], random: Random) -> State | None:
+    for runner in sorted(rates, key=lambda runner: random.expovariate(rates[runner])):
         arguments = itertools.islice(machine.each_arguments(runner, state), MOST_RUNS)
         runs = (after for args in arguments for after in machine.each_run(runner, state, args))
         if changed := [after for after in itertools.islice(runs, MOST_RUNS) if after != state]:
