@@ -90,11 +90,11 @@ RIGHT = {
     "a timer": BEATS.replace(
         "    heard: bool", "    timer nap\n    on timeout nap: heard = true\n    heard: bool"
     ).replace("term += 1", "term += 1\n        set nap"),
-    "clocks": declare("clocks tick\ntimer nap\naction doze: set nap to 2\non timeout nap: alarm = true"),
     "a process": declare("process watch:\n    await exists m in network.Beat: m.term == 3\n    alarm = true"),
     "two rules": BEATS + "    forget m in network.Beat: m.to.term == m.term and m.to.heard",
     "an error of the protocol": look("n.term += 1"),
 }
+RIGHT["clocks"] = declare("clocks tick", RIGHT["a timer"].replace("set nap", "set nap to 2"))
 
 
 @pytest.mark.parametrize("text", RIGHT.values(), ids=RIGHT)
