@@ -9,15 +9,14 @@ lies in a higher layer, so the caller passes it in.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TypeVar
 
 from pyspec.base import system
 from pyspec.base.deadline import GRACE, OutOfTime, seconds_left, time_limit
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.check import search as interpreter
+from pyspec.check.evaluation_errors import explore as explore
 from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
 from pyspec.check.plan.capacities import SavedCapacities
 from pyspec.check.plan.departures import SAMPLED_STATES, search_abstracts
@@ -26,11 +25,8 @@ from pyspec.check.plan.rounds import Attempt, SearchRounds
 from pyspec.check.room import FixedRoom, SearchedInstance
 from pyspec.check.small_models import check_if_small
 from pyspec.check.widening import find_room, widen_like
-from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -116,20 +112,6 @@ def sample_abstracts(sampled: SearchedInstance) -> SearchedInstance:
 def repeat(instance: Instance, attempt: Attempt, options: SearchOptions = USUAL) -> SearchedInstance:
     """Runs a traversal that reports evaluation errors in its result, and again while more room avoids them."""
     return _plan_rounds(instance, options).run(attempt)
-
-
-def explore(instance: Instance, traverse: Callable[[Instance], T]) -> T:
-    """Like `repeat`, for a traversal that raises EvaluationError. An error of the specification is passed on."""
-    room = find_room(instance)
-    instance = room.update(instance)
-    while True:
-        try:
-            return traverse(instance)
-        except EvaluationError as problem:
-            wider = room.enlarge(instance, interpreter.diagnostic_of(problem), problem.trace)
-            if wider is None:
-                raise
-            instance = wider
 
 
 def make_room(instance: Instance, options: SearchOptions, engines: EngineChoice) -> Instance:

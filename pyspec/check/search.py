@@ -28,6 +28,7 @@ from pyspec.base.resources import resident_memory
 from pyspec.base.stop import StopRequested
 from pyspec.check import laws
 from pyspec.check.canonical import Canonical, affordable_sorts, can_reduce
+from pyspec.check.evaluation_errors import diagnostic_of as diagnostic_of
 from pyspec.check.options import USUAL, SearchOptions
 from pyspec.check.options import Progress as Progress  # defined here in an earlier release
 from pyspec.check.out_of_time import record_counts, search_in_time
@@ -36,7 +37,7 @@ from pyspec.check.renaming import UnconfirmedError, evaluated_properties, find_f
 from pyspec.check.temporal.partial_graph import Pauses, Violations, find_violations, interpret
 from pyspec.lang import core
 from pyspec.lang.core import LIVENESS
-from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance
@@ -552,15 +553,3 @@ class _Report:
         if trace is None or finding.runner is None or finding.after is not None:
             return trace
         return trace.followed_by(finding.runner.name, step_of(finding.runner, finding.args, None).args)
-
-
-def diagnostic_of(problem: EvaluationError) -> Diagnostic:
-    """An evaluation error as a diagnostic."""
-    hint = f"a larger `{problem.knob} = ...` in the model makes room, if this is intended" if problem.knob else None
-    return Diagnostic(
-        EVALUATION_ERRORS[problem.kind][0],
-        problem.message,
-        problem.span,
-        hint or problem.hint,
-        overflow=problem.overflow,
-    )

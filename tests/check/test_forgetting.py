@@ -1,5 +1,7 @@
 """`forget` lines: each condition on a rule, and what a check does if one fails."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from pyspec import SpecError
@@ -94,7 +96,7 @@ RIGHT = {
     "two rules": BEATS + "    forget m in network.Beat: m.to.term == m.term and m.to.heard",
     "an error of the protocol": look("n.term += 1"),
 }
-RIGHT["clocks"] = declare("clocks tick", RIGHT["a timer"].replace("set nap", "set nap to 2"))
+RIGHT["clocks"] = declare("clocks tick", RIGHT["a timer"].replace("timer nap", "timer nap: 2"))
 
 
 @pytest.mark.parametrize("text", RIGHT.values(), ids=RIGHT)
@@ -287,6 +289,13 @@ def test_the_cache_tells_rules_apart(tmp_path):
 def test_both_pinned_counts_are_those_after_forgetting(tmp_path):
     report = check(tmp_path, BEATS.replace("Node = 1", "Node = 2 expect 484 states, 253 symmetric"), engine="python")
     assert [line["met"] for line in report["expectations"]] == [True, True]
+
+
+def test_a_distributed_search_does_not_compare_those_counts(tmp_path):
+    one_rank = SimpleNamespace(rank=0, size=1, allgather=lambda value: [value], alltoall=lambda values: values)
+    report = check(tmp_path, f"{BEATS}    expect {REDUCED_STATES} states", ranks=one_rank, engine="native")
+    assert (report["distinct"], report["expectations"]) == (FULL_STATES, [])
+    assert {"claim": "expect 22 states", "reason": "--mpi forgets no message", "excused": True} in report["skipped"]
 
 
 THREE = BEATS.replace("Node = 1", "Node = 3")

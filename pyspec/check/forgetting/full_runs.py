@@ -8,10 +8,9 @@ from dataclasses import replace
 from functools import partial
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.check.driver import explore
+from pyspec.check.evaluation_errors import diagnostic_of, explore
 from pyspec.check.forgetting.rules import ForgetRules
 from pyspec.check.renaming import evaluated_properties, find_failures
-from pyspec.check.search import diagnostic_of
 from pyspec.check.widening import find_room
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State

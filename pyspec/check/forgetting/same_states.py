@@ -6,6 +6,7 @@ variables that have no rule.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 
@@ -13,7 +14,6 @@ from pyspec.base.scope import CheckedClaim
 from pyspec.base.words import plural
 from pyspec.check.forgetting.reduction import Forgetting
 from pyspec.check.forgetting.rules import ForgetRules
-from pyspec.check.search import Budget
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
@@ -23,10 +23,11 @@ from pyspec.model.traces.replay import EngineDisagreement
 SAME_STATES = "the states apart from forgotten messages"
 
 
-def compare_states(full: Instance, numbers: frozenset[int], budget: Budget) -> CheckedClaim:
+def compare_states(full: Instance, numbers: frozenset[int], most_states: int, seconds: float) -> CheckedClaim:
     """How far the two agree, level by level. Raises EngineDisagreement."""
     pools = ForgetRules(full, numbers).pools
-    searches = [_list_reached(instance, pools, budget) for instance in (full, Forgetting(numbers)(full))]
+    end = time.monotonic() + seconds
+    searches = [_list_reached(instance, pools, most_states, end) for instance in (full, Forgetting(numbers)(full))]
     agreed = 0
     # The check may have ended before an error, or before a rule failed.
     with suppress(EvaluationError):
@@ -39,7 +40,9 @@ def compare_states(full: Instance, numbers: frozenset[int], budget: Budget) -> C
     return CheckedClaim(SAME_STATES, "bounded", f"the first {plural(agreed, 'state')}")
 
 
-def _list_reached(instance: Instance, pools: Collection[str], budget: Budget) -> Iterator[tuple[set[Value], bool]]:
+def _list_reached(
+    instance: Instance, pools: Collection[str], most_states: int, end: float
+) -> Iterator[tuple[set[Value], bool]]:
     """For each number of steps, what is reached, and whether that is all. It ends only with the budget."""
     machine = Machine(instance, only=())
     level = machine.initial()
@@ -51,7 +54,7 @@ def _list_reached(instance: Instance, pools: Collection[str], budget: Budget) ->
         following = []
         for state in filter(machine.within_limits, level):
             for _, _, after in machine.successors(state):
-                if budget.spent(len(seen)):
+                if len(seen) >= most_states or time.monotonic() > end:
                     return
                 if after not in seen:
                     seen.add(after)

@@ -25,7 +25,6 @@ from pyspec.check.options import SearchOptions
 from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
 from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
 from pyspec.check.room import SearchedInstance
-from pyspec.check.search import Budget
 from pyspec.check.widening import widen_like
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions
@@ -77,8 +76,8 @@ class ForgettingSearch:
         numbers = self.objections.list_used(ledger.instance)
         is_over = ledger.result.stopped_by in ("time", "interrupt")
         if numbers and not is_over and not name_obstacle(ledger.instance, ledger.options):
-            budget = Budget(ledger.options.max_states or PLAIN_STATES, ledger.seconds_left or PLAIN_SECONDS)
-            ledger.state(compared=(compare_states(ledger.instance, numbers, budget),))
+            budget = (ledger.options.max_states or PLAIN_STATES, ledger.seconds_left or PLAIN_SECONDS)
+            ledger.state(compared=(compare_states(ledger.instance, numbers, *budget),))
 
 
 def name_obstacle(instance: Instance, options: SearchOptions) -> str:

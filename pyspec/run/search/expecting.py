@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 SEARCHES_LESS = "--property searches for less"
 
 
-def list_uncompared(expects: Sequence[Expect], report: EngineReport, request: Request) -> list[SkippedClaim]:
+def list_uncompared(
+    expects: Sequence[Expect], report: EngineReport, request: Request, forgets: bool = False
+) -> list[SkippedClaim]:
     """The `expect` lines that a report has no comparison for. Each is excused by an option that the user gave."""
     compared = {expectation["what"] for expectation in report["expectations"]}
     skipped = []
@@ -25,6 +27,8 @@ def list_uncompared(expects: Sequence[Expect], report: EngineReport, request: Re
         what = f"violated {expect.name}" if expect.kind == "violated" else expect.kind
         if what not in compared:
             excuse = _find_excuse(expect, request)
+            if forgets and request.ranks is not None and expect.kind != "violated":
+                excuse = "--mpi forgets no message"
             claim = f"expect {what}" if expect.kind == "violated" else f"expect {expect.number:,} {what}"
             skipped.append(SkippedClaim(claim, excuse or "the search did not get to it", excused=bool(excuse)))
     return skipped

@@ -295,7 +295,7 @@ def search_and_report(
     scope = scope_of_search(instance, result)
     if request.recheck:
         scope = add_recheck(scope, result, request.seed)
-    skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
+    skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given, bool(instance.forgets))]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
     if result.hunted:
@@ -421,7 +421,8 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     instance = keep_chosen(instantiate(spec, model, dict(request.consts), request.flaws), request.only)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
-    if request.partial_order or request.bitstate or request.guided:  # these change the counts
+    ignores_rules = bool(instance.forgets) and request.ranks is not None
+    if request.partial_order or request.bitstate or request.guided or ignores_rules:  # these change the counts
         expects = tuple(expect for expect in expects if expect.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.

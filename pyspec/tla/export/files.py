@@ -234,6 +234,8 @@ class Writer:
         notes = []
         if self.module.instance.model.expects:
             notes.append("The `expect` lines of the model are not exported: compare them with what TLC prints.")
+        if any(setting.kind == "forget" for setting in self.module.instance.model.settings):
+            notes.append("The `forget` lines of the model are not exported, so TLC counts more states.")
         if left_out := self.module.instance.model.left_out:
             notes.append(f"TLC also checks what the model leaves out: {', '.join(left_out)}.")
         assumes = any(prop.premises for prop in self.spec.properties if prop.kind in core.LIVENESS)
