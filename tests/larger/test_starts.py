@@ -7,6 +7,7 @@ from pyspec.base.source import Source
 from pyspec.check.larger.ladder import fit_model, plan_ladder
 from pyspec.check.larger.starts import list_starts
 from pyspec.lang import load
+from pyspec.run.verbs.copying import copy_specification
 
 TEXT = """protocol p
 bound A: int = 1
@@ -85,6 +86,11 @@ def test_the_other_sizes_grow_if_one_cannot(more, raised, refused):
 def test_named_elements_keep_their_names():
     starts = starts_of("", text=TEXT.replace("Node = 2", "Node = {a, Node3}"))
     assert list(plan_ladder(starts))[-1].instantiate([]).sort("Node").elements == ("a", "Node3", "Node4", "Node5")
+
+
+def test_a_bare_copy_keeps_what_its_original_does(root):
+    files, _ = copy_specification("mine", str(root / "specs/pbft.pspec"), bare=True)
+    assert "\n    keep Replica\n" in files["mine.pspec"]
 
 
 def test_keep_names_a_setting():

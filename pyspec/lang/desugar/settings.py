@@ -47,7 +47,7 @@ def settings_of(
 ) -> tuple[list[c.Setting], list[c.Expect]]:
     """Type the lines of a model block."""
     # A sort that this model sets again has new elements, and the base's names would denote none of them.
-    resized = {d.name for d in decls if d.kind != "keep"}
+    resized = {d.name for d in decls}
     kept = {element: sort for element, sort in inherited.items() if sort.name not in resized}
     names.elements = kept | element_names(decls, names)
     try:
@@ -56,7 +56,7 @@ def settings_of(
         for d in decls:
             if d.kind in ("count", "violated"):
                 expects.append(_type_expectation(d))
-            elif d.kind not in ("check", "skip", "keep"):
+            elif d.kind not in ("check", "skip"):
                 settings.append(_SETTING[d.kind](d, names))
         return settings, expects
     finally:
@@ -185,7 +185,7 @@ def model_of(d: s.ModelDecl, names: Names, properties: list[str], before: dict[s
     # Limits add up, and every other setting replaces the base's.
     replaced = {(x.kind, x.name) for x in settings if x.kind != "limit"}
     inherited = [x for x in base.settings if (x.kind, x.name) not in replaced]
-    kept = (*base.kept, *(_resolve_kept(line, names) for line in d.settings if line.kind == "keep"))
+    kept = (*base.kept, *(_resolve_kept(line, names) for line in d.kept))
     expected = _inherit_expects(base, settings, expects)
     return c.Model(d.name, (*inherited, *settings), expected, d.doc, span=d.span, kept=tuple(dict.fromkeys(kept)))
 

@@ -406,6 +406,7 @@ class ModelDecl(Decl):
     base: Name | None
     settings: tuple[SettingDecl, ...]
     doc: str | None
+    kept: tuple[SettingDecl, ...] = ()  # the `keep` lines, which name settings and set none
 
 
 @tree_node

@@ -346,7 +346,9 @@ def _model(sp: Span, c: Items) -> s.Decl:
             doc = line.text
         elif line is not None:
             doc = unquote(line)
-    return s.ModelDecl(name.name, base, settings, doc, span=sp)
+    kept = tuple(line for line in settings if line.kind == "keep")
+    others = tuple(line for line in settings if line.kind != "keep")
+    return s.ModelDecl(name.name, base, others, doc, kept, span=sp)
 
 
 def _scenario(sp: Span, c: Items) -> s.Decl:

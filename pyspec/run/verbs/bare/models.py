@@ -105,7 +105,7 @@ def _inherit(model: s.ModelDecl, models: Mapping[str, s.ModelDecl]) -> s.ModelDe
     base = _inherit(models[model.base.name], models)
     replaced = {_name_subject(setting) for setting in model.settings if setting.kind not in ("limit", "skip")}
     kept = [setting for setting in base.settings if setting.kind != "count" and _name_subject(setting) not in replaced]
-    return replace(model, base=base.base, settings=(*kept, *model.settings))
+    return replace(model, base=base.base, settings=(*kept, *model.settings), kept=(*base.kept, *model.kept))
 
 
 def _name_subject(setting: s.SettingDecl) -> str:
@@ -114,8 +114,6 @@ def _name_subject(setting: s.SettingDecl) -> str:
         return "expect"
     if setting.kind in _CHOICES:
         return "check"
-    if setting.kind == "keep":
-        return f"keep {setting.name}"
     return setting.name or setting.kind
 
 
@@ -126,7 +124,7 @@ def _is_candidate(model: s.ModelDecl, first: s.ModelDecl, gone: Collection[str])
     kept = [
         setting
         for setting in (*model.settings, *first.settings)
-        if setting.kind not in ("count", "keep") and setting.name not in gone
+        if setting.kind != "count" and setting.name not in gone
     ]
     return is_small and passes and any((setting in first.settings) != (setting in model.settings) for setting in kept)
 
@@ -154,13 +152,13 @@ def _write_model(file: ParsedText, model: s.ModelDecl, gone: Collection[str]) ->
         if setting.kind in _CHOICES:
             if names := [name for name in setting.words[1:] if name not in gone]:
                 lines.append(f"{setting.kind} {', '.join(names)}")
-        elif setting.kind in ("count", "keep") or any(name in gone for name in (setting.name, *setting.words)):
+        elif setting.kind == "count" or any(name in gone for name in (setting.name, *setting.words)):
             continue
         elif isinstance(setting.value, s.Literal):
             values.append(file.quote(setting))
         else:
             lines.append(file.quote(setting).replace("\n", "\n    "))
-    if kept := [setting.name for setting in model.settings if setting.kind == "keep" and setting.name not in gone]:
+    if kept := dict.fromkeys(line.name for line in model.kept if line.name not in gone):
         lines.append(f"keep {', '.join(kept)}")
     if values:
         lines.insert(0, ", ".join(values))
