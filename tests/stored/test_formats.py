@@ -13,6 +13,7 @@ from impl.runtime.core import protocol
 from impl.runtime.processes import plan
 from impl.runtime.storage import store
 from pyspec.base.diagnostics import SpecError
+from pyspec.check.forgetting import objections
 from pyspec.check.testgen import encoding
 from pyspec.check.walker import WalkError
 from pyspec.cli.running import shards
@@ -40,6 +41,7 @@ VERSIONS = {
     "`check --mpi --checkpoint`": levels.FORM,
     "`untyped-checkpoint`": checkpoints.VERSION,
     "`capacities.json`": capacities.FORM,
+    "`forgetting.json`": objections.FORM,
     "`check --json`": traces.FORM,
     "`check --snapshot`": snapshot.FORM,
     "`simulate --save`": int(encoding.FORM),
