@@ -18,6 +18,11 @@ from tests.repository import ROOT
 
 pytestmark = pytest.mark.compiler
 CORRECT = COUNTS.replace("n < 3", "n <= N")
+TABLE = """bound LAST: int = 1
+const DELAYS: seq[int] = [1, 2]
+var delay: 0..2 = 0
+action wait(i in 0..LAST): delay = DELAYS[i]
+"""
 NAMED = HALVES.replace("Node = 3", "Node = {a, b, c}, FIRST = {a}")
 
 
@@ -31,8 +36,18 @@ NAMED = HALVES.replace("Node = 3", "Node = {a, b, c}, FIRST = {a}")
         (COUNTS + "model found: N = 3 limit n < 1\n", "no limit"),
         (COUNTS + "model ci: limit n < 9\n", "N = 3"),
         (CORRECT.replace("n += 1", "n += 1\n    assert n < 4"), "N = 4"),
+        (CORRECT + "var stock: 0..N = 2\naction sell: stock = 2 - n\n", "N = 3"),
+        (CORRECT + "var twice: 0..N + 2 = 0\naction double: twice = 2 * n\n", "N = 3"),
+        (COUNTS.replace("n < 3", "n < 4") + "lemma smaller: n < 3\n", "N = 4"),
+        (CORRECT + "lemma smaller: n < 3\n", "N = 3"),
+        (COUNTS.replace("n < 3", "n < 7") + "model ci\nmodel ci_long: N = 6\n", "N = 7"),
+        (
+            FORGETS + "model twice from ci: ROUNDS = 2, crashes <= 2 expect violated recent\n",
+            "ROUNDS = 2, crashes <= 1",
+        ),
+        (HALVES + TABLE, "Node = 4"),
     ],
-    ids=range(7),
+    ids=range(14),
 )
 def test_a_bug_is_found_with_its_least_settings_and_its_model_repeats_it(check, text, needs):
     assert check(text, larger=False, engine="python").exit_code == 0
@@ -52,11 +67,14 @@ def test_a_bug_is_found_with_its_least_settings_and_its_model_repeats_it(check, 
         (FORGETS + "model crash from ci: crashes <= 1, skip recent\n", "behind, evaluation (sampled"),
         (CORRECT.replace("0..N", "0..2"), "runs past spec.pspec:6 (E0601"),
         (COUNTS + "assume few: N <= 2\n", "does not satisfy the assumption few"),
-        (COUNTS + "init where N <= 2\n", "skipped: N = 3"),
+        (COUNTS + "init where N <= 2\n", "more of N ("),
         (COUNTS.replace("bound", "const"), "nothing can grow"),
         (COUNTS + "model ci\nmodel far: N = 5 expect violated small\n", "with N = 3, as model far expects"),
+        (HALVES.replace(">=", ">") + TABLE, "more of LAST ("),
+        (CORRECT.replace("when n < N", "when true") + "model ci: limit n < N\n", "runs past"),
+        (FORGETS + "    keep crashes\n", "more of Clerk (no model has several)"),
     ],
-    ids=range(8),
+    ids=range(11),
 )
 def test_a_correct_protocol_passes_and_says_what_was_tried(check, text, said):
     result = check(text)
@@ -70,6 +88,12 @@ def test_an_expected_violation_excuses_only_what_needs_that_models_settings(chec
 
 def test_a_range_that_is_too_small_hides_no_other_violation(check):
     assert "violated: small" in check(COUNTS + "var m: 0..2 = 0\naction jump: m = N\n").text
+
+
+def test_the_way_to_repeat_it_has_the_flaw(check):
+    text = CORRECT.replace("n <= N", "n < 3 or not odd") + "flaw odd violates small\n"
+    said = check(text, flaws="odd").text
+    assert "-m found --flaw odd:" in said and "`keep N` to a model" in said
 
 
 def test_a_changed_count_does_not_keep_it_from_hunting(check):

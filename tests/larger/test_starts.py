@@ -58,7 +58,7 @@ model ci_same from ci: Node = 3, K = 1
 model ci_other: Boss = 1, Node = 2, K = 2
 model ci_wrong from ci: K = 3 expect violated one
 model deep from ci: K = 4"""
-    assert [(start.model.name, start.kept) for start in starts_of(more)] == [("ci", ("A",)), ("ci_other", ("A",))]
+    assert [(start.model.name, "A" in start.fixed) for start in starts_of(more)] == [("ci", True), ("ci_other", True)]
     assert [start.model.name for start in starts_of(more, "deep")] == ["deep"]
     assert [start.model.name for start in starts_of(more, K="5")] == ["ci"]
 
@@ -81,6 +81,11 @@ def test_a_skipped_claim_is_hunted_only_if_a_larger_peer_checks_it(other, claims
 def test_the_other_sizes_grow_if_one_cannot(more, raised, refused):
     fitted = fit_model(list(plan_ladder(starts_of(more)))[-1], ["one"])
     assert (fitted.model.describe(), list(fitted.refused)) == (raised, refused)
+
+
+def test_the_default_model_is_hunted_for_the_claims_that_it_does_not_expect_to_fail():
+    starts = starts_of("    expect violated one\nmodel ci_other: Boss = 1, Node = 2, K = 2")
+    assert [(start.model.name, start.claims) for start in starts] == [("ci_other", ("one", "two")), ("ci", ("two",))]
 
 
 def test_named_elements_keep_their_names():

@@ -18,11 +18,11 @@ from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check import plan
 from pyspec.check.larger.ladder import FittedModel, fit_model, plan_ladder
 from pyspec.check.larger.lowering import LargerFinding, Lowering
-from pyspec.check.larger.sizes import LargerModel, StartingModel
+from pyspec.check.larger.misfits import NO_ROOM, has_error, has_grown_range, is_underflow, is_unwritten
+from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
 from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.plan.engines import Engines
 from pyspec.check.room import SearchedInstance
-from pyspec.model.data.errors import EVALUATION_ERRORS
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 
@@ -32,9 +32,8 @@ USUAL_WORK = 60 * WORK_PER_SECOND
 FIRST_CLIMB = 1 / 8
 LEAST_CLIMB = 1 / 3
 LOWERING = 1 / 30
-#: These errors say that the file has no room for the larger model: a range was written as a number, or the dropped
-#: limit kept a counter small. So they accuse nobody, and the runs that they end are listed as skipped.
-NO_ROOM = ("range", "overflow", "capacity", "recursion")
+#: A violation of one of these may be harmless, so the hunt goes on for the other claims.
+SUPPORTING = ("lemma", "refines")
 
 #: Called before each search with its model, and with the instances of that search and the next ones. It returns the
 #: work of compiling.
@@ -70,7 +69,10 @@ class LargerHunt:
         self._options = options
         self._engines = engines
         self._on_model = on_model
-        self._without = without
+        self._without = set(without)
+        self._tolerated: tuple[str, ...] = NO_ROOM
+        self._unwritten: set[tuple[StartingModel, GrowingSetting]] = set()  # the settings that stay from now on
+        self._is_over = False
         self._record = HuntRecord()
         self._fitted: dict[LargerModel, FittedModel] = {}
         self._searches = 0
@@ -85,7 +87,7 @@ class LargerHunt:
                 spent = work - self._climb(work) + self._compiled
                 if self._options.max_seconds is None:
                     self._climb(max(USUAL_WORK - spent, int(LEAST_CLIMB * USUAL_WORK)))
-                while self._options.max_seconds is not None and self._ladder and not self._record.finding:
+                while self._options.max_seconds is not None and self._ladder and not self._is_over:
                     work *= 2
                     self._climb(work)
         except OutOfTime:
@@ -98,18 +100,14 @@ class LargerHunt:
         """Searches each rung once. Returns the work that is left."""
         waiting = list(self._ladder)
         least = work // max(sum(self._ladder.values()), 1) // 2  # so that every rung gets its turn
-        while waiting and not self._record.finding:
+        while waiting and not self._is_over:
             share = max(work * self._ladder[waiting[0]] // sum(self._ladder[rung] for rung in waiting), least)
-            known = len(self._record.expected)
             work -= self._hunt_in(waiting, share)
-            # An expected violation ends a search, so the rung is searched again for the other claims.
-            if len(self._record.expected) == known:
-                waiting.pop(0)
             waiting = [rung for rung in waiting if rung in self._ladder]
         return work
 
-    def _hunt_in(self, waiting: Sequence[LargerModel], share: int) -> int:
-        """Searches the first of the rungs. Returns the work done."""
+    def _hunt_in(self, waiting: list[LargerModel], share: int) -> int:
+        """Searches the first of the rungs, which waits on if a finding ends that search. Returns the work done."""
         rung = waiting[0]
         with time_limit(self._require_time()):
             fitted = self._fit(rung)
@@ -124,11 +122,14 @@ class LargerHunt:
             del self._ladder[rung]
             return 0
         earlier = self._record.sampled.get(fitted.model)
-        if result.distinct > (earlier.result.distinct if earlier else 0):
+        if result.distinct > (earlier.result.distinct if earlier else 0) and not result.error:
             self._record.sampled[fitted.model] = SearchedInstance(result, fitted.instance)
         if result.verdict == "violated":
             self._judge(rung, LargerFinding(fitted.model, fitted.instance, result))
+            if self._record.is_interrupted:
+                raise KeyboardInterrupt
             return result.work
+        waiting.pop(0)
         self._require_time()
         if not result.distinct:
             self._record.unsampled[fitted.model] = "a single state takes more than its share of the work"
@@ -147,15 +148,16 @@ class LargerHunt:
 
     def _fit(self, rung: LargerModel) -> FittedModel:
         if rung not in self._fitted:
-            self._fitted[rung] = fit_model(rung, self._list_claims(rung))
+            wanted = rung.change({setting: setting.value for start, setting in self._unwritten if start is rung.start})
+            self._fitted[rung] = fit_model(wanted, self._list_claims(rung))
         return self._fitted[rung]
 
     def _list_claims(self, model: LargerModel) -> list[str]:
         start = model.start
-        left_out = set(self._without).union(*(start.unclaimed.get(setting.name, ()) for setting in model.raised))
+        left_out = self._without.union(*(start.unclaimed.get(setting.name, ()) for setting in model.raised))
         for finding, _ in self._record.expected:
-            needs = finding.model.raised.items()
-            if finding.violated and all(model.raised.get(setting, 0) >= value for setting, value in needs):
+            has_needs = all(model.raised.get(setting, 0) >= value for setting, value in finding.model.raised.items())
+            if finding.violated and finding.model.start is start and has_needs:
                 left_out.add(finding.violated.name)
         return [name for name in start.claims if name not in left_out]
 
@@ -168,7 +170,7 @@ class LargerHunt:
             seed=self._options.seed << 32 | self._searches,
             max_work=work,
             max_seconds=self._require_time(),
-            tolerated=NO_ROOM,
+            tolerated=self._tolerated,
             threads=self._options.threads,
             memory=self._options.memory,
             draft=self._options.draft,
@@ -180,28 +182,44 @@ class LargerHunt:
             self._record.unsampled[model] = problem.diagnostics[0].message
             self._record.has_failed = True
             return None
-        if result.error and _is_misfit(result):
-            self._record.unsampled[model] = result.error.message
-            return None
         return result
 
-    def _judge(self, rung: LargerModel, finding: LargerFinding) -> None:
-        """Records a violation with its least settings: as the result, or as one that another model expects."""
+    def _judge(self, rung: LargerModel, found: LargerFinding) -> None:
+        """Takes a finding as the result, or changes the later searches so that they do not meet it again."""
+        is_out_of_range = has_error(found, "range") and not is_unwritten(found)
+        if has_error(found, *self._tolerated) and not is_unwritten(found):  # the replay met it before another error
+            self._give_up(rung, found)
+            return
+        if is_out_of_range and not has_grown_range(found):
+            self._tolerated = (*NO_ROOM, "range")
+            return
+        finding = self._lower(rung, found)
+        if is_out_of_range and (finding.model.drops_limit or not (is_underflow(finding) or has_grown_range(finding))):
+            self._tolerated = (*NO_ROOM, "range")
+        elif is_unwritten(finding) and finding.result.error and finding.model.raised:
+            self._unwritten.update((rung.start, setting) for setting in finding.model.raised)
+            self._record.refused.update((s.name, finding.result.error.message) for s in finding.model.raised)
+        elif expecting := _find_expecting(finding):
+            self._record.expected.append((finding, expecting))
+        else:
+            self._record.finding = finding
+            supporting = {prop.name for prop in rung.start.spec.properties if prop.kind in SUPPORTING}
+            self._is_over = finding.failure not in supporting - self._without
+            self._without |= supporting
+        self._fitted.clear()
+
+    def _give_up(self, rung: LargerModel, finding: LargerFinding) -> None:
+        assert finding.result.error is not None
+        self._record.unsampled[finding.model] = finding.result.error.message
+        del self._ladder[rung]
+
+    def _lower(self, rung: LargerModel, finding: LargerFinding) -> LargerFinding:
         lowering = Lowering(finding, self._list_claims(rung), self._hunt_briefly)
         try:
             lowering.run()
         except KeyboardInterrupt:
             self._record.is_interrupted = True
-        finding = lowering.finding
-        causes = rung.start.expected.get(finding.violated.name, {}) if finding.violated else {}
-        expecting = [causes[setting.name] for setting in finding.model.raised if setting.name in causes]
-        if not expecting:
-            self._record.finding = finding
-            return
-        self._record.expected.append((finding, expecting[0]))
-        self._fitted.clear()
-        if self._record.is_interrupted:
-            raise KeyboardInterrupt
+        return lowering.finding
 
     def _hunt_briefly(self, model: LargerModel, instance: Instance) -> CheckResult | None:
         with suppress(OutOfTime):
@@ -214,8 +232,10 @@ class LargerHunt:
         return None
 
 
-def _is_misfit(result: CheckResult) -> bool:
-    """Whether an error shows that the file was not written for these sizes: it has no room, or cannot even start."""
-    assert result.error is not None
-    has_started = result.error_trace is not None and bool(result.error_trace.steps)
-    return not has_started or result.error.code in (EVALUATION_ERRORS[kind][0] for kind in NO_ROOM)
+def _find_expecting(finding: LargerFinding) -> str | None:
+    """A model that expects this violation, if the violation needs one of its settings."""
+    raised = {setting.name: value for setting, value in finding.model.raised.items()}
+    for cause in finding.model.start.expected:
+        if cause.claim == finding.failure and raised.get(cause.setting, -1) >= cause.least:
+            return cause.model
+    return None

@@ -24,6 +24,7 @@ class Rise(NamedTuple):
     bound: int
     faults: int
     weight: int
+    is_top: bool = False  # it also has more nodes and higher bounds than any `ci` model
 
 
 #: For the first starting model. The weights follow the work that the library's flaws need on each rung.
@@ -32,7 +33,7 @@ RISES = (
     Rise(nodes=1, values=1, bound=1, faults=0, weight=2),
     Rise(nodes=0, values=0, bound=2, faults=1, weight=4),
     Rise(nodes=2, values=0, bound=1, faults=0, weight=6),
-    Rise(nodes=2, values=2, bound=2, faults=1, weight=2),
+    Rise(nodes=2, values=2, bound=2, faults=1, weight=2, is_top=True),
 )
 #: For each of the others, which share most of their text with the first.
 OTHER_RISES = (
@@ -77,10 +78,11 @@ def _climb(start: StartingModel, settings: Sequence[GrowingSetting], rise: Rise)
 
 def _raise(setting: GrowingSetting, rise: Rise) -> int:
     """At least two values to confuse, at least one fault, and no limit."""
+    least = setting.checked + 1 if rise.is_top else 0
     return {
-        "nodes": setting.value + rise.nodes,
+        "nodes": max(setting.value + rise.nodes, least),
         "values": max(setting.value + rise.values, 2),
-        "bound": setting.value + rise.bound,
+        "bound": max(setting.value + rise.bound, least),
         "faults": max(setting.value, 1) + rise.faults,
         "limit": 1,
     }[setting.kind]

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count, islice
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from pyspec.check.claims import claims_of
 from pyspec.check.widening import Widening
@@ -34,6 +34,7 @@ class GrowingSetting:
     kind: SizeKind
     value: int
     elements: tuple[str, ...] = ()  # if the model names them; its constants may use the names
+    checked: int = 0  # the highest value in a `ci` model with the same constants
 
     def write_value(self, value: int) -> str:
         """A value as `-c` and a model take it."""
@@ -50,6 +51,15 @@ class GrowingSetting:
         return f"{self.name} {'<=' if self.kind == 'faults' else '='} {value}"
 
 
+class ExpectedCause(NamedTuple):
+    """A setting from whose `least` value on another model expects the violation of a claim."""
+
+    claim: str
+    setting: str
+    least: int
+    model: str
+
+
 @dataclass(frozen=True, eq=False)
 class StartingModel:
     """A model of the file, with the command line's settings, from which larger ones are made."""
@@ -59,12 +69,11 @@ class StartingModel:
     overrides: Mapping[str, str]
     flaws: tuple[str, ...]
     growing: tuple[GrowingSetting, ...]
-    kept: tuple[str, ...]  # the settings that would grow but for a `keep` line
+    fixed: Mapping[str, str]  # the sorts and kept settings that do not grow, each with the reason
     claims: tuple[str, ...]
     #: For a budget, the claims that the file makes only without such faults.
     unclaimed: Mapping[str, frozenset[str]]
-    #: For a claim, the settings that let another model expect its violation, each with the name of that model.
-    expected: Mapping[str, Mapping[str, str]]
+    expected: tuple[ExpectedCause, ...]
 
 
 @dataclass(frozen=True)

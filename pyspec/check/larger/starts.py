@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyspec.check.claims import NEED_A_BUDGET, claims_of
-from pyspec.check.larger.sizes import LIMIT, GrowingSetting, SizeKind, StartingModel
+from pyspec.check.larger.sizes import LIMIT, ExpectedCause, GrowingSetting, SizeKind, StartingModel
 from pyspec.check.plan.beyond import list_expected
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -43,7 +43,7 @@ def list_starts(
             candidates.insert(0, choose_model(spec, None))
     passing = [model for model in candidates if _is_meant_safe(spec, model)]
     chosen: list[_ReadModel] = []
-    for model in passing or candidates[:1]:
+    for model in (*passing, candidates[0]):
         read = _ReadModel.of(spec, model, overrides)
         if all(read.constants != earlier.constants for earlier in chosen):
             chosen.append(read)
@@ -147,12 +147,14 @@ class _StartReader:
 
     def read(self, only: Collection[str] | None) -> StartingModel:
         sizes = [size for size in self._model.sizes.values() if self._may_grow(size)]
-        kept = tuple(size.name for size in sizes if self._is_kept(size))
-        growing = tuple(
-            GrowingSetting(size.name, size.kind, max(size.value, 0), size.elements)
-            for size in sizes
-            if size.name not in kept
-        )
+        growing = tuple(self._start_growing(size) for size in sizes if not self._is_kept(size))
+        fixed = {size.name: "kept by the model" for size in sizes if self._is_kept(size)}
+        has_bound = any(size.kind == "bound" for size in growing)
+        for sort in self._spec.sorts:
+            if sort not in self._model.sizes and not has_bound:
+                fixed[sort] = "computed from constants; a `bound` would grow"
+            elif sort in self._model.sizes and self._model.sizes[sort] not in sizes:
+                fixed[sort] = "no model has several"
         faults = [size.name for size in growing if size.kind == "faults"] if only is None else []
         return StartingModel(
             spec=self._spec,
@@ -160,11 +162,15 @@ class _StartReader:
             overrides=self._overrides,
             flaws=self._flaws,
             growing=growing,
-            kept=kept,
+            fixed=fixed,
             claims=tuple(self._list_claims(only)),
             unclaimed={name: self._list_unclaimed(name) for name in faults},
-            expected=self._list_expected(),
+            expected=tuple(self._list_expected()),
         )
+
+    def _start_growing(self, size: GrowingSetting) -> GrowingSetting:
+        checked = (peer.get(size.name) for peer in self._passing if peer.block.name.startswith("ci"))
+        return replace(size, value=max(size.value, 0), checked=max(checked, default=0))
 
     def _may_grow(self, size: GrowingSetting) -> bool:
         if size.kind == "nodes":  # a single coordinator is a fact of the protocol
@@ -223,16 +229,14 @@ class _StartReader:
         skipped = [names for names in skipped if not names.issuperset(self._safety)]
         return frozenset.intersection(*skipped) - self._list_left_out(self._model) if skipped else frozenset()
 
-    def _list_expected(self) -> dict[str, dict[str, str]]:
-        """More nodes or faults explain a violation. Higher bounds beside them are taken to only make room for it."""
-        expected: dict[str, dict[str, str]] = {}
+    def _list_expected(self) -> Iterator[ExpectedCause]:
+        """More nodes or faults explain a violation. Higher bounds only make room for it, and may be generous."""
         for peer in self._peers:
             above = peer.list_above(self._model)
-            causes = [size for size in above if size.kind in ("nodes", "faults")] or above
+            causes = {size: size.value for size in above if size.kind in ("nodes", "faults")} or dict.fromkeys(above, 0)
             for claim in list_expected(peer.block.expects):
-                for cause in causes:
-                    expected.setdefault(claim, {}).update(dict.fromkeys(self._list_alike(cause), peer.block.name))
-        return expected
+                for size, least in causes.items():
+                    yield from (ExpectedCause(claim, name, least, peer.block.name) for name in self._list_alike(size))
 
     def _list_alike(self, size: GrowingSetting) -> list[str]:
         """A setting's name, and for a budget those of the budgets that allow the same faults."""

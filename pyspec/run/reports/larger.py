@@ -73,16 +73,22 @@ def get_finding(report: Report) -> LargerFindingReport | None:
 
 def explain_finding(found: LargerFindingReport) -> list[str]:
     """The lines that say in which model a violation was found, and what to do about that."""
+    from pyspec.model.instances.instance import NO_MODEL
+
     needs = found["needs"]
     settings = ", ".join(needs.values())
+    has_model = found["model"] != NO_MODEL
+    place = f"a larger model than {found['model']}" if has_model else "a larger model"
     if not needs:
-        lines = [f"Found in model {found['model']}."]
+        lines = [f"Found by a hunt in model {found['model']}."]
     elif found["lowered"]:
-        lines = [f"Found in a larger model than {found['model']}, and only with: {settings}"]
+        lines = [f"Found in {place}, and only with: {settings}"]
     else:
-        lines = [f"Found in a larger model than {found['model']}, perhaps larger than needed: {settings}"]
-    lines += [f"  to repeat it, add this line and check with -m {found['name']}:", f"    {found['line']}"]
+        lines = [f"Found in {place}, perhaps larger than needed: {settings}"]
+    options = " --flaw ".join([f"-m {found['name']}", *found["flaws"]])
+    lines += [f"  to repeat it, add this line and check with {options}:", f"    {found['line']}"]
     if needs:
         choices = " or ".join(f"`keep {name}`" for name in needs)
-        lines.append(f"  if the protocol is not meant for that, add {choices} to model {found['model']}")
+        model = f"model {found['model']}" if has_model else "a model"
+        lines.append(f"  if the protocol is not meant for that, add {choices} to {model}")
     return lines

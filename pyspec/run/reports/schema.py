@@ -225,6 +225,7 @@ class LargerFindingReport(TypedDict):
     needs: dict[str, str]  # the raised ones, by the name that `keep` takes
     lowered: bool  # whether lower values of each were tried
     name: str  # of the model in `line`
+    flaws: list[str]
     line: str
     property: PropertyReport | None
     error: DiagnosticReport | None

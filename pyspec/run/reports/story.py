@@ -253,7 +253,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = _name_checked(report)
-    if "larger" in report and (sampled := report["larger"]["sampled"]):
+    if "larger" in report and (sampled := report["larger"]["sampled"]) and not report["larger"]["notes"]:
         scope += f", and in samples of {plural(len(sampled), 'larger one')}"
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
 

@@ -33,8 +33,8 @@ def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | 
     """The report, and whether another run on another machine would give the same."""
     starts = list_starts(spec, request.model, dict(request.consts), request.flaws, request.only)
     if not any(start.growing for start in starts):
-        kept = ", ".join(starts[0].kept)
-        reason = f"the model keeps {kept}" if kept else "there is no `bound`, sort, role of several nodes or budget"
+        reason = ", ".join(f"{name} ({why})" for name, why in starts[0].fixed.items())
+        reason = reason or "there is no `bound`, sort, role or budget"
         return of_no_hunt(request.seed, f"nothing can grow: {reason}"), True
     if not _has_compiler():
         return of_no_hunt(request.seed, "they need the native engine, and so a C compiler", excused=False), False
@@ -109,6 +109,7 @@ def _of_finding(finding: LargerFinding) -> LargerFindingReport:
         "needs": {setting.name: setting.describe(value) for setting, value in model.raised.items()},
         "lowered": finding.is_lowered,
         "name": choose_name(model.start.spec),
+        "flaws": list(model.start.flaws),
         "line": write_model_line(finding),
         "property": of_property(finding.violated) if finding.violated else None,
         "error": diagnostics.to_json(error) if error else None,
@@ -131,11 +132,14 @@ def _list_skipped(record: HuntRecord, starts: Sequence[StartingModel], request: 
     for model, reason in record.unsampled.items():
         yield SkippedClaim(model.describe(), reason, is_excused)
     raised = {setting.name for model in record.sampled for setting in model.raised}
-    kept = {name: "kept by the model" for start in starts for name in start.kept}
-    for name, reason in (kept | record.refused).items():
+    fixed = {name: reason for start in starts for name, reason in start.fixed.items()}
+    for name, reason in (fixed | record.refused).items():
         if name not in raised:
             yield SkippedClaim("runs beyond the limit" if name == "limit" else f"more of {name}", reason, excused=True)
     yield from _list_cuts(record)
+    for finding, name in record.expected:
+        claim = f"{finding.failure} from {finding.model.describe()} on"
+        yield SkippedClaim(claim, f"model {name} expects its violation", excused=True)
     if record.is_interrupted:
         yield SkippedClaim(f"the rest of the {LARGER_MODELS}", BUDGETS["interrupt"])
         return
