@@ -88,6 +88,11 @@ def test_the_default_model_is_hunted_for_the_claims_that_it_does_not_expect_to_f
     assert [(start.model.name, start.claims) for start in starts] == [("ci_other", ("one", "two")), ("ci", ("two",))]
 
 
+def test_each_bound_is_raised_alone_and_left_alone():
+    more = "bound C: int = 1\nbound D: int = 1\nvar z: 0..C + D = 0\naction top: z = C + D"
+    assert {"C = 3", "A = 3, D = 3"} <= {model.describe() for model in plan_ladder(starts_of(more))}
+
+
 def test_named_elements_keep_their_names():
     starts = starts_of("", text=TEXT.replace("Node = 2", "Node = {a, Node3}"))
     assert list(plan_ladder(starts))[-1].instantiate([]).sort("Node").elements == ("a", "Node3", "Node4", "Node5")

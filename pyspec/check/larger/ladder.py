@@ -42,7 +42,9 @@ OTHER_RISES = (
 )
 #: Each bound is also raised alone. Raft's Figure 8 needs two more terms, and is found several times sooner that way.
 ALONE = Rise(nodes=0, values=0, bound=2, faults=0, weight=3)
-#: Each rung must be compiled. So only this many bounds are raised alone, and this many others get their second rung.
+#: Each is also left alone while the others rise, since a bug may need it to be smaller: a batch shorter than the log.
+ALL_BUT_ONE = ALONE._replace(weight=2)
+#: Each rung must be compiled. So only this many bounds get their own, and more other models than this get only one.
 MOST_ALONE = 4
 MOST_SECOND_RUNGS = 2
 
@@ -67,9 +69,13 @@ def _list_rungs(starts: Sequence[StartingModel]) -> Iterator[tuple[LargerModel, 
     limits = [setting for setting in first.growing if setting.kind == "limit"]
     yield from (_climb(first, first.growing, rise) for rise in RISES[:2])
     yield from (_climb(first, [bound, *limits], ALONE) for bound in bounds[:MOST_ALONE])
+    if len(bounds) > 2:
+        for low in bounds[:MOST_ALONE]:
+            yield _climb(first, [setting for setting in (*bounds, *limits) if setting != low], ALL_BUT_ONE)
     yield from (_climb(start, start.growing, OTHER_RISES[0]) for start in others)
     yield from (_climb(first, first.growing, rise) for rise in RISES[2:])
-    yield from (_climb(start, start.growing, OTHER_RISES[1]) for start in others[:MOST_SECOND_RUNGS])
+    if len(others) <= MOST_SECOND_RUNGS:
+        yield from (_climb(start, start.growing, OTHER_RISES[1]) for start in others)
 
 
 def _climb(start: StartingModel, settings: Sequence[GrowingSetting], rise: Rise) -> tuple[LargerModel, Rise]:
