@@ -7,6 +7,7 @@ from pyspec.base.source import Source
 from pyspec.check.larger.ladder import fit_model, plan_ladder
 from pyspec.check.larger.starts import list_starts
 from pyspec.lang import load
+from pyspec.run.verbs.copying import copy_specification
 
 TEXT = """protocol p
 bound A: int = 1
@@ -57,7 +58,7 @@ model ci_same from ci: Node = 3, K = 1
 model ci_other: Boss = 1, Node = 2, K = 2
 model ci_wrong from ci: K = 3 expect violated one
 model deep from ci: K = 4"""
-    assert [(start.model.name, start.kept) for start in starts_of(more)] == [("ci", ("A",)), ("ci_other", ("A",))]
+    assert [(start.model.name, "A" in start.fixed) for start in starts_of(more)] == [("ci", True), ("ci_other", True)]
     assert [start.model.name for start in starts_of(more, "deep")] == ["deep"]
     assert [start.model.name for start in starts_of(more, K="5")] == ["ci"]
 
@@ -82,9 +83,24 @@ def test_the_other_sizes_grow_if_one_cannot(more, raised, refused):
     assert (fitted.model.describe(), list(fitted.refused)) == (raised, refused)
 
 
+def test_the_default_model_is_hunted_for_the_claims_that_it_does_not_expect_to_fail():
+    starts = starts_of("    expect violated one\nmodel ci_other: Boss = 1, Node = 2, K = 2")
+    assert [(start.model.name, start.claims) for start in starts] == [("ci_other", ("one", "two")), ("ci", ("two",))]
+
+
+def test_each_bound_is_raised_alone_and_left_alone():
+    more = "bound C: int = 1\nbound D: int = 1\nvar z: 0..C + D = 0\naction top: z = C + D"
+    assert {"C = 3", "A = 3, D = 3"} <= {model.describe() for model in plan_ladder(starts_of(more))}
+
+
 def test_named_elements_keep_their_names():
     starts = starts_of("", text=TEXT.replace("Node = 2", "Node = {a, Node3}"))
     assert list(plan_ladder(starts))[-1].instantiate([]).sort("Node").elements == ("a", "Node3", "Node4", "Node5")
+
+
+def test_a_bare_copy_keeps_what_its_original_does(root):
+    files, _ = copy_specification("mine", str(root / "specs/pbft.pspec"), bare=True)
+    assert "\n    keep Replica\n" in files["mine.pspec"]
 
 
 def test_keep_names_a_setting():

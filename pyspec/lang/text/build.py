@@ -346,7 +346,9 @@ def _model(sp: Span, c: Items) -> s.Decl:
             doc = line.text
         elif line is not None:
             doc = unquote(line)
-    return s.ModelDecl(name.name, base, settings, doc, span=sp)
+    kept = tuple(line for line in settings if line.kind == "keep")
+    others = tuple(line for line in settings if line.kind != "keep")
+    return s.ModelDecl(name.name, base, others, doc, kept, span=sp)
 
 
 def _scenario(sp: Span, c: Items) -> s.Decl:
@@ -434,6 +436,9 @@ DECLARATIONS: dict[str, Rule] = {
     "set_range": _setting("in"),
     "set_limit": lambda sp, c: s.SettingDecl("limit", value=c[0], span=sp),
     "set_view": lambda sp, c: s.SettingDecl("view", value=c[0], span=sp),
+    "set_forget": lambda sp, c: s.SettingDecl(
+        "forget", value=s.Quantifier("exists", (c[0],), None, c[1], span=sp), span=sp
+    ),
     "set_capacity": _setting("capacity"),
     "set_symmetry": lambda sp, c: s.SettingDecl("symmetry", words=(c[0].name,), span=sp),
     "check_properties": _choice("check"),

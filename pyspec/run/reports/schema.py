@@ -134,7 +134,9 @@ class VariableReport(TypedDict):
 class SuggestionReport(TypedDict):
     """A line that may let a search finish, and where it goes."""
 
-    kind: Literal["symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof", "guided"]
+    kind: Literal[
+        "symmetry", "view", "budget", "limit", "constants", "network", "partial order", "proof", "guided", "forget"
+    ]
     where: Literal["command", "model", "module", "specification", "remove", "rewrite", "shell"]
     line: str
     why: str
@@ -223,6 +225,7 @@ class LargerFindingReport(TypedDict):
     needs: dict[str, str]  # the raised ones, by the name that `keep` takes
     lowered: bool  # whether lower values of each were tried
     name: str  # of the model in `line`
+    flaws: list[str]
     line: str
     property: PropertyReport | None
     error: DiagnosticReport | None

@@ -297,7 +297,7 @@ def search_and_report(
     scope = scope_of_search(instance, result)
     if request.recheck:
         scope = add_recheck(scope, result, request.seed)
-    skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given)]
+    skipped = [*scope.skipped, *list_uncompared(instance.model.expects, compared, given, bool(instance.forgets))]
     if not request.keep_going:
         skipped += list_unvisited(expects, result)
     if result.hunted:
@@ -358,7 +358,8 @@ def _compare_expects(
     pinned = [e for e in expects if needs_symmetry(e) is False]
     if not reduced or not pinned or (report["stopped_by"] and request.folder):
         return {**report, "expectations": compared}
-    second = of_result(execute(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
+    count = decide if instance.forgets else execute  # only the plan applies `forget` rules
+    second = of_result(count(replace(without_checkpoint(request), symmetry=False), instance, progress), request.path)
     compared += expectations(pinned, second, symmetric=False)
     if not second["stopped_by"]:
         return {**report, "expectations": compared}
@@ -422,7 +423,8 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     instance = keep_chosen(instantiate(spec, model, dict(request.consts), request.flaws), request.only)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
-    if request.partial_order or request.bitstate or request.guided:  # these change the counts
+    ignores_rules = bool(instance.forgets) and request.ranks is not None
+    if request.partial_order or request.bitstate or request.guided or ignores_rules:  # these change the counts
         expects = tuple(expect for expect in expects if expect.kind == "violated")
     wanted = {needs_symmetry(e) for e in expects}
     # If only the counts of the full search are pinned, that search is needed anyway, and decides everything.
