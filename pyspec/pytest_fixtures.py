@@ -10,11 +10,13 @@ from typing import Any
 import pytest
 
 from pyspec.base.user_modules import is_user_module
+from pyspec.codecheck.adapter import ATTRIBUTE
 from pyspec.codecheck.fixtures.leftovers import LeftoverWatch
 from pyspec.codecheck.fixtures.packing import list_settings, pack_effects
 from pyspec.codecheck.fixtures.places import TEST_CLASS, TEST_INSTANCE, TEST_MODULE, FixtureEffects
 from pyspec.codecheck.fixtures.watching import ChangeWatch
 from pyspec.run.reports.paths import shown
+from pyspec.services.loading import list_client_packages
 
 
 class FixtureWatch:
@@ -77,8 +79,9 @@ class FixtureWatch:
             return None
         test = f"{shown(str(item.path))}::{item.nodeid.partition('::')[2]}"
         plugins = list(item.config.pluginmanager.get_plugins())
+        clients = list_client_packages(getattr(item.cls, ATTRIBUTE).services)
         with self._leftovers.set_aside():
-            return pack_effects(test, self._changes, self._list_roots(), plugins)
+            return pack_effects(test, self._changes, self._list_roots(), plugins, clients)
 
     def _is_decorated(self) -> bool:
         return self._item is not None and hasattr(self._item.function, "__wrapped__")
