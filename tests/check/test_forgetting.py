@@ -1,18 +1,21 @@
 """`forget` lines: each condition on a rule, and what a check does if one fails."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
 from pyspec import SpecError
-from pyspec.check import plan
+from pyspec.check import plan, search
 from pyspec.check.driver import INTERPRETER
 from pyspec.check.forgetting.conditions import ForgetConditions
 from pyspec.check.forgetting.same_states import SAME_STATES
 from pyspec.check.options import SearchOptions
+from pyspec.check.sizing import rule_trials
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.replay import EngineDisagreement
+from pyspec.run import flaws
 from pyspec.run.search.runner import Request, run
 
 RULE = "    forget m in network.Beat: m.to.term > m.term\n"
@@ -201,6 +204,7 @@ NEEDY = {
     "a step": declare("step needy: network.Beat <= network.Beat'"),
     "a step without effect": declare("step needy: all n in Node: n.heard implies not n.heard'", IGNORING),
     "a premise": declare("invariant needy: all m in network.Beat: m.term < m.to.term implies not alarm"),
+    "the premise of a step": declare("step needy: all n in Node: n.heard and n.heard' implies not alarm'", IGNORING),
     "a state beyond a limit": declare("invariant needy: all n in Node: n.term < 2 or network.Beat == {}")
     + "    limit all n in Node: n.term < 2",
     "liveness": declare("liveness needy: eventually alarm"),
@@ -214,6 +218,45 @@ def test_the_full_search_decides(text):
     result = compare(text, keep_going=True)
     assert not list_dropped(result) and result.distinct <= REDUCED_STATES
     assert any(f"the full search is needed for {result.properties[1].name}" in note for note in result.notes)
+
+
+def test_a_premise_that_needs_a_change_is_vacuous_without_the_full_search():
+    result = compare(declare("step rings: not alarm and alarm' implies all n in Node: n.heard", IGNORING))
+    assert any(warning.claim == "rings" for warning in result.warnings) and len(result.notes) == 1
+
+
+def add_note(text):
+    """Declares a message that is always obsolete."""
+    return declare("message Note(urgent: bool) to Node", text) + "    forget m in network.Note: true\n"
+
+
+def test_a_run_that_only_sends_an_obsolete_message_leaves_the_initial_state():
+    text = add_note(look("send Note(true) to n")) + "    limit all n in Node: n.term == 0"
+    assert compare(text).depth == 1
+
+
+def interrupt_search(monkeypatch, is_chosen):
+    """Lets Ctrl-C stop the searches with some options. Returns what has stopped each search."""
+    endings = []
+    check_once = search.check
+
+    def check_or_stop(instance, options):
+        if is_chosen(options):
+            result = replace(check_once(instance, replace(options, max_states=1)), stopped_by="interrupt")
+        else:
+            result = check_once(instance, options)
+        endings.append(result.stopped_by)
+        return result
+
+    monkeypatch.setattr(search, "check", check_or_stop)
+    return endings
+
+
+def test_no_search_follows_ctrl_c_while_a_warning_is_explained(monkeypatch):
+    endings = interrupt_search(monkeypatch, lambda options: options.max_states)
+    with pytest.raises(KeyboardInterrupt):
+        decide(WRONG["a change"][0])
+    assert endings == [None, "interrupt"]
 
 
 def test_a_counterexample_has_all_messages_even_beyond_a_default_capacity():
@@ -286,6 +329,25 @@ def test_the_cache_tells_rules_apart(tmp_path):
     assert counts == [REDUCED_STATES, FULL_STATES, REDUCED_STATES]
 
 
+FLAWED = declare("flaw odd violates calm")
+NOTING = (
+    "term += 1\n        if odd:\n            any urgent in bool\n            if term == 3: send Note(urgent) to self"
+)
+FLAWS = {
+    "changes only obsolete messages": (add_note(FLAWED.replace("term += 1", NOTING)), False),
+    "only ends a rule": (FLAWED.replace(GUARD, f"{GUARD} or (odd and t == 0)"), True),
+    "is never met": (FLAWED.replace(GUARD, f"{GUARD} or (odd and t > term)"), True),
+}
+
+
+@pytest.mark.parametrize(("text", "is_idle"), FLAWS.values(), ids=FLAWS)
+def test_the_full_model_tells_whether_a_flaw_changes_nothing(tmp_path, text, is_idle):
+    report = check(tmp_path, text, flaws=("odd",), engine="python")
+    assert [problem["code"] for problem in report["errors"]] == (["E0719"] if is_idle else [])
+    result = flaws(tmp_path / "beats.pspec", engine="python").to_json()
+    assert result["flaws"][0]["changes_nothing"] == is_idle
+
+
 def test_both_pinned_counts_are_those_after_forgetting(tmp_path):
     report = check(tmp_path, BEATS.replace("Node = 1", "Node = 2 expect 484 states, 253 symmetric"), engine="python")
     assert [line["met"] for line in report["expectations"]] == [True, True]
@@ -324,9 +386,43 @@ def test_a_saved_search_does_not_resume_with_another_rule(tmp_path):
         check(tmp_path, THREE.replace("> m.term", "> m.term + 1"), resume=str(tmp_path / "saved"))
 
 
-def propose(tmp_path, text):
-    report = check(tmp_path, text.replace(RULE, "").replace("Node = 1", "Node = 2"), engine="python", max_states=2000)
+def check_unfinished(tmp_path, text, seconds=100.0):
+    """The report of a search without the rule that is said to have taken so long."""
+    decide_really = plan.decide
+
+    def decide_slowly(*args, **options):
+        result, instance = decide_really(*args, **options)
+        return replace(result, seconds=seconds), instance
+
+    text = text.replace(RULE, "").replace("Node = 1", "Node = 2")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(plan, "decide", decide_slowly)
+        return check(tmp_path, text, engine="python", max_states=2000)
+
+
+def propose(tmp_path, text, seconds=100.0):
+    report = check_unfinished(tmp_path, text, seconds)
     return [line for line in report["growth"]["suggestions"] if line["kind"] == "forget"]
+
+
+def test_a_short_search_gets_no_proposal(tmp_path):
+    assert not propose(tmp_path, BEATS, seconds=1.0)
+
+
+@pytest.mark.parametrize(
+    ("searched", "limit", "allotted"),
+    [(5, None, 0), (10, None, 5), (1000, None, 30), (10, 10, 0), (10, 100, 5), (100, 100, 5), (61, 60, 3)],
+)
+def test_proposals_get_a_share_of_the_search_and_of_its_time_limit(searched, limit, allotted):
+    assert rule_trials.allot_to_rules(searched, limit) == pytest.approx(allotted)
+
+
+@pytest.mark.parametrize("option", ["whole", "keep_going"], ids=["smaller models", "rules"])
+def test_ctrl_c_ends_all_trials_and_keeps_the_report(tmp_path, monkeypatch, option):
+    endings = interrupt_search(monkeypatch, lambda options: getattr(options, option))
+    report = check_unfinished(tmp_path, BEATS)
+    assert endings.index("interrupt") == len(endings) - 1
+    assert report["stopped_by"] == "interrupt" and report["distinct"] >= 2000
 
 
 def test_a_proposed_rule_has_the_gain_that_it_states(tmp_path):

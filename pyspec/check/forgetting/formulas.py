@@ -59,6 +59,11 @@ def for_all(name: str, domain: core.Expr, body: Requirement) -> Requirement:
     return body and core.Quant(BOOL, "all", name, domain, body)
 
 
+def if_unchanged(of_step: core.Expr) -> core.Expr:
+    """What a predicate of steps says about a step that changes nothing."""
+    return rewritten(of_step, lambda part: part.item if isinstance(part, core.Prime) else None)
+
+
 def list_values(of: ty.Type) -> core.Expr:
     """The set of all values of a type."""
     return core.Domain(ty.Set(value_type(of)), of)

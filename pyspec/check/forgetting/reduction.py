@@ -11,14 +11,14 @@ from functools import partial
 from typing import Literal, NamedTuple
 
 from pyspec.check.forgetting.conditions import ForgetConditions
-from pyspec.check.forgetting.formulas import FALSE, TRUE, Requirement, both, either, given, negate
+from pyspec.check.forgetting.formulas import FALSE, TRUE, Requirement, both, either, given, if_unchanged, negate
 from pyspec.check.forgetting.rules import ForgetRules
 from pyspec.check.renaming import evaluated_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.walk import children, rewritten, variables_written
+from pyspec.lang.core.walk import children, variables_written
 from pyspec.model.instances.instance import Instance
 
 #: The action that has the assertions about a state. It takes no step, and no specification can have its name.
@@ -115,8 +115,8 @@ class ForgetReduction:
         if steps:
             has_none = self._define(both(*(self._for_added_arguments(action, FALSE) for action in receivers)))
             for prop in steps:
-                if_unchanged = rewritten(prop.body, lambda part: part.item if isinstance(part, core.Prime) else None)
-                yield from self._require(given(negate(if_unchanged), has_none), ForgetDuty("property", prop.name))
+                needs_change = negate(if_unchanged(prop.body))
+                yield from self._require(given(needs_change, has_none), ForgetDuty("property", prop.name))
 
     def _for_added_arguments(self, action: core.Action, at_end: core.Expr) -> Requirement:
         gens = [core.Gen(param.name, param.domain) for param in action.params]

@@ -16,6 +16,7 @@ from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.claims import claims_of
 from pyspec.check.forgetting.blame import BrokenDuty, find_broken_duty
+from pyspec.check.forgetting.formulas import if_unchanged
 from pyspec.check.forgetting.full_runs import FullRuns
 from pyspec.check.forgetting.objections import ForgetObjections
 from pyspec.check.forgetting.reduction import CHECKING_ACTION, ForgetReduction, Forgetting
@@ -25,6 +26,7 @@ from pyspec.check.options import SearchOptions
 from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
 from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
 from pyspec.check.room import SearchedInstance
+from pyspec.check.vacuity.tableau import is_impossible
 from pyspec.check.widening import widen_like
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions
@@ -32,7 +34,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, ended_at_violation
 from pyspec.model.traces.text import label, trace_text
 from pyspec.model.traces.trace import Trace
-from pyspec.model.traces.vacuity import STANDSTILL, is_called_vacuous
+from pyspec.model.traces.vacuity import STANDSTILL, is_called_vacuous, list_antecedents
 
 DROPPED_RULE = "W0803"
 TOO_DEEP = "E0712"
@@ -103,6 +105,7 @@ class _ForgettingAttempts:
         self._options = options
         self._claims = claims_of(full.spec, options.only)
         self._began = time.monotonic()
+        self._is_interrupted = False
 
     def run(self) -> None:
         apart: list[core.Property] = []
@@ -140,9 +143,12 @@ class _ForgettingAttempts:
         return claim.kind in core.STEP_KINDS and bool(rules.list_pools_read(claim))
 
     def _search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
+        if self._is_interrupted:  # in a search whose result cannot be reported
+            raise KeyboardInterrupt
         self._objections.save(options)
         searched = self._owner.search(instance, options.deduct(time.monotonic() - self._began))
         self.ledger.charge(searched.result)
+        self._is_interrupted = searched.result.stopped_by == "interrupt"
         if options.folder:
             self._options = replace(self._options, checkpoint=options.folder, resume=None)
         return searched
@@ -204,12 +210,20 @@ class _ForgettingAttempts:
         """What a search did not see may need a deleted message: a premise, a step from a standstill, or an action."""
         doubted = {warning.claim for warning in result.warnings if warning.code == STANDSTILL and warning.claim}
         vacuous = (claim for claim in self._claims if is_called_vacuous(claim, result.warnings))
-        doubted.update(claim.name for claim in vacuous if rules.list_pools_read(claim))
+        doubted.update(claim.name for claim in vacuous if self._may_be_tested_in_full(claim, rules))
+        if result.verdict == "holds" and result.limited and result.depth == 0:  # the limit would be called vacuous
+            doubted.update(claim.name for claim in self._claims)
         idle = {name for name in result.idle_actions or () if rules.list_pools_read(self.full.action(name).params)}
         is_new = not (doubted <= self._objections.apart and idle <= self._objections.idle)
         self._objections.apart |= doubted
         self._objections.idle |= idle
         return is_new
+
+    def _may_be_tested_in_full(self, claim: core.Property, rules: ForgetRules) -> bool:
+        """Whether a premise may be true only with an obsolete message, or of taking one, which changes nothing."""
+        premises = list_antecedents(self.full.spec, [claim]) if claim.kind in core.STEP_KINDS else []
+        needs_change = all(is_impossible(if_unchanged(one.tested)) for one in premises if one.moment == "step")
+        return bool(rules.list_pools_read(claim)) or not needs_change
 
     def _set_apart(self, name: str, rules: ForgetRules) -> None:
         """Also sets apart the other readers of old messages, which join that search for less than a new attempt costs.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextvars import Context
 from dataclasses import replace
 
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check import driver
 from pyspec.check.options import SearchOptions
 from pyspec.lang import core
@@ -46,7 +47,7 @@ class SmallerModelTrials:
         states = PYTHON_STATES if self._engines.native is None else NATIVE_STATES
         options = SearchOptions(only=goals, whole=True, max_states=states, max_seconds=self._seconds_left)
         # In a new context, since the time limit of the search that is being explained may be over.
-        result = Context().run(driver.search, probe, options, self._engines).result
+        result = Context().run(ending_at_interrupt()(driver.search), probe, options, self._engines).result
         self._seconds_left = max(0, self._seconds_left - result.seconds)
         all_fire = all(action.fired for action in result.actions)
         return all_fire and all(goal.verdict == "holds" for goal in result.properties)

@@ -9,14 +9,17 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
+from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.source import NOWHERE
 from pyspec.base.words import count, plural
 from pyspec.check.claims import claims_of
 from pyspec.check.driver import EngineChoice
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan.forgetting import ForgettingSearch, name_obstacle
-from pyspec.check.sizing.coverage import NATIVE_STATES, PYTHON_STATES, allot_seconds
+from pyspec.check.room import SearchedInstance
+from pyspec.check.sizing.coverage import DEFAULT_SECONDS, LEAST_SECONDS, NATIVE_STATES, PYTHON_STATES, SHARE
 from pyspec.check.sizing.rule_guesses import RuleGuesser
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -27,7 +30,9 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import SAFETY, CheckResult
 from pyspec.model.traces.sample import LEVELS
 
-#: A search that stopped earlier is a first look, which is not worth a further compilation.
+#: The trials take at most this share of the time of the search, so a first look gets none.
+SHARE_OF_SEARCH = 0.5
+#: A long search with fewer states has costly steps, which no rule makes cheaper.
 LEAST_STATES = 2_000
 #: Checking the rules takes time in each state, so a smaller gain is none.
 LEAST_GAIN = 1.5
@@ -48,27 +53,40 @@ class _GuessedRule(NamedTuple):
     setting: core.Setting
 
 
+def allot_to_rules(searched: float, max_seconds: float | None) -> float:
+    """The seconds for proposals after a search that took so long; 0 if they would not suffice for a compilation."""
+    seconds = min(DEFAULT_SECONDS, SHARE_OF_SEARCH * searched)
+    if max_seconds is not None:
+        seconds = min(seconds, max(max_seconds - searched, SHARE * max_seconds))
+    return seconds if seconds >= LEAST_SECONDS else 0
+
+
+@ending_at_interrupt()
 def propose_rules(
     path: str, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice
 ) -> ProposedRules | None:
     """The rules for a model without any, whose search did not finish and has a sample."""
     is_fit = instance.recipe and not (instance.forgets or instance.spec.origin or name_obstacle(instance, asked))
-    if not is_fit or result.stopped_by == "interrupt" or result.distinct < LEAST_STATES:
+    seconds = allot_to_rules(result.seconds, asked.max_seconds)
+    if not is_fit or not seconds or result.stopped_by == "interrupt" or result.distinct < LEAST_STATES:
         return None
-    with suppress(SpecError, OSError):  # the file may have changed during the search
-        return _RuleTrials(instance, asked, result, engines).propose(path)
+    with suppress(SpecError, OSError, OutOfTime), time_limit(seconds):  # the file may have changed during the search
+        return _RuleTrials(instance, asked, result, engines, seconds).propose(path)
     return None
 
 
 class _RuleTrials:
-    def __init__(self, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice) -> None:
+    def __init__(
+        self, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice, seconds: float
+    ) -> None:
         self._instance = instance
         self._result = result
         self._engines = engines
         self._claims = [claim for claim in claims_of(instance.spec, asked.only) if claim.kind != "law"]
         self._functions = {function.name: function for function in instance.spec.functions}
         self._began = time.monotonic()
-        self._seconds_to_guess = min(MOST_GUESSING, allot_seconds(asked.max_seconds) / 2)
+        self._end = self._began + seconds
+        self._seconds_to_guess = min(MOST_GUESSING, seconds / 2)
         most_states = NATIVE_STATES if result.engine == "native" else PYTHON_STATES
         self._options = SearchOptions(
             symmetry=asked.symmetry,
@@ -78,7 +96,7 @@ class _RuleTrials:
             threads=1,
             memory=asked.memory,
             max_states=most_states,
-            max_seconds=allot_seconds(asked.max_seconds),
+            max_seconds=seconds,
         )
 
     def propose(self, path: str) -> ProposedRules | None:
@@ -117,7 +135,7 @@ class _RuleTrials:
             tried = [rules[0] for rules in guesses.values()]
             ruled = self._add_rules(tried)
             options = replace(self._options, only=tuple(claim.name for claim in claims))
-            search = ForgettingSearch(ruled, options, self._engines.search, explains=False)
+            search = ForgettingSearch(ruled, options, self._search, explains=False)
             reduced = search(ruled, options.deduct(time.monotonic() - self._began)).result
             if not search.objections.dropped:
                 skipped = (c.name for c in self._claims if c not in claims or c.name in search.objections.apart)
@@ -128,6 +146,11 @@ class _RuleTrials:
             )
             guesses = {pool: rules for pool, rules in zip(guesses, left, strict=True) if rules}
         return None
+
+    def _search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
+        if time.monotonic() >= self._end:  # even a search without time may compile
+            raise OutOfTime
+        return self._engines.search(instance, options)
 
     def _needs_messages(self, claim: core.Property, pools: Collection[str]) -> bool:
         return claim.kind in core.LIVENESS or not variables_read(claim, self._functions).isdisjoint(pools)
@@ -146,7 +169,7 @@ class _RuleTrials:
         enough = math.ceil(LEAST_GAIN * reduced.distinct)
         if full.distinct < enough or full.symmetry != reduced.symmetry:
             further = replace(options, max_states=enough).deduct(time.monotonic() - self._began)
-            full = self._engines.search(self._instance, further).result
+            full = self._search(self._instance, further).result
         if not reduced.stopped_by:
             gain = f"the whole search then has {plural(reduced.distinct, 'state')}, not {count(full.distinct)} or more"
             return gain if full.distinct >= enough else ""

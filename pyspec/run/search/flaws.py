@@ -14,7 +14,6 @@ from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_spec_error, place
 from pyspec.run.search import cache, runner
-from pyspec.run.search.idle import same_behaviour
 from pyspec.run.search.runner import Request
 from pyspec.run.search.warnings import report_warnings
 
@@ -172,7 +171,7 @@ class Campaign:
                 "seconds": clean["seconds"],
                 "violated": already,
             },
-            "changes_nothing": same_behaviour(flawed, clean),
+            "changes_nothing": runner.is_flaw_idle(self.spec, (with_flaw, without), (flawed, clean)),
             "trace": traces[0] if traces else None,
         }
 

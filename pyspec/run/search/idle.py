@@ -20,6 +20,20 @@ def same_behaviour(flawed: Report, plain: Report) -> bool:
     return same_size and flawed["symmetry"] == plain["symmetry"]
 
 
+def needs_full_counts(flawed: Report, plain: Report) -> bool:
+    """Whether two searches with `forget` rules leave open if a flaw changes anything.
+
+    Equal counts may hide a change of obsolete messages. Unequal ones show a change only if the same rules were used.
+    """
+    from pyspec.check.plan.forgetting import DROPPED_RULE
+
+    dropped = [
+        {warning["line"] for warning in report["warnings"] if warning["code"] == DROPPED_RULE}
+        for report in (flawed, plain)
+    ]
+    return flawed["verdict"] == "holds" and (same_behaviour(flawed, plain) or dropped[0] != dropped[1])
+
+
 def of_idle(report: Report, spec: Spec, names: list[str]) -> Report:
     """The report with an error for each of these flaws, and the verdict "unknown"."""
     if not names:

@@ -45,6 +45,7 @@ class Request(SearchOptions):
     soon: bool = False  # interactive: try the Python engine first
     named_only: bool = False  # the search without a flaw checks only the properties that flaws name
     larger: bool = False  # then hunt in larger models
+    keeps_messages: bool = False  # leave out the model's `forget` lines
 
     def decides(self) -> dict[str, object]:
         """The options on which the answer depends; with the text of the specification they make the cache key."""

@@ -163,13 +163,28 @@ def without_idle_flaws(request: Request, report: Report, spec: core.Spec | None)
     """Turns a passing report into an error if a flaw that is switched on changes nothing: one search for each flaw."""
     if not request.flaws or report["verdict"] != "holds":
         return report
-    from pyspec.run.search.idle import of_idle, same_behaviour
+    from pyspec.run.search.idle import of_idle
 
     spec = spec or load(request.path)
-    plain = replace(without_checkpoint(request), unpinned=True)
-    others = {flaw: tuple(name for name in request.flaws if name != flaw) for flaw in request.flaws}
-    idle = [f for f in others if same_behaviour(report, cached_or_search(replace(plain, flaws=others[f]), None, spec))]
+    idle = []
+    for flaw in dict.fromkeys(request.flaws):
+        others = tuple(name for name in request.flaws if name != flaw)
+        plain = replace(without_checkpoint(request), unpinned=True, flaws=others)
+        if is_flaw_idle(spec, (request, plain), (report, cached_or_search(plain, None, spec))):
+            idle.append(flaw)
     return of_idle(report, spec, idle)
+
+
+def is_flaw_idle(spec: core.Spec, requests: tuple[Request, Request], reports: tuple[Report, Report]) -> bool:
+    """Whether the searches with a flaw and without it have the same counts in the full model."""
+    from pyspec.model.instances.instance import choose_model
+    from pyspec.run.search.idle import needs_full_counts, same_behaviour
+
+    model = bounds(spec, choose_model(spec, requests[0].model), requests[0].bounds_of)
+    if not any(setting.kind == "forget" for setting in model.settings):
+        return same_behaviour(*reports)
+    full = (replace(without_checkpoint(request), unpinned=True, keeps_messages=True) for request in requests)
+    return needs_full_counts(*reports) and same_behaviour(*(cached_or_search(request, None, spec) for request in full))
 
 
 def cached_or_search(
@@ -291,8 +306,13 @@ def search_and_report(
         from pyspec.run.search.advice import explain_growth
 
         with uninterrupted():  # the time limit may be what ended the search
-            if growth := explain_growth(request, spec, instance, result, choose_engines(request)):
-                context["growth"] = growth
+            try:
+                growth = explain_growth(request, spec, instance, result, choose_engines(request))
+            except KeyboardInterrupt:  # in a trial; what the search has found is still reported
+                result = replace(result, stopped_by="interrupt")
+                growth = None
+        if growth:
+            context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
     scope = scope_of_search(instance, result)
     if request.recheck:
@@ -420,6 +440,8 @@ def prepare_search(request: Request, spec: core.Spec) -> Prepared:
     from pyspec.model.instances.instance import choose_model, instantiate
 
     model = bounds(spec, choose_model(spec, request.model), request.bounds_of)
+    if request.keeps_messages:
+        model = replace(model, settings=tuple(setting for setting in model.settings if setting.kind != "forget"))
     instance = keep_chosen(instantiate(spec, model, dict(request.consts), request.flaws), request.only)
     require_known_properties(request.only or (), spec)
     expects = model.expects if is_pristine(request) else ()
