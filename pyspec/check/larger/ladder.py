@@ -24,6 +24,7 @@ class Rise(NamedTuple):
     bound: int
     faults: int
     weight: int
+    is_top: bool = False  # it also has more nodes and higher bounds than any `ci` model
 
 
 #: For the first starting model. The weights follow the work that the library's flaws need on each rung.
@@ -32,7 +33,7 @@ RISES = (
     Rise(nodes=1, values=1, bound=1, faults=0, weight=2),
     Rise(nodes=0, values=0, bound=2, faults=1, weight=4),
     Rise(nodes=2, values=0, bound=1, faults=0, weight=6),
-    Rise(nodes=2, values=2, bound=2, faults=1, weight=2),
+    Rise(nodes=2, values=2, bound=2, faults=1, weight=2, is_top=True),
 )
 #: For each of the others, which share most of their text with the first.
 OTHER_RISES = (
@@ -41,7 +42,9 @@ OTHER_RISES = (
 )
 #: Each bound is also raised alone. Raft's Figure 8 needs two more terms, and is found several times sooner that way.
 ALONE = Rise(nodes=0, values=0, bound=2, faults=0, weight=3)
-#: Each rung must be compiled. So only this many bounds are raised alone, and this many others get their second rung.
+#: Each is also left alone while the others rise, since a bug may need it to be smaller: a batch shorter than the log.
+ALL_BUT_ONE = ALONE._replace(weight=2)
+#: Each rung must be compiled. So only this many bounds get their own, and more other models than this get only one.
 MOST_ALONE = 4
 MOST_SECOND_RUNGS = 2
 
@@ -66,9 +69,13 @@ def _list_rungs(starts: Sequence[StartingModel]) -> Iterator[tuple[LargerModel, 
     limits = [setting for setting in first.growing if setting.kind == "limit"]
     yield from (_climb(first, first.growing, rise) for rise in RISES[:2])
     yield from (_climb(first, [bound, *limits], ALONE) for bound in bounds[:MOST_ALONE])
+    if len(bounds) > 2:
+        for low in bounds[:MOST_ALONE]:
+            yield _climb(first, [setting for setting in (*bounds, *limits) if setting != low], ALL_BUT_ONE)
     yield from (_climb(start, start.growing, OTHER_RISES[0]) for start in others)
     yield from (_climb(first, first.growing, rise) for rise in RISES[2:])
-    yield from (_climb(start, start.growing, OTHER_RISES[1]) for start in others[:MOST_SECOND_RUNGS])
+    if len(others) <= MOST_SECOND_RUNGS:
+        yield from (_climb(start, start.growing, OTHER_RISES[1]) for start in others)
 
 
 def _climb(start: StartingModel, settings: Sequence[GrowingSetting], rise: Rise) -> tuple[LargerModel, Rise]:
@@ -77,10 +84,11 @@ def _climb(start: StartingModel, settings: Sequence[GrowingSetting], rise: Rise)
 
 def _raise(setting: GrowingSetting, rise: Rise) -> int:
     """At least two values to confuse, at least one fault, and no limit."""
+    least = setting.checked + 1 if rise.is_top else 0
     return {
-        "nodes": setting.value + rise.nodes,
+        "nodes": max(setting.value + rise.nodes, least),
         "values": max(setting.value + rise.values, 2),
-        "bound": setting.value + rise.bound,
+        "bound": max(setting.value + rise.bound, least),
         "faults": max(setting.value, 1) + rise.faults,
         "limit": 1,
     }[setting.kind]
