@@ -7,13 +7,16 @@ every needless step up makes a bug harder to hit. So each rung raises some kinds
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
-from itertools import groupby
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from itertools import groupby, islice
 from typing import NamedTuple
 
-from pyspec.base.diagnostics import SpecError
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Machine
 
 
 class Rise(NamedTuple):
@@ -47,6 +50,8 @@ ALL_BUT_ONE = ALONE._replace(weight=2)
 #: Each rung must be compiled. So only this many bounds get their own, and more other models than this get only one.
 MOST_ALONE = 4
 MOST_SECOND_RUNGS = 2
+#: The interpreter lists all initial states to confirm a counterexample.
+MOST_INITIAL = 50_000
 
 
 def plan_ladder(starts: Sequence[StartingModel]) -> dict[LargerModel, int]:
@@ -112,7 +117,7 @@ def fit_model(wanted: LargerModel, claims: Collection[str]) -> FittedModel:
         if not model.raised.keys().isdisjoint(change):
             continue
         try:
-            instance = model.change(change).instantiate(claims)
+            instance = _require_few_initial(model.change(change).instantiate(claims), wanted.start)
         except SpecError as misfit:
             refused.update((setting.name, misfit.diagnostics[0].message) for setting in change)
         else:
@@ -120,6 +125,21 @@ def fit_model(wanted: LargerModel, claims: Collection[str]) -> FittedModel:
     for setting in model.raised:
         refused.pop(setting.name, None)
     return FittedModel(model, instance, refused)
+
+
+def _require_few_initial(instance: Instance, start: StartingModel) -> Instance:
+    """Raises SpecError if there are too many candidates for initial states, unless the starting model has the same."""
+    chosen = {var.name for var in instance.spec.vars if var.choices is not None}
+    if not chosen:
+        return instance
+    before = LargerModel.of(start).instantiate(()).spec.vars
+    if all(var in before for var in instance.spec.vars if var.name in chosen):
+        return instance
+    machine = Machine(replace(instance, spec=replace(instance.spec, init_where=())), only=())
+    with suppress(EvaluationError):  # the search reports it
+        if next(islice(machine.each_initial(), MOST_INITIAL, None), None) is not None:
+            raise error("E0705", f"there would be over {MOST_INITIAL:,} initial states")
+    return instance
 
 
 def _list_changes(wanted: LargerModel) -> Iterator[dict[GrowingSetting, int]]:

@@ -128,7 +128,7 @@ def _list_skipped(record: HuntRecord, starts: Sequence[StartingModel], request: 
     if record.finding:
         return
     # Neither the machine nor pyspec's own limits may turn a hunt that did not take place into a pass.
-    is_excused = bool(record.sampled) or not record.has_failed
+    is_excused = bool(record.sampled) or not (record.has_failed or record.is_late)
     for model, reason in record.unsampled.items():
         yield SkippedClaim(model.describe(), reason, is_excused)
     raised = {setting.name for model in record.sampled for setting in model.raised}
@@ -146,7 +146,7 @@ def _list_skipped(record: HuntRecord, starts: Sequence[StartingModel], request: 
     tried = {model.start for model in (*record.sampled, *record.unsampled)}
     for start in starts:
         if record.is_late and start.growing and start not in tried:
-            yield SkippedClaim(f"{LARGER_MODELS} from {start.model.name}", BUDGETS["time"], excused=True)
+            yield SkippedClaim(f"{LARGER_MODELS} from {start.model.name}", BUDGETS["time"], is_excused)
     kinds = {prop.kind for prop in claims_of(starts[0].spec, request.only)}
     if record.sampled and not kinds.isdisjoint(core.LIVENESS):
         yield SkippedClaim(f"liveness in {LARGER_MODELS}", "a sample cannot decide it", excused=True)
