@@ -79,8 +79,7 @@ def test_a_skipped_claim_is_hunted_only_if_a_larger_peer_checks_it(other, claims
         ("role Card of Node:\n    face: 0..99 in 0..99", "A = 3, Node.crashes <= 2", ["Node"]),
     ],
 )
-def test_the_other_sizes_grow_if_one_cannot(more, raised, refused, monkeypatch):
-    monkeypatch.setattr("pyspec.check.larger.ladder.MOST_INITIAL", 100)
+def test_the_other_sizes_grow_if_one_cannot(more, raised, refused):
     fitted = fit_model(list(plan_ladder(starts_of(more)))[-1], ["one"])
     assert (fitted.model.describe(), list(fitted.refused)) == (raised, refused)
 

@@ -6,17 +6,18 @@ every needless step up makes a bug harder to hit. So each rung raises some kinds
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, replace
-from itertools import groupby, islice
+from dataclasses import dataclass
+from itertools import groupby
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
-from pyspec.model.data.errors import EvaluationError
+from pyspec.lang import core
+from pyspec.lang.core import types as ty
+from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
-from pyspec.model.interpreter.machine import Machine
 
 
 class Rise(NamedTuple):
@@ -51,7 +52,7 @@ ALL_BUT_ONE = ALONE._replace(weight=2)
 MOST_ALONE = 4
 MOST_SECOND_RUNGS = 2
 #: The interpreter lists all initial states to confirm a counterexample.
-MOST_INITIAL = 50_000
+MOST_INITIAL = 200_000
 
 
 def plan_ladder(starts: Sequence[StartingModel]) -> dict[LargerModel, int]:
@@ -128,18 +129,32 @@ def fit_model(wanted: LargerModel, claims: Collection[str]) -> FittedModel:
 
 
 def _require_few_initial(instance: Instance, start: StartingModel) -> Instance:
-    """Raises SpecError if there are too many candidates for initial states, unless the starting model has the same."""
-    chosen = {var.name for var in instance.spec.vars if var.choices is not None}
-    if not chosen:
-        return instance
-    before = LargerModel.of(start).instantiate(()).spec.vars
-    if all(var in before for var in instance.spec.vars if var.name in chosen):
-        return instance
-    machine = Machine(replace(instance, spec=replace(instance.spec, init_where=())), only=())
-    with suppress(EvaluationError):  # the search reports it
-        if next(islice(machine.each_initial(), MOST_INITIAL, None), None) is not None:
-            raise error("E0705", f"there would be over {MOST_INITIAL:,} initial states")
+    """Raises SpecError if there may be too many initial states, and more than the starting model has."""
+    most = _bound_initial(instance)
+    if most > MOST_INITIAL and most > _bound_initial(LargerModel.of(start).instantiate(())):
+        raise error("E0705", f"there may be over {MOST_INITIAL:,} initial states")
     return instance
+
+
+def _bound_initial(instance: Instance) -> float:
+    """Computed from the text, since even the first initial state takes the whole set of a variable's choices."""
+    chosen = (var.choices for var in instance.spec.vars if var.choices is not None and not var.is_dependent)
+    return math.prod(map(_bound_size, chosen))
+
+
+def _bound_size(values: core.Expr) -> float:
+    match values:
+        case core.Lit(value=frozenset() as items):
+            return len(items)
+        case core.SetLit():
+            return len(values.items)
+        case core.Op(op="range", args=(core.Lit(value=int(low)), core.Lit(value=int(high)))):
+            return high - low + 1
+        case core.SetComp():
+            return math.prod(_bound_size(gen.domain) for gen in values.gens)
+        case core.Domain():
+            return float(cardinality(values.of))
+    return float(cardinality(values.type.item)) if isinstance(values.type, ty.Set) else 1
 
 
 def _list_changes(wanted: LargerModel) -> Iterator[dict[GrowingSetting, int]]:
