@@ -23,7 +23,7 @@ OTHERS = {
     "lane", "show", "stage", "crash", "by", "fault",
     *HARD, *SOFT, "violates", "violated", "states", "symmetric", "generated", "depth", "crashes", "losses", "later",
     "unless", "free", "eventually", "always", "leads", "lib", "majority", "byzantine", "set", "bag", "fifo", "via",
-    "disconnects", "assuming", "until", "_", "lossy", "check", "skip", "keep",
+    "disconnects", "assuming", "until", "_", "lossy", "check", "skip", "keep", "forget",
     "timer", "timeout", "cancel", "tick", "at", "may", "pause", "pauses", "possible", "impossible",
     "becomes", "drop", "add", "before", "after", "declare", "occurrence",
     "process", "while", "await", "atomic", "break", "done",

@@ -230,6 +230,7 @@ BROKEN = {
         "stale_wins": ("candidates_have_it", "on_RequestVote"),
         "acks_unreplicated": ("learns_or_stores", "advance_commit_point"),
         "learns_off_branch": ("learns_or_stores", "learn_commit_point"),
+        "learns_from_later_term": ("commits_are_stored", "learn_commit_point"),
     },
     "proofs/causal_crdt_consistency": {
         "applies_out_of_order": ("applied_is_delivered", "apply"),
