@@ -51,6 +51,8 @@ class ForgetConditions:
     rules: ForgetRules
     suspect: int | None = None
     earlier: Earlier = field(default_factory=dict)
+    shown: frozenset[str] = frozenset()  # as in `Forgetting`
+    unseen: frozenset[str] = frozenset()
 
     def for_obsolete(self, pool: core.StateVar, demand: Demand) -> Requirement:
         """That every obsolete message of one type meets a demand."""
@@ -236,6 +238,10 @@ class ForgetConditions:
         return both(*(given(cond, self.no_effect(branch, TRUE)) for cond, branch in branches), rest)
 
     def _keeps_value(self, statement: core.Assign) -> Requirement:
+        if statement.var in self.shown:
+            return FALSE
+        if statement.var in self.unseen:
+            return None
         if sent := self._find_sent(statement):
             pool = self.rules.pools[statement.var]
             message = core.Local(self.rules.of_pool(pool.name)[0].message.type, core.Binder("sent"))

@@ -44,6 +44,9 @@ class Forgetting:
     idle: frozenset[str] = frozenset()
     #: With this rule, nothing is deleted, and an assertion fails only for one of its messages that was really sent.
     suspect: int | None = None
+    #: For a diagram: assigning a `shown` variable is an effect whatever the value, and an `unseen` one never is.
+    shown: frozenset[str] = frozenset()
+    unseen: frozenset[str] = frozenset()
 
     def __call__(self, full: Instance) -> Instance:
         """The reduced instance."""
@@ -57,11 +60,11 @@ class ForgetReduction:
         self.rules = ForgetRules(full, asked.numbers)
         self.duties: dict[str | None, ForgetDuty] = {}
         self._asked = asked
-        self._conditions = ForgetConditions(self.rules, asked.suspect)
+        self._conditions = ForgetConditions(self.rules, asked.suspect, shown=asked.shown, unseen=asked.unseen)
         spec = full.spec
         properties = tuple(evaluated_properties(spec, asked.properties))
         originals = [renew_binders(action) for action in spec.actions]
-        observed = tuple(self._check_observers(properties, full.limits))
+        observed = tuple(self._check_observers(properties, full))
         # A state beyond a limit is judged and not expanded. Nothing has been deleted from an initial state.
         after_step, before_step = (observed, ()) if full.limits else ((), observed)
         actions = [replace(action, body=(*self._reduce_body(action), *after_step)) for action in originals]
@@ -92,10 +95,8 @@ class ForgetReduction:
 
     # ---------------------------------------------------------------------------------------------- states
 
-    def _check_observers(
-        self, properties: tuple[core.Property, ...], limits: tuple[core.Expr, ...]
-    ) -> Iterator[core.Stmt]:
-        observers = [(limit, ForgetDuty("limit")) for limit in limits]
+    def _check_observers(self, properties: tuple[core.Property, ...], full: Instance) -> Iterator[core.Stmt]:
+        observers = [(limit, ForgetDuty("limit")) for limit in (*full.limits, full.view) if limit is not None]
         observers += [(prop.body, ForgetDuty("property", prop.name)) for prop in properties if prop.kind in _OF_STATES]
         for body, duty in observers:
             if self.rules.list_pools_read(body):

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import itertools
+import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.draw.analysis.explored import Explored
-from pyspec.draw.analysis.marks import MarkedActions, MarkedSite
+from pyspec.draw.analysis.marks import MARKS, MarkedActions, MarkedSite
 from pyspec.draw.analysis.projected import explore_view
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -17,6 +19,7 @@ from pyspec.lang.core.machines import EXCLUDED, NO_LINE_FITS, StateMachine
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.domains import cardinality, values_of
+from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.evaluate import enum_value
 from pyspec.model.instances.instance import Instance
@@ -43,6 +46,7 @@ class Observed:
     machine: StateMachine
     explored: Explored
     sites: list[list[MarkedSite]]
+    spec: core.Spec  # with marks, and without what `forget` adds
     depths: dict[str, int] = field(default_factory=dict)
     steps: dict[ObservedStep, tuple[int, int]] = field(default_factory=dict)
 
@@ -63,10 +67,11 @@ def observe_machines(
     functions = {function.name: function for function in instance.spec.functions}
     watched = {message.var for message in instance.spec.messages}
     watched |= variables_read(_with_view(instance, machines).view, functions)
-    marked = MarkedActions(watched, [machine.name for machine in machines if machine.function is None])
+    looping = [machine.name for machine in machines if machine.function is None]
+    marked = MarkedActions(watched, looping)
     viewed = instance.derive(lambda plain: marked.apply(_with_view(plain, machines)))
-    explored = explore_view(viewed, max_states, max_seconds, by_member=True, is_partial=True)
-    observed = [Observed(machine, explored, marked.sites) for machine in machines]
+    explored = _explore_forgetting(viewed, looping, max_states, max_seconds)
+    observed = [Observed(machine, explored, marked.sites, viewed.spec) for machine in machines]
     things = list(_list_things(explored.instance, machines))
     rows = [_name_states(explored, number, things, machines) for number in range(len(explored.states))]
     for row, depth in zip(rows, explored.depths()):
@@ -79,6 +84,22 @@ def observe_machines(
             if before is not None and after is not None:
                 observed[thing.machine].steps.setdefault(ObservedStep(before, after, action, marks), (source, target))
     return observed
+
+
+def _explore_forgetting(instance: Instance, looping: Sequence[str], max_states: int, max_seconds: float) -> Explored:
+    """Explores with the model's `forget` rules, and again without them if anything fails, as a rule's check may."""
+    deadline = time.monotonic() + max_seconds
+    if instance.forgets:
+        from pyspec.check.forgetting.reduction import Forgetting
+        from pyspec.check.forgetting.rules import list_refusals
+
+        if numbers := frozenset(range(len(instance.forgets))).difference(dict(list_refusals(instance))):
+            with suppress(RecursionError, SpecError, EvaluationError):
+                reduced = instance.derive(Forgetting(numbers, shown=frozenset(looping), unseen=frozenset([MARKS])))
+                explored = explore_view(reduced, max_states, max_seconds, by_member=True, is_partial=True)
+                if explored.stopped_by != "error":
+                    return explored
+    return explore_view(instance, max_states, deadline - time.monotonic(), by_member=True, is_partial=True)
 
 
 def _with_view(instance: Instance, machines: Sequence[StateMachine]) -> Instance:

@@ -51,7 +51,7 @@ def name_trigger(action: core.Action, spec: core.Spec) -> str:
 
 def explain_step(observed: Observed, step: ObservedStep) -> ArrowReason | None:
     """None if the step does not concern the thing."""
-    spec = observed.explored.instance.spec
+    spec = observed.spec
     action = spec.actions[step.action]
     ran = [observed.sites[step.action][mark] for mark in step.marks]
     if step.before == step.after:
@@ -117,14 +117,14 @@ def _find_deciding(observed: Observed, step: ObservedStep, ran: list[MarkedSite]
         return [site for site in _list_final(ran, machine.name) if expr_text(site.assign.value) not in others]
     # The first true line names the state, so the upper of the two lines is one whose truth has changed.
     upper = min(step.before, step.after, key=machine.states.index)
-    functions = {function.name: function for function in observed.explored.instance.spec.functions}
+    functions = {function.name: function for function in observed.spec.functions}
     read = variables_read(tuple(cond for state, cond in machine.lines if state == upper), functions)
     return [site for site in ran if site.assign.var in read]
 
 
 def _describe_condition(observed: Observed, step: ObservedStep, sites: list[MarkedSite]) -> str:
     """The nearest `if` around the sites that says something new, or else their guards."""
-    spec = observed.explored.instance.spec
+    spec = observed.spec
     site = max(reversed(sites), key=lambda site: len(site.branches))
     # A loop may take both branches, and the marks do not tell which of them was about this thing.
     taken = {tested for other in sites for tested in other.branches}

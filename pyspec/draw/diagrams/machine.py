@@ -24,7 +24,9 @@ GREY = "grey"  # the hue of unreachable states
 GUESSED = "Read from the text, without a model. Dashed: no guard forbids the transition, but it may never occur."
 
 
-class _Arrow(NamedTuple):
+class MachineArrow(NamedTuple):
+    """One way of an action from a state to a state."""
+
     before: str
     after: str
     action: core.Action
@@ -42,15 +44,21 @@ def list_machines(spec: core.Spec, flaws: Collection[str] = ()) -> list[StateMac
     return list(machines.values())
 
 
+def list_arrows(observed: Observed) -> list[MachineArrow]:
+    """The arrows that were seen, as far as the diagram shows them."""
+    arrows = (
+        MachineArrow(step.before, step.after, observed.spec.actions[step.action], reason)
+        for step in sorted(observed.steps, key=lambda step: (step.action, step.marks))
+        if (reason := explain_step(observed, step))
+    )
+    return [arrow for arrow in arrows if _is_shown(observed.machine, arrow)]
+
+
 def draw_observed(observed: Observed) -> Graph:
     """The machine with the arrows that were seen."""
     machine, explored = observed.machine, observed.explored
-    spec = explored.instance.spec
-    arrows = [
-        _Arrow(step.before, step.after, spec.actions[step.action], reason)
-        for step in sorted(observed.steps, key=lambda step: (step.action, step.marks))
-        if (reason := explain_step(observed, step))
-    ]
+    spec = observed.spec
+    arrows = list_arrows(observed)
     reached = sorted(observed.depths, key=lambda state: (observed.depths[state], machine.states.index(state)))
     graph = _build_graph(spec, machine, reached, {state for state in reached if not observed.depths[state]}, arrows)
     model = describe_model(explored.instance).replace(f"model {NO_MODEL}", "the specification")
@@ -77,30 +85,31 @@ def draw_guessed(spec: core.Spec, machine: StateMachine, flaws: tuple[str, ...])
     arrows = []
     for move in moves(spec, var, flaws):
         action = actions[move.action]
-        arrows.append(_Arrow(move.before, move.after, action, ArrowReason(name_trigger(action, spec)), move.sure))
+        arrows.append(MachineArrow(move.before, move.after, action, ArrowReason(name_trigger(action, spec)), move.sure))
     initial = initial_members(var)
     reached = [state for state in machine.states if state in initial or not initial]
     for state in reached:  # breadth first, as the list grows
         reached += dict.fromkeys(
             arrow.after for arrow in arrows if arrow.before == state and arrow.after not in reached
         )
-    graph = _build_graph(spec, machine, reached, initial, [arrow for arrow in arrows if arrow.before in reached])
+    shown = [arrow for arrow in arrows if arrow.before in reached and _is_shown(machine, arrow)]
+    graph = _build_graph(spec, machine, reached, initial, shown)
     has_doubts = any(edge.style == "dashed" for edge in graph.edges)
     return replace(graph, notes=(GUESSED, *graph.notes), key=("dashed: may never occur",) if has_doubts else ())
 
 
 def list_unused_words(observed: Observed) -> list[ArrowWords]:
     """The author's labels that are on no arrow, but for those of actions that the model switches off."""
-    actions = observed.explored.instance.spec.actions
+    actions = observed.spec.actions
     steps = (step for step in observed.steps if explain_step(observed, step))
-    used = {_find_words(observed.machine, step.before, step.after, actions[step.action]) for step in steps}
+    used = {find_words(observed.machine, step.before, step.after, actions[step.action]) for step in steps}
     unused = (words for words in observed.machine.words if words not in used)
     names = {action.name for action in observed.explored.instance.meant_to_fire}
     return [words for words in unused if not words.actions or names.intersection(words.actions)]
 
 
 def _build_graph(
-    spec: core.Spec, machine: StateMachine, reached: list[str], initial: set[str], arrows: list[_Arrow]
+    spec: core.Spec, machine: StateMachine, reached: list[str], initial: set[str], arrows: list[MachineArrow]
 ) -> Graph:
     owner = _find_owner(spec, machine)
     hue = "blue" if owner == GLOBAL else parties(spec).hue(owner)
@@ -137,7 +146,7 @@ def _build_graph(
         title=f"{spec.name}: {' '.join((machine.doc or title).split()).removesuffix('.')}",
         about=f"State machine of {machine.name} in the protocol {spec.name}.",
         nodes=tuple(nodes),
-        edges=tuple(_merge_arrows(machine, arrows)),
+        edges=tuple(merge_arrows(machine, arrows)),
         kind="machine",
         notes=(f"Not reached: {', '.join(sorted(lost))}.",) if lost else (),
     )
@@ -171,7 +180,8 @@ def _is_fault(action: core.Action) -> bool:
     return action.kind == "fault" or action.restarts
 
 
-def _find_words(machine: StateMachine, before: str, after: str, action: core.Action) -> ArrowWords | None:
+def find_words(machine: StateMachine, before: str, after: str, action: core.Action) -> ArrowWords | None:
+    """The author's label for a step."""
     for words in machine.words:
         is_meant = action.name in words.actions if words.actions else words.is_fault or not _is_fault(action)
         if is_meant and before in words.sources and after in words.targets:
@@ -179,15 +189,22 @@ def _find_words(machine: StateMachine, before: str, after: str, action: core.Act
     return None
 
 
-def _merge_arrows(machine: StateMachine, arrows: list[_Arrow]) -> Iterator[Edge]:
+def _is_shown(machine: StateMachine, arrow: MachineArrow) -> bool:
+    """An author who words the arrows also chooses the self-loops, which change no state. Faults have none."""
+    if arrow.before != arrow.after:
+        return True
+    if _is_fault(arrow.action):
+        return False
+    words = find_words(machine, arrow.before, arrow.after, arrow.action)
+    return not words.is_fault if words else not machine.words
+
+
+def merge_arrows(machine: StateMachine, arrows: list[MachineArrow]) -> Iterator[Edge]:
     """One edge for the normal steps between two states, and one for the faults."""
     merged: dict[Edge, tuple[set[ArrowWords], list[ArrowReason]]] = {}
     for before, after, action, reason, is_sure in arrows:
-        words = _find_words(machine, before, after, action)
+        words = find_words(machine, before, after, action)
         is_fault = _is_fault(action) or (words is not None and words.is_fault)
-        # An author who words the arrows also chooses the self-loops, which change no state.
-        if before == after and (is_fault or (machine.words and not words)):
-            continue
         edge = Edge(before, after, (), "solid" if is_sure else "dashed", "bad" if is_fault else "line")
         used, reasons = merged.setdefault(edge, (set(), []))
         if words:
