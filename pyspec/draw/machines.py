@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 from pyspec.base.diagnostics import error
 from pyspec.draw.analysis.explored import MOST_PROJECTED, MOST_SECONDS
-from pyspec.draw.analysis.observed import observe_machines
+from pyspec.draw.analysis.observed import Observed, observe_machines
 from pyspec.draw.diagrams.machine import draw_guessed, draw_observed, list_machines, list_unused_words
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.output.diagram import Diagram
@@ -48,7 +48,20 @@ class MachineDrawer:
         return [_name(spec, machine, draw_guessed(spec, machine, flaws)) for machine in machines if not machine.lines]
 
     def draw(self, instance: Instance, machines: Sequence[StateMachine]) -> list[Diagram]:
-        """The exact machines. Those of one model share a search. Raises SpecError."""
+        """The exact machines. Raises SpecError."""
+        is_as_declared = self.has_own_models and not instance.overridden and not instance.flaws
+        graphs = {}
+        for observed in self.observe(instance, machines):
+            graph = graphs[observed.machine.name] = draw_observed(observed)
+            if not observed.explored.complete:
+                self.is_complete = False
+                self.notes.append(f"{observed.machine.name}: {graph.notes[0]}")
+            elif is_as_declared:
+                self.notes += [f"{words.span}: no arrow fits this line" for words in list_unused_words(observed)]
+        return [_name(instance.spec, machine, graphs[machine.name]) for machine in machines]
+
+    def observe(self, instance: Instance, machines: Sequence[StateMachine]) -> Iterator[Observed]:
+        """The steps of the machines. Those of one model share a search. Raises SpecError."""
         groups: dict[object, list[StateMachine]] = {}
         for machine in machines:
             own = choose_model(instance.recipe.spec, machine.model).name if instance.recipe else None
@@ -57,22 +70,12 @@ class MachineDrawer:
                     self.notes.append(f"{machine.name} is drawn without its `with`, which is for the model {own}")
                 machine = replace(machine, model=None, overrides=())
             groups.setdefault((machine.model, machine.overrides), []).append(machine)
-        is_as_declared = self.has_own_models and not instance.overridden and not instance.flaws
-        graphs = {}
         for group in groups.values():
             try:
-                found = observe_machines(add_machines(instance, group), group, self.max_states, self.max_seconds)
+                yield from observe_machines(add_machines(instance, group), group, self.max_states, self.max_seconds)
             except EvaluationError as problem:
                 code = EVALUATION_ERRORS[problem.kind][0]
                 raise error(code, f"in a line of a machine: {problem.message}", problem.span) from None
-            for observed in found:
-                graph = graphs[observed.machine.name] = draw_observed(observed)
-                if not observed.explored.complete:
-                    self.is_complete = False
-                    self.notes.append(f"{observed.machine.name}: {graph.notes[0]}")
-                elif is_as_declared:
-                    self.notes += [f"{words.span}: no arrow fits this line" for words in list_unused_words(observed)]
-        return [_name(instance.spec, machine, graphs[machine.name]) for machine in machines]
 
 
 def _name(spec: core.Spec, machine: StateMachine, graph: Graph) -> Diagram:

@@ -192,7 +192,7 @@ class _Version:
             state = self._states[number]
             for runner, args, after in self._steps(number):
                 if after != state:
-                    ends = (self.label(number), self._projection.label(self.name, after))
+                    ends = tuple(self._projection.label_with_controls(self.name, end) for end in (state, after))
                     for label, _ in fair.labels(self._machine.instance.action(runner.name), args):
                         steps[label].add((ends, fair.applies(label, self._machine, state)))
         named: dict[str, set[Hashable]] = defaultdict(set)

@@ -19,13 +19,14 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import describe
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Value
+from pyspec.model.data.values import Value, show
 from pyspec.model.instances.instance import Instance
 
 Side = Literal["old", "new"]
 #: Turns a value of one version into data that can be compared with that of the other.
 _Convert = Callable[[Any], Hashable]
 _Pair = tuple[_Convert, _Convert]
+_OF_FAULTS = ("budget", "up", "byzantine")
 
 
 @dataclass(frozen=True)
@@ -50,9 +51,11 @@ class Projection:
         after = {new_names[var.name]: var for var in _list_compared_variables(new.spec, old.spec)}
         self.shared = tuple(name for name in after | before if self._share(name, before.get(name), after.get(name)))
         #: Whether a shared variable is the protocol's own, and not one that counts or marks its faults.
-        self.has_state = any(after[name].kind not in ("budget", "up", "byzantine") for name in self.shared)
+        self.has_state = any(after[name].kind not in _OF_FAULTS for name in self.shared)
         #: Whether each version has variables that the other lacks, as it has after a variable was renamed.
         self.replaced = bool(before.keys() - after.keys() and after.keys() - before.keys())
+        #: The places and locals of processes, in either version.
+        self.controls = {var.name for var in (*old.spec.vars, *new.spec.vars) if var.control} - set(self.shared)
         self.omitted += _omit_moved_messages(old.spec, new.spec)
 
     @property
@@ -71,6 +74,11 @@ class Projection:
                 known[value] = self._numbers.setdefault(convert(value), len(self._numbers))
             label.append(known[value])
         return tuple(label)
+
+    def label_with_controls(self, side: Side, state: State) -> Hashable:
+        """A label that also tells apart where the processes stand."""
+        controls = frozenset((name, show(value)) for name, value in state.values().items() if name in self.controls)
+        return self.label(side, state), controls
 
     def _share(self, name: str, old: core.Var | None, new: core.Var | None) -> bool:
         """Adds a variable to those that are compared, or else to those that are left out."""
@@ -99,9 +107,11 @@ class Projection:
 def _list_compared_variables(spec: core.Spec, other: core.Spec) -> tuple[core.Var, ...]:
     """The variables to compare. Between two translations, those that only a translation has are not among them.
 
-    Nor are the locals of a process, or its place unless both versions have the same places.
+    Nor are the locals and the place of a process. Places count only in a design that has no other state.
     """
     if spec.origin is None or other.origin is None:
+        if any(not var.control and var.kind not in _OF_FAULTS for var in (*spec.vars, *other.vars)):
+            return tuple(var for var in spec.vars if not var.control)
         places = {(var.name, var.type) for var in other.vars if var.control == "place"}
         return tuple(var for var in spec.vars if not var.control or (var.name, var.type) in places)
     return tuple(var for var in spec.vars if var.name in spec.origin.variables)

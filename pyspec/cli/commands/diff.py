@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, cast
 
 import click
@@ -16,7 +17,7 @@ from pyspec.cli.running.reporting import ReportingCommand
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
-from pyspec.run.verbs.diff.report import CONCLUSIONS, introduction, sections
+from pyspec.run.verbs.diff.report import conclude, introduction, machine_lines, sections
 from pyspec.run.verbs.diff.schema import DiffReport
 
 
@@ -34,7 +35,7 @@ def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
 
     It prints the shortest run that is newly possible, the shortest that is no longer possible, and the properties,
     assumptions, fairness conditions and flaws whose definition or verdict changed. Runs are compared over the
-    variables that both versions share.
+    variables that both versions share. It also lists the arrows of state machines that appeared or vanished.
 
     The exit code is 0 for the same behaviour, 1 for a difference, and 3 if the comparison did not finish.
     """
@@ -54,10 +55,28 @@ def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
 
 def markdown(report: DiffReport) -> str:
     """Returns a report of `diff` as Markdown, within the size limit of a job summary."""
-    heading = f"## {inline(report['new']['file'])}: {CONCLUSIONS[report['verdict']]}"
+    heading = f"## {inline(report['new']['file'])}: {conclude(report)}"
+    if (unseen := report["not_exercised"]) and unseen["command"]:
+        heading += f"\n\nTry larger models:\n\n{fenced('text', unseen['command'])}"
     write_scope(scope := Transcript(None), VerdictScope.from_json(report))
     lines = [*introduction(report), *map(str.strip, scope.text.splitlines())]
     text = "\n".join([heading, "", *(f"- {inline(line)}" for line in lines)]) + "\n"
+    for part in (*_write_machines(report), *_write_sections(report)):
+        if len((text + part).encode()) > SUMMARY_LIMIT:
+            return text + "\n... and more: run `pyspec diff` without `--markdown`.\n"
+        text += part
+    return text
+
+
+def _write_machines(report: DiffReport) -> Iterator[str]:
+    for machine in report["machines"]:
+        heading, *lines = map(inline, machine_lines(machine))
+        yield f"\n**{heading}**\n\n" + "".join(f"- {line}\n" for line in lines)
+        if (machine["appeared"] or machine["vanished"]) and len(machine["mermaid"]) <= CHART_LIMIT:
+            yield f"\n{fenced('mermaid', machine['mermaid'].rstrip())}\n"
+
+
+def _write_sections(report: DiffReport) -> Iterator[str]:
     charts = 0
     for line, trace in sections(report):
         part = f"\n**{inline(line)}**\n"
@@ -67,7 +86,4 @@ def markdown(report: DiffReport) -> str:
         if trace:
             steps = fenced("text", Outcome("", "", "", story=trace["text"]).excerpt)
             part += f"\n<details><summary>step by step</summary>\n\n{steps}\n\n</details>\n"
-        if len((text + part).encode()) > SUMMARY_LIMIT:
-            return text + "\n... and more: run `pyspec diff` without `--markdown`.\n"
-        text += part
-    return text
+        yield part

@@ -43,6 +43,9 @@ def graph_mermaid(graph: Graph) -> str:
         lines += [f'    notes["{escaped_lines(notes)}"]', "    style notes fill:none,stroke:none"]
     if faults:
         lines.append(f"    linkStyle {','.join(faults)} stroke:{colour('bad')},stroke-dasharray:2")
+    for number, edge in enumerate(graph.edges, len(edges) - len(graph.edges)):
+        if graph.kind == "machine" and edge.ink not in ("line", "bad") and number < MAX_EDGES:
+            lines.append(f"    linkStyle {number} stroke:{colour(edge.ink)},stroke-width:3px")
     for hue in sorted({node.hue for node in graph.nodes}):
         fill, line, text = (colour(f"{hue}.{part}") for part in ("fill", "line", "text"))
         lines.append(f"    classDef {hue} fill:{fill},stroke:{line},color:{text}")

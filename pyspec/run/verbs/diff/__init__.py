@@ -29,6 +29,7 @@ from pyspec.run.verbs.diff.schema import (
     DiffFindings,
     DiffReport,
     DiffVerdict,
+    EditFindings,
     ExtraRunReport,
     VerdictChangeReport,
     VerdictChanges,
@@ -144,9 +145,11 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import instantiate
     from pyspec.run.verbs.diff.definitions import DefinitionComparison
+    from pyspec.run.verbs.diff.edits import review_edits
     from pyspec.run.verbs.diff.runs import compare_runs
 
     old, new = old.beside(new), new.beside(old)
+    unaligned = old.spec
     old = replace(old, spec=align_places(old.spec, new.spec))
     with refusing_after(new.request.max_seconds):
         before, after = (instantiate(one.spec, one.request.model, dict(one.request.consts)) for one in (old, new))
@@ -158,6 +161,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
     projection = Projection(before, after)
     notes = list(_changed_sorts(before, after))
     engine = engine_reason = None
+    edits: EditFindings = {"actions": [], "not_exercised": None, "machines": []}
     if is_same or definitions is None:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})
@@ -188,6 +192,9 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
         if engine_reason and new.request.engine != "python":
             notes.append(f"the interpreter compared the runs, because {engine_reason}")
         scope = diff_scope.of_comparison(projection, behaviour, definitions, *verdicts)
+        if old.spec.origin is None and new.spec.origin is None:  # the actions of a translation are not the author's
+            edits, undrawn = review_edits(unaligned, definitions, behaviour, new.request)
+            scope = replace(scope, skipped=(*scope.skipped, *undrawn))
     changes = _changes(*verdicts)
     redefined = definitions.list_changes(behaviour, changes["changed"]) if definitions else []
     if behaviour.limited:
@@ -203,6 +210,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
         "newly_possible": _of_run(behaviour.added),
         "no_longer_possible": _of_run(behaviour.removed),
         **changes,
+        **edits,
         "definitions": [_of_definition(change) for change in redefined],
         **scope.to_json(),
     }

@@ -12,11 +12,13 @@ from pyspec.run.reports.schema import TraceReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.verbs.diff.schema import (
+    ActionChangeReport,
     DefinitionChangeReport,
     DiffFindings,
     DiffReport,
     Direction,
     ExtraRunReport,
+    MachineChangeReport,
     VerdictChangeReport,
 )
 
@@ -36,8 +38,38 @@ def introduction(report: DiffFindings) -> Iterator[str]:
     yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
     for one in report["left_out"]:
         yield f"Left out: {one['name']} ({one['reason']})"
+    if report["actions"]:
+        yield f"Edited: {', '.join(map(_name_edit, report['actions']))}"
     for note in report["notes"]:
         yield f"Note: {note}"
+
+
+def _name_edit(action: ActionChangeReport) -> str:
+    return action["name"] if action["change"] == "changed" else f"{action['name']} ({action['change']})"
+
+
+def conclude(report: DiffReport) -> str:
+    """The verdict in words. Equal runs in one model do not make edited actions the same."""
+    from pyspec.model.instances.instance import NO_MODEL
+
+    verdict = CONCLUSIONS[report["verdict"]]
+    if not (unseen := report["not_exercised"]):
+        return verdict
+    names = ", ".join(f"`{action['name']}`" for action in report["actions"])
+    model = "this model" if unseen["model"] == NO_MODEL else f"model {unseen['model']}"
+    if report["verdict"] == "same":
+        return f"{names} changed, but {model} cannot tell the versions apart."
+    return f"{verdict} {names} changed, but no run of {model} tells the versions apart."
+
+
+def machine_lines(machine: MachineChangeReport) -> Iterator[str]:
+    """A heading, the arrows that only one version has, and the labels that may have become false."""
+    yield f"Machine {machine['name']}, in {machine['model']}:"
+    for word, arrows in (("New", machine["appeared"]), ("Lost", machine["vanished"])):
+        for arrow in arrows:
+            yield f"{word} arrow: {arrow['from']} -> {arrow['to']}, by {arrow['action']}"
+    for label in machine["labels"]:
+        yield f'Still true? "{label["text"]}" ({label["place"]}; {", ".join(label["actions"])})'
 
 
 def run_line(direction: Direction, found: ExtraRunReport) -> str:
@@ -85,8 +117,13 @@ def write(out: Printer, report: DiffReport) -> None:
         out.print(Line(plain(line), "bold"))
         if trace:
             out.print(trace["text"] + "\n")
+    for heading, *lines in map(machine_lines, report["machines"]):
+        out.print(Line(plain(heading), "bold"))
+        out.print("".join(f"  {plain(line)}\n" for line in lines))
     write_scope(out, VerdictScope.from_json(report))
-    out.print(Line(CONCLUSIONS[report["verdict"]], "green" if report["verdict"] == "same" else "bold"))
+    unseen = report["not_exercised"]
+    advice = f" Try: {unseen['command']}" if unseen and unseen["command"] else ""
+    out.print(Line(conclude(report) + advice, "green" if report["verdict"] == "same" and not unseen else "bold"))
 
 
 def outcomes_of(report: DiffFindings) -> Iterator[Outcome]:

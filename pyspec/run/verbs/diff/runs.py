@@ -51,6 +51,9 @@ def compare_runs(
                 if room.widen_for(native.failures):
                     continue
                 reason = native.reason
+            elif projection.controls and "found" in (native.added.verdict, native.removed.verdict):
+                # Native code compares whole states, so its difference may be one that the user cannot see.
+                reason = "the places and locals of processes are left out"
             elif definitions.differ_in_fairness and native.has_equal_runs:
                 # Only the interpreter can tell that a rewritten fair action has the steps that it had.
                 reason = "a fairness condition or a fair action was rewritten"

@@ -58,6 +58,50 @@ class DefinitionChangeReport(TypedDict):
     through: list[str]
 
 
+class ActionChangeReport(TypedDict):
+    """An action, handler or process whose text was edited."""
+
+    name: str
+    change: Literal["added", "removed", "changed"]
+
+
+class NotExercisedReport(TypedDict):
+    """Says that actions were edited and no run of `model` differs. `command` is None if no size can grow."""
+
+    model: str
+    command: str | None
+
+
+ArrowReport = TypedDict("ArrowReport", {"from": str, "to": str, "action": str})
+
+
+class LabelReport(TypedDict):
+    """An author's label whose actions changed."""
+
+    text: str
+    place: str
+    actions: list[str]
+
+
+class MachineChangeReport(TypedDict):
+    """What an edit changed in a state machine."""
+
+    name: str
+    model: str
+    appeared: list[ArrowReport]
+    vanished: list[ArrowReport]
+    labels: list[LabelReport]
+    mermaid: str
+
+
+class EditFindings(TypedDict):
+    """What a reviewer should look at. None of it decides the verdict."""
+
+    actions: list[ActionChangeReport]
+    not_exercised: NotExercisedReport | None
+    machines: list[MachineChangeReport]
+
+
 class VerdictChanges(TypedDict):
     """The verdicts that changed, and those that cannot be compared because a search did not finish."""
 
@@ -65,7 +109,7 @@ class VerdictChanges(TypedDict):
     undecided: list[VerdictChangeReport]
 
 
-class DiffFindings(ScopeFields, VerdictChanges):
+class DiffFindings(ScopeFields, VerdictChanges, EditFindings):
     """All that a comparison found."""
 
     old: VersionReport
