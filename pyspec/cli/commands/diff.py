@@ -59,7 +59,8 @@ def markdown(report: DiffReport) -> str:
     if (unseen := report["not_exercised"]) and unseen["command"]:
         heading += f"\n\nTry larger models:\n\n{fenced('text', unseen['command'])}"
     write_scope(scope := Transcript(None), VerdictScope.from_json(report))
-    lines = [*introduction(report), *map(str.strip, scope.text.splitlines())]
+    unwrapped = scope.text.replace("\n    ", " ")
+    lines = [*introduction(report), *map(str.strip, unwrapped.splitlines())]
     text = "\n".join([heading, "", *(f"- {inline(line)}" for line in lines)]) + "\n"
     for part in (*_write_machines(report), *_write_sections(report)):
         if len((text + part).encode()) > SUMMARY_LIMIT:
