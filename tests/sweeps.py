@@ -48,6 +48,7 @@ SWEEPS = {
     "partial_order": Sweep(range(6), 80),  # 1.5
     "partial_order_failures": Sweep(range(18), 150),  # 0.44
     "native": Sweep(range(60), 200),  # 0.34
+    "shapes": Sweep(range(80), 360),  # 0.35
     "ranks": Sweep(range(8), 50),  # 0.47
     "walks": Sweep(range(10), 50),  # 0.45
     # the language
