@@ -7,17 +7,36 @@ from tests.repository import ROOT
 
 
 class TrustedArea(NamedTuple):
-    """Names without `.py`, below pyspec/ and below tests/."""
+    """Patterns of names without their endings, below pyspec/ and below tests/."""
 
     sources: str
     tests: str
+    needs_compiler: bool = False
+    without: str = ""  # names of sources
 
     def list_sources(self) -> list[Path]:
-        return [ROOT / "pyspec" / f"{name}.py" for name in self.sources.split()]
+        return [path for path in _expand(ROOT / "pyspec", self.sources) if path.stem not in self.without.split()]
 
     def list_tests(self) -> list[Path]:
-        return [ROOT / "tests" / f"{name}.py" for name in self.tests.split()]
+        return _expand(ROOT / "tests", self.tests)
 
+
+def _expand(folder: Path, patterns: str) -> list[Path]:
+    found = []
+    for pattern in patterns.split():
+        files = sorted([*folder.glob(f"{pattern}.py"), *folder.glob(f"{pattern}.[ch]")])
+        assert files, f"no file matches {pattern}"
+        found += [file for file in files if file.stem != "__init__"]
+    return found
+
+
+_NATIVE_TESTS = (
+    "native/test_* test_operator_values test_failures check/test_liveness check/test_temporal cli/test_diff_speed "
+    "lang/test_choose_any lang/test_recursion lang/test_refines lang/test_value_forms random_specs/test_agreement "
+    "run/test_checkpoints trusted/test_generated_c"
+)
+#: No exhaustive pass rests on samples or diagrams, and MPI runs in other processes, which would not have the mutant.
+_NOT_MUTATED = "guided facts distance walk work classes steps ranks"
 
 AREAS = {
     "symmetry": TrustedArea("model/instances/symmetry check/canonical", "trusted/test_symmetry model/test_instance"),
@@ -42,7 +61,9 @@ AREAS = {
         "run/search/key run/search/cache run/search/sources", "trusted/test_keys cli/test_cache cli/test_sources"
     ),
     "ledger": TrustedArea("check/plan/ledger", "trusted/test_merging check/test_ledger run/test_one_plan"),
-    "processes": TrustedArea(
-        "lang/desugar/processes/joining", "trusted/test_joining processes/test_features processes/test_meaning"
+    "processes": TrustedArea("lang/desugar/processes/*", "trusted/test_joining processes/test_*"),
+    "codegen": TrustedArea("native/codegen/*", _NATIVE_TESTS, needs_compiler=True, without=_NOT_MUTATED),
+    "runtime": TrustedArea(
+        "native/runtime/* native/runtime/common/*", _NATIVE_TESTS, needs_compiler=True, without=_NOT_MUTATED
     ),
 }
