@@ -40,15 +40,18 @@ model ci: Worker = 2
 @click.option(
     "--from", "source", metavar="SPEC", help="The specification to copy: a name from `pyspec list`, or a file."
 )
-@click.option("--bare", is_flag=True, help="Copy only the protocol, its guarantees and two or three small models.")
+@click.option("--bare", is_flag=True, help="Copy only the protocol, its guarantees, diagrams, proof and a few models.")
 def command(name: str, source: str | None, bare: bool = False) -> int:
     """Create NAME.pspec from a small template, or as a copy of another specification with its imports.
 
-    A copy omits the original's expected state counts. No file is overwritten.
+    A copy omits the original's expected state counts. A proof in a file of its own becomes NAME_proof.pspec. No file is
+    overwritten.
 
-    A bare copy has no flaws, variants, lemmas, goals, scenarios or refinements. If the file has a comment heading
-    `# --- guarantees`, it has only the properties between that heading and the next.
+    A bare copy has no flaws, goals or refinements, and its lemmas are in NAME_proof.pspec. If the file has a comment
+    heading `# --- guarantees`, the copy has only the variants above it, and the properties up to the next heading.
     """
+    from pyspec.run.verbs.next_steps import list_next_steps
+
     name = name.removesuffix(".pspec")
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name):
         raise click.UsageError(f"{name!r} is not a valid protocol name: use letters, digits and _")
@@ -69,6 +72,6 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     console.print(plain("wrote " + ", ".join(files)))
     if left_out:
         console.print(plain(f"left out: {left_out}"))
-    console.print(plain(f"now: pyspec check {name}.pspec"))
-    console.print(plain(f"after an edit: pyspec check {name}.pspec --larger"))
+    for purpose, line in list_next_steps(name, files):
+        console.print(plain(f"{purpose}: {line}"))
     return exits.OK

@@ -1,26 +1,87 @@
-"""Copies a specification for editing, with the files that it imports or refines."""
+"""Copies a specification for editing, with its proof and the files that it imports or refines."""
 
 from __future__ import annotations
 
 import re
 from pathlib import Path, PurePosixPath
+from tempfile import TemporaryDirectory
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.files import write_all
 from pyspec.base.library import home
 from pyspec.base.source import Source
 from pyspec.lang import load_spec
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import find, read
 from pyspec.lang.text.parser import parse
+from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.bare.stripping import make_bare
+from pyspec.run.verbs.prove.proof_files import find_proofs, name_proof
 
 
 def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[dict[str, str], str]:
     """The text of each file of a copy called `name`, by its relative path, and what it lacks. Raises SpecError."""
     load_spec(source)
-    library = (home() / "specs").resolve()
     main = Path(source).resolve()
-    originals = {f"{name}.pspec": main}
+    try:
+        return _copy(name, main, bare=bare, with_proof=True)
+    except SpecError as wrong:
+        problem = wrong.diagnostics[0].message
+    # If the proof was not at fault, this raises the error again.
+    texts, left_out = _copy(name, main, bare=bare, with_proof=False)
+    return texts, ", ".join(filter(None, (left_out, f"the proof, whose copy would have an error ({problem})")))
+
+
+def _copy(name: str, main: Path, *, bare: bool, with_proof: bool) -> tuple[dict[str, str], str]:
+    path, proof = f"{name}.pspec", name_proof(name)
+    originals = {path: main}
+    if with_proof and (proofs := find_proofs(main)):
+        originals[proof] = proofs[0].resolve()
+    texts = _read_with_imports(originals, main, bare=bare)
+    for target in originals:
+        texts[target] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {Path(target).stem}", texts[target], count=1)
+    if proof in originals:
+        texts[proof] = _redirect(ParsedText(proof, texts[proof]), main.stem, name)
+    if not bare:
+        _load_copies(texts, [proof])
+        return texts, ""
+    try:
+        texts, left_out = make_bare(texts, main.stem, proof if with_proof else None)
+        _load_copies(texts, [path, proof])
+    except SpecError as wrong:
+        if with_proof:
+            raise
+        message = f"a bare copy of {main.stem} would have an error: {wrong.diagnostics[0].message}"
+        raise error("E0004", message, hint="copy it without --bare") from None
+    return texts, left_out
+
+
+def _load_copies(texts: dict[str, str], paths: list[str]) -> None:
+    """Raises SpecError if one of these files is in the copy, and has an error."""
+    if present := [path for path in paths if path in texts]:
+        with TemporaryDirectory() as folder:
+            write_all((Path(folder, path), text) for path, text in texts.items())
+            for path in present:
+                load_spec(Path(folder, path))
+
+
+def _redirect(proof: ParsedText, old: str, new: str) -> str:
+    """The text of a proof about the protocol `old`, as one about `new`."""
+    word = re.escape(old)
+    splices = []
+    for decl in proof.decls:
+        if isinstance(decl, s.Import) and decl.path == (old,):
+            splices.append(proof.replace(decl, f"import {new}"))
+        elif isinstance(decl, s.Citation) and decl.protocol == old:
+            place = rf"(\sin\s+){word}\b" if decl.kind == "refines" else rf"(\s){word}\b"
+            splices.append(proof.replace(decl, re.sub(place, rf"\g<1>{new}", proof.quote(decl), count=1)))
+    return re.sub(rf"\b{word}\.pspec\b", f"{new}.pspec", proof.apply(splices).text)
+
+
+def _read_with_imports(roots: dict[str, Path], main: Path, *, bare: bool) -> dict[str, str]:
+    """The texts of some files and of all that they need, by their paths in the copy."""
+    library = (home() / "specs").resolve()
+    originals = dict(roots)
     texts = {}
     while pending := [target for target in originals if target not in texts]:
         target = pending[0]
@@ -28,14 +89,15 @@ def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[d
         texts[target] = file.text if bare else remove_counts(file)
         for needed in _list_imports(file, with_refined=not bare):
             path = find(needed, originals[target])
+            if path.resolve() == main != originals[target] and target in roots:
+                continue  # the proof will import the copy
             if path.resolve().is_relative_to(library) and not main.is_relative_to(library):
                 continue  # the copy finds the library's modules as its original does
             place = _place(needed, path, originals[target], target)
             if originals.setdefault(place, path.resolve()) != path.resolve():
                 hint = "choose another name" if originals[place] == main else "rename one of them"
                 raise error("E0004", f"both {originals[place]} and {path} would be copied to {place}", hint=hint)
-    texts[f"{name}.pspec"] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {name}", texts[f"{name}.pspec"], count=1)
-    return make_bare(texts, main.stem) if bare else (texts, "")
+    return texts
 
 
 def _list_imports(file: Source, *, with_refined: bool) -> list[s.Import]:

@@ -2,7 +2,8 @@
 
 The first is the default one, with a budget of faults if the file shows that it stays small. The second is the small
 model that is large enough for the most flaws which the first is too small for. One of them has faults, if any can.
-If both skip a guarantee, the smallest model that checks it is kept too.
+If both skip a guarantee, the smallest model that checks it is kept too. So is the smallest that turns on each
+variant of the copy, and those that its diagrams name.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from dataclasses import replace
 
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.folding import get_truth
+from pyspec.run.verbs.bare.sections import name_superseded
 from pyspec.run.verbs.bare.splices import ParsedText
 
 #: A model that pins no more states than this is searched in seconds.
@@ -20,13 +22,14 @@ _FEW_STATES = 1_500_000
 _CHOICES = ("check", "skip")
 
 
-def write_models(file: ParsedText, gone: Collection[str]) -> str:
+def write_models(file: ParsedText, gone: Collection[str], drawn_in: Collection[str]) -> str:
     """The text of the chosen models, without their counts and without settings for the names that are `gone`."""
     models = _resolve_models(file)
     if not models:
         return ""
     default = _get_default(models)
-    others = [model for model in models.values() if _is_candidate(model, default, gone)]
+    of_variants = list(_list_for_variants(file, models, gone))
+    others = [model for model in models.values() if _is_candidate(model, default, gone) and model not in of_variants]
     first = _add_faults(default, others) if len(others) > 1 else default
     missed = [needed for needed in _list_needed(file, models, gone) if not _covers(file, first, needed)]
 
@@ -41,7 +44,35 @@ def write_models(file: ParsedText, gone: Collection[str]) -> str:
     for model in sorted(filter(_runs_in_ci, models.values()), key=_count_states):
         if set.intersection(*map(_list_skipped, chosen)).difference(gone, _list_skipped(model)):
             chosen.append(model)
+    for model in (*of_variants, *(models[name] for name in drawn_in if name in models)):
+        if all(model.name != other.name for other in chosen):
+            chosen.append(model)
     return "\n".join(_write_model(file, model, gone) for model in chosen)
+
+
+def write_proof_model(file: ParsedText, gone: Collection[str]) -> str:
+    """The text of the default model, for a search of all lemmas. They read what a `view` or `forget` would hide."""
+    models = _resolve_models(file)
+    if not models:
+        return ""
+    default = _get_default(models)
+    settings = [
+        setting for setting in default.settings if setting.kind not in (*_CHOICES, "violated", "view", "forget")
+    ]
+    return _write_model(file, replace(default, settings=tuple(settings), doc=None), gone)
+
+
+def _list_for_variants(
+    file: ParsedText, models: Mapping[str, s.ModelDecl], gone: Collection[str]
+) -> Iterator[s.ModelDecl]:
+    """Yield a model that turns on each variant that stays. `--larger` starts only from those that run in CI."""
+    ranked = sorted(models.values(), key=lambda model: (not _runs_in_ci(model), _count_states(model)))
+    for decl in file.decls:
+        if isinstance(decl, s.ConstDeclaration) and decl.edits and decl.name not in gone:
+            for model in ranked:
+                if any(setting.name == decl.name and get_truth(setting.value) for setting in model.settings):
+                    yield model
+                    break
 
 
 def list_default_settings(file: ParsedText) -> tuple[s.SettingDecl, ...]:
@@ -72,7 +103,8 @@ def _add_faults(default: s.ModelDecl, others: list[s.ModelDecl]) -> s.ModelDecl:
 
 
 def _list_needed(file: ParsedText, models: Mapping[str, s.ModelDecl], gone: Collection[str]) -> Iterator[s.ModelDecl]:
-    """Yield the model in which each flaw violates a guarantee."""
+    """Yield the model in which each flaw violates a guarantee, or an earlier form of one."""
+    gone = set(gone) - name_superseded(file)
     for flaw in file.decls:
         if isinstance(flaw, s.FlawDecl) and any(claim.name not in gone for claim in flaw.violates):
             base = flaw.model or s.Name(_get_default(models).name)

@@ -32,5 +32,6 @@ def _name_parts(files: Iterable[ParsedText]) -> dict[str, list[str]]:
         "variable": [name for decl in decls if isinstance(decl, s.VarDecl) for name in declared(decl)],
         "constant": [decl.name for decl in decls if isinstance(decl, s.ConstDeclaration)],
         "flaw": [decl.name for decl in decls if isinstance(decl, s.FlawDecl)],
+        "machine": [decl.title for decl in decls if isinstance(decl, s.MachineDecl)],
         "model": [decl.name for decl in decls if isinstance(decl, s.ModelDecl)],
     }

@@ -16,18 +16,19 @@ _DEFINITIONS = (s.AliasDecl, s.RecordDecl, s.EnumDecl, s.MessageDecl, s.DefDecl,
 
 def prune(files: list[ParsedText], originals: list[ParsedText]) -> list[ParsedText]:
     """The files of one specification, without what only their originals use."""
-    uses = _count_uses(originals)
+    uses = count_uses(originals)
     # A variable that nothing ever read may be there for its range, which a search checks.
     never_used = Counter(name for file in originals for decl, _ in _list_unused(file, uses) for name in declared(decl))
     while True:
-        uses = _count_uses(files) + never_used
+        uses = count_uses(files) + never_used
         pruned = [simplify(file.apply(_remove_unused(file, uses))) for file in files]
         if pruned == files:
             return files
         files = pruned
 
 
-def _count_uses(files: list[ParsedText]) -> Counter[str]:
+def count_uses(files: list[ParsedText]) -> Counter[str]:
+    """How often each name is used."""
     return Counter(name for file in files for name in _list_uses(file.decls))
 
 

@@ -1,28 +1,28 @@
 """Chooses the declarations of a bare copy.
 
 The guarantees are the claims under each comment heading "guarantees", or all claims if the file has no such heading.
-Flaws are off in the copy. Variants, and the Boolean constants below the guarantees, have their defaults,
-unless the default model sets them.
+Flaws are off in the copy. Variants and Boolean constants have their defaults, unless they stand above the guarantees,
+or the default model or a machine sets them.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Mapping
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
-from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.files import write_all
-from pyspec.lang import load_spec
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import name_claims
+from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.modules.rename import declared
+from pyspec.run.verbs.bare.claims import name_claim
+from pyspec.run.verbs.bare.drawings import DrawingDecl, list_drawings, remove_causes
 from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
 from pyspec.run.verbs.bare.models import list_default_settings, write_models
 from pyspec.run.verbs.bare.omissions import describe_omissions
+from pyspec.run.verbs.bare.proof import move_definitions, outline_proof, strip_proof
 from pyspec.run.verbs.bare.pruning import prune
-from pyspec.run.verbs.bare.splices import HEADING, ParsedText, TextSplice
+from pyspec.run.verbs.bare.sections import locate_guarantees, locate_sections
+from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 
 _PROTOCOL = (
     s.Header, s.DocDecl, s.Import, s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.ConstDeclaration,
@@ -33,41 +33,65 @@ _GUARANTEES = ("invariant", "initially", "step", "law")
 _MODELS = f"# {'-' * 94} models\n\n"
 
 
-def make_bare(texts: Mapping[str, str], original: str) -> tuple[dict[str, str], str]:
+def make_bare(texts: Mapping[str, str], original: str, proof_path: str | None) -> tuple[dict[str, str], str]:
     """Strip a specification and its imports, given by path with the main file first.
 
+    The proof goes to `proof_path`, where `texts` has that of the original if it is a file of its own.
     Returns the new texts, and a line on what they lack. Raises SpecError.
     """
-    files = [ParsedText(path, text + "\n") for path, text in texts.items()]
-    given = {setting.name.rpartition(".")[2] for setting in list_default_settings(files[0])}
-    switches = {name: value for file in files for name, value in _list_switches(file, given)}
-    citable = {name for file in files for name in _name_guarantees(file)}
-    try:
-        copies = prune([_strip(file, switches, given, citable) for file in files], files)
-        bare = {file.path: _tidy(file) for file in copies}
-        with TemporaryDirectory() as folder:
-            write_all((Path(folder, path), text) for path, text in bare.items())
-            load_spec(Path(folder, files[0].path))
-    except SpecError as wrong:
-        message = f"a bare copy of {original} would have an error: {wrong.diagnostics[0].message}"
-        raise error("E0004", message, hint="copy it without --bare") from None
+    files = [ParsedText(path, text + "\n") for path, text in texts.items() if path != proof_path]
+    main = files[0]
+    proof = None
+    if proof_path in texts:
+        proof = ParsedText(proof_path, texts[proof_path] + "\n")
+    elif proof_path:
+        proof = outline_proof(main, proof_path)
+    copies = _strip_all(files, proof)
+    bare = {file.path: _tidy(file) for file in copies}
     remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
-    return bare | {files[0].path: remark + bare[files[0].path]}, describe_omissions(files, copies)
+    return bare | {main.path: remark + bare[main.path]}, describe_omissions(files, copies)
 
 
-def _locate_guarantees(file: ParsedText) -> list[range]:
-    """The offsets from each heading of guarantees to the next heading. Without any, those of the whole file."""
-    sections = []
-    for heading in HEADING.finditer(file.text):
-        if heading[1].lower().startswith("guarantees"):
-            following = HEADING.search(file.text, heading.end())
-            sections.append(range(heading.start(), following.start() if following else len(file.text)))
-    return sections or [range(len(file.text))]
+def _strip_all(files: list[ParsedText], proof: ParsedText | None) -> list[ParsedText]:
+    main, *imported = files
+    settings = [*list_default_settings(main)]
+    settings += (setting for decl in main.decls if isinstance(decl, s.MachineDecl) for setting in decl.settings)
+    given = {setting.name.rpartition(".")[2] for setting in settings}
+    switches = {name: value for file in files for name, value in _list_switches(file, given)}
+    gone = {name for file in files for name in _name_declared_by(file, switches)}
+    citable = {name for file in files for name in _name_guarantees(file)}
+    # The lemmas of a module speak of its parameters, so they cannot move to the proof.
+    cited = {decl.claim for decl in proof.decls if isinstance(decl, s.Citation)} if proof else set()
+    cited.difference_update(map(name_claim, main.decls))
+    stripped = [_strip(main, switches, given, citable, list_drawings(main, {*switches, *gone}), gone)]
+    for file in imported:
+        lemmas = [decl for decl in file.decls if name_claim(decl) in cited]
+        stripped.append(_strip(file, switches, given, citable, lemmas, gone))
+    copies = prune(stripped, files)
+    if proof is None:
+        return copies
+    gone |= _name_messages(main) - _name_messages(copies[0])
+    # Pruned again from the start, since the lemmas may read ghosts that no guarantee does.
+    copy, *modules, proof = prune([*stripped, strip_proof(proof, main, copies[0], switches, gone)], [*files, proof])
+    return [*move_definitions(copy, proof), *modules]
+
+
+def _name_messages(file: ParsedText) -> set[str]:
+    return {decl.name for decl in file.decls if isinstance(decl, s.MessageDecl)}
+
+
+def _name_declared_by(file: ParsedText, switches: Collection[str]) -> Iterator[str]:
+    """Yield the names that only the edits of these flaws and variants declare."""
+    for decl in file.decls:
+        if isinstance(decl, s.FlawDecl | s.ConstDeclaration) and decl.name in switches:
+            for node in list_nodes(decl.edits):
+                if isinstance(node, s.ActionDecl | s.VarDecl | s.DefDecl):
+                    yield from declared(node)
 
 
 def _name_guarantees(file: ParsedText) -> Iterator[str]:
     """Yield the properties that the copy of a file keeps, so that its importer can still name them."""
-    guarantees = _locate_guarantees(file)
+    guarantees = locate_guarantees(file)
     for decl in file.decls:
         if isinstance(decl, s.PropertyDecl) and decl.kind in _GUARANTEES:
             start, _ = file.locate(decl)
@@ -77,27 +101,36 @@ def _name_guarantees(file: ParsedText) -> Iterator[str]:
 
 def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[str, bool]]:
     """Yield each flaw and constant that the copy does not declare, with its value. The `given` constants stay."""
-    guarantees = _locate_guarantees(file)
+    guarantees = locate_guarantees(file)
     for decl in file.decls:
         if isinstance(decl, s.FlawDecl):
             yield decl.name, False
         elif isinstance(decl, s.ConstDeclaration) and (default := get_truth(decl.default)) is not None:
             # The edits of a variant that is on by default belong to the protocol.
-            is_switch = not default if decl.edits else file.locate(decl)[0] >= guarantees[-1].stop
+            start, _ = file.locate(decl)
+            is_switch = not default and start >= guarantees[0].start if decl.edits else start >= guarantees[-1].stop
             if is_switch and decl.name not in given:
                 yield decl.name, default
 
 
 def _strip(
-    file: ParsedText, switches: Mapping[str, bool], given: Collection[str], citable: Collection[str]
+    file: ParsedText,
+    switches: Mapping[str, bool],
+    given: Collection[str],
+    citable: Collection[str],
+    wanted: Collection[s.Decl],
+    gone: Collection[str],
 ) -> ParsedText:
-    guarantees = _locate_guarantees(file)
+    """The file with its protocol, its guarantees and the `wanted` declarations."""
+    guarantees = locate_guarantees(file)
     own_switches = dict(_list_switches(file, given))
 
     def is_guarantee(decl: s.Decl) -> bool:
         return any(file.locate(decl)[0] in section for section in guarantees)
 
     def is_kept(decl: s.Decl) -> bool:
+        if decl in wanted:
+            return True
         match decl:
             case s.PropertyDecl(kind="terminal"):
                 return any(isinstance(other, s.DeadlockDecl) and is_guarantee(other) for other in file.decls)
@@ -118,16 +151,20 @@ def _strip(
     values = {name: value for name, value in switches.items() if name not in hiding} | own_switches
     splices = [file.remove_lines(decl) for decl in dropped]
     for decl in kept:
+        if isinstance(decl, s.MachineDecl):
+            splices += remove_causes(file, decl, gone)
         if isinstance(decl, s.Citation) and decl.kind == "lemma":
             start, _ = file.locate(decl)
             splices.append(TextSplice(start, start + len(decl.kind), "invariant"))
         if isinstance(decl, s.PropertyDecl | s.Citation) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
-    splices += [
-        TextSplice(*comment.span()) for comment in re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
-    ]
+    drawings = [decl for decl in kept if isinstance(decl, DrawingDecl)]
+    drawn_in = [decl.model.name for decl in drawings if decl.model]
+    headings = {part.start for part in locate_sections(file) for decl in drawings if file.locate(decl)[0] in part}
+    comments = re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
+    splices += [TextSplice(*comment.span()) for comment in comments if comment.start() not in headings]
     text = _cut_closing_comments(file.apply(splices))
-    if models := write_models(file, {*values, *name_claims(tuple(dropped))}):
+    if models := write_models(file, {*values, *name_claims(tuple(dropped))}, drawn_in):
         text += f"\n{_MODELS}{models}"
     return fix_switches(ParsedText(file.path, text), values)
 

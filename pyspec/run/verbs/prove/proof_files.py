@@ -1,4 +1,4 @@
-"""Finds the files that hold the lemmas for a protocol: those in the folder `proofs` beside it that import it."""
+"""Finds the files that have the lemmas of a protocol: its importers in `proofs/` or NAME_proof.pspec."""
 
 from __future__ import annotations
 
@@ -7,11 +7,16 @@ from contextlib import suppress
 from pathlib import Path
 
 
+def name_proof(protocol: str) -> str:
+    """The file beside a copy that has its proof."""
+    return f"{protocol}_proof.pspec"
+
+
 def find_proofs(protocol: Path) -> list[Path]:
     """These files. No verdict depends on them, so they are not parsed."""
     imports_it = re.compile(rf"^import {re.escape(protocol.stem)}(?![\w.])", re.MULTILINE)
     proofs = []
-    for file in sorted(protocol.parent.glob("proofs/*.pspec")):
+    for file in (protocol.parent / name_proof(protocol.stem), *sorted(protocol.parent.glob("proofs/*.pspec"))):
         with suppress(OSError, UnicodeError):
             if imports_it.search(file.read_text(encoding="utf-8")):
                 proofs.append(file)

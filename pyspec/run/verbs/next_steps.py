@@ -1,0 +1,43 @@
+"""Lists the commands that check, draw and prove a new specification."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from pyspec.lang import syntax as s
+from pyspec.run.verbs.bare.claims import name_claim
+from pyspec.run.verbs.bare.drawings import list_drawings
+from pyspec.run.verbs.bare.splices import ParsedText
+from pyspec.run.verbs.prove.proof_files import name_proof
+
+#: A proof of more claims than this can take longer than the default of `--max-seconds`, as that of Zab does.
+_MANY_CLAIMS = 50
+
+
+def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yield the purpose and the text of each command. `files` has the text of each new file by its path."""
+    path = f"{name}.pspec"
+    main = ParsedText(path, files[path])
+    small = [decl for decl in main.decls if isinstance(decl, s.ModelDecl) and decl.name.startswith("ci")]
+    yield "now", f"pyspec check {path}" + (" -m 'ci*'" if len(small) > 1 else "")
+    drawings = list_drawings(main)
+    if any(isinstance(decl, s.MachineDecl) for decl in drawings):
+        yield "draw its states", f"pyspec diagram {path} --machine"
+    for decl in drawings:
+        if isinstance(decl, s.ScenarioDecl):
+            yield "draw a run", f"pyspec diagram {path} --scenario {decl.name}"
+    if (proof := name_proof(name)) in files:
+        yield "prove it", _write_proof_command(ParsedText(proof, files[proof]))
+    elif any(isinstance(decl, s.PropertyDecl) and decl.kind == "lemma" for decl in main.decls):
+        yield "prove it", _write_proof_command(main)
+    yield "after an edit", f"pyspec check {path} --larger"
+    yield "if you saved it as old.pspec before the edit", f"pyspec diff old.pspec {path}"
+
+
+def _write_proof_command(proof: ParsedText) -> str:
+    command = f"pyspec prove {proof.path}"
+    if any(isinstance(decl, s.RefinesDecl) for decl in proof.decls):
+        command += " --no-refinement"
+    if len([decl for decl in proof.decls if name_claim(decl)]) > _MANY_CLAIMS:
+        command += " --max-seconds 3600"
+    return command

@@ -1,0 +1,91 @@
+"""Tells a broken guarantee from a broken lemma, which an edit may have outdated without any harm."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.run.reports.paths import shown
+from pyspec.run.verbs.prove.falsifying import provable, search_model, violated
+from pyspec.run.verbs.prove.scope import name_first
+
+if TYPE_CHECKING:
+    from pyspec.base.source import Source
+    from pyspec.lang import core
+    from pyspec.model.traces.result import CheckResult
+    from pyspec.run.verbs.prove.request import Asked
+    from pyspec.run.verbs.prove.schema import ProofReport
+
+#: After so many, further broken claims are only in the list above the counterexample.
+_MOST_EXPLAINED = 3
+
+
+def name_supporting(source: Source, spec: core.Spec) -> set[str]:
+    """The claims of a file that serve others: its lemmas, and all of its own if it cites the claims to prove."""
+    from pyspec.lang import syntax as s
+    from pyspec.lang.text.parser import parse
+
+    if spec.origin is not None:
+        return set()
+    decls = parse(source).decls
+    kinds = ("lemma", "invariant", "step") if any(isinstance(decl, s.Citation) for decl in decls) else ("lemma",)
+    names = {decl.name for decl in decls if isinstance(decl, s.PropertyDecl) and decl.kind in kinds}
+    return names if any(prop.name not in names for prop in provable(spec)) else set()
+
+
+def search_guarantees(spec: core.Spec, asked: Asked, supporting: Collection[str], seconds: float) -> CheckResult | None:
+    """Searches the model again for the other claims, since the first search stopped at a false lemma."""
+    names = asked.only or [prop.name for prop in provable(spec)]
+    guarantees = tuple(name for name in names if name not in supporting)
+    return search_model(spec, replace(asked, only=guarantees), seconds) if guarantees else None
+
+
+def explain_breaks(report: ProofReport, searched: CheckResult | None, again: CheckResult | None) -> Iterator[str]:
+    """Yields, for the first broken claims, the action that breaks each and whether it is false in the model.
+
+    `again` is the result of `search_guarantees`, if only lemmas were false in the first search.
+    """
+    if searched is None:
+        return
+    model = f"model {searched.model}"
+    suggest = shlex.join(["pyspec", "prove", shown(report["file"]), "--suggest"])
+    if again is not None:
+        false = [prop for prop in report["properties"] if prop["name"] in violated(searched)]
+        for prop in false[:_MOST_EXPLAINED]:
+            where = f"after {prop['breaks']['action']}" if prop["breaks"] else "from the start"
+            yield f"{prop['name']} is false in {model}: the proof breaks {where}"
+        if violated(again):
+            yield f"the guarantee {name_first(list(violated(again)))} is false there too, so no other lemma can help"
+        else:
+            outcome = "hold in" if _has_passed(again) else "were not decided in"
+            yield f"the guarantees {outcome} {model}; to start from the lemmas that still hold: {suggest}"
+        return
+    if any(prop["verdict"] == "false" or prop["reachable"] == "yes" for prop in report["properties"]):
+        return
+    lacking = list(_list_unpreserved(report))
+    outcome = f"holds in {model}" if _has_passed(searched) else f"held in the part of {model} that was searched"
+    for name, failure in lacking[:_MOST_EXPLAINED]:
+        yield f"{name} {outcome}, but lacks support: {failure}"
+    if lacking:
+        yield f"to look for further lemmas: {suggest}"
+
+
+def _has_passed(searched: CheckResult) -> bool:
+    return searched.verdict == "holds" and not (searched.stopped_by or searched.error or searched.partial)
+
+
+def _list_unpreserved(report: ProofReport) -> Iterator[tuple[str, str]]:
+    """Yields the claims with a counterexample to induction, or else the undecided ones, with the actions at fault."""
+    claims = [prop for prop in report["properties"] if prop["kind"] in ("invariant", "lemma", "step")]
+    refuted = [prop for prop in claims if prop["verdict"] == "not inductive"]
+    for prop in refuted:
+        if prop["trace"] and prop["trace"]["steps"]:
+            yield prop["name"], f"{prop['trace']['steps'][-1]['action']} does not preserve it"
+    if refuted or report["out_of_time"]:
+        return
+    for prop in claims:
+        unproved = (obligation for obligation in report["obligations"] if obligation["name"] in prop["open"])
+        if actions := dict.fromkeys(obligation["action"] for obligation in unproved if obligation["action"]):
+            yield prop["name"], f"it was not proved after {name_first(list(actions))}"
