@@ -1,6 +1,7 @@
 """`new --bare` gives the same protocol, which harmless edits do not fail and harmful ones do."""
 
 import json
+import re
 from pathlib import Path
 from random import Random
 
@@ -11,8 +12,10 @@ from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.lang.queries.lints import lint
 from pyspec.lang.text.format import format_text
+from pyspec.refine.loading import protocols
 from tests.library import library_spec
 
+WHOLE = ["paxos", *protocols()]
 PEER_ABORTED = "exists p in RM: phase[p] == aborted"
 COUNT_IN_EPOCH = "len([t for t in history if t.epoch == current_epoch])"
 COUNTER = (
@@ -27,12 +30,18 @@ def list_violated(done):
 @pytest.mark.library
 @pytest.mark.parametrize("name", [*library(), *in_folders().values()])
 def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
-    assert pyspec_command(f"new mine --from {name} --bare").code == 0
+    done = pyspec_command(f"new mine --from {name} --bare")
+    assert done.code == 0
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
-    assert not (lint(copy) or copy.flaws or copy.scenarios or copy.refines)
-    assert not {prop.kind for prop in copy.properties} & {"lemma", "reachable"}
-    is_skipped_by_two = any(all(prop.name in model.left_out for model in copy.models[:2]) for prop in copy.properties)
-    assert len(copy.models) == min(2 + is_skipped_by_two, len(original.models))
+    assert not (lint(copy) or copy.flaws or copy.refines or "the proof" in done.out)
+    assert not {prop.kind for prop in copy.properties if prop.span.file == copy.files[0]} & {"lemma", "reachable"}
+    assert [machine.name for machine in copy.machines] == [machine.name for machine in original.machines]
+    if any(scenario.name == "normal_run" for scenario in original.scenarios):
+        assert [scenario.name for scenario in copy.scenarios] == ["normal_run"]
+    assert min(2, len(original.models)) <= len(copy.models) <= 4
+    if name in WHOLE:
+        assert "pyspec prove mine_proof.pspec" in done.out
+        assert not lint(load_spec("mine_proof.pspec"))
     assert all(expected.kind == "violated" for model in copy.models for expected in model.expects)
     file = read("mine.pspec")
     assert format_text(file) == file.text
@@ -55,6 +64,8 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
         ("paxos", "ci_ballots", "b >= max_ballot\n        max_ballot = b", "b >= max_ballot", "agreement"),
         ("raft", "ci", "if not majority(followers): acknowledge_own(k)", "pass", "committed_is_kept"),
         ("raft", "ci_terms", "when log[k - 1].term == term", "pass", "leader_completeness"),
+        ("raft", "ci_heartbeats", "min(leader_commit, upto)", "min(leader_commit, len(log))", "state_machine_safety"),
+        ("crdt_counter", "ci", "sum(plus[r] - minus[r]", "sum(plus[r] + minus[r]", "reads_count_updates"),
         ("galera", "ci", "if r in w.rows else", "if r in w.rows and rows[r] == none else", "rows_are_certified"),
         ("crdt_register", "ci", "else: a.site > b.site", "else: a.site < b.site", None),
         ("two_phase_commit", "ci", "when Abort in network", f"when Abort in network or {PEER_ABORTED}", None),
@@ -136,6 +147,40 @@ def test_the_second_model_is_the_one_that_the_flaws_need(pyspec_command):
 
 
 def test_a_line_says_what_was_left_out(pyspec_command):
-    rest = "# --- other\nvar n: bool = false\nlemma odd: n\nflaw f violates low\nmodel ci\nmodel same from ci\n"
+    rest = "# --- other\nvar n: bool = false\ninvariant odd: n\nflaw f violates low\nmodel ci\nmodel same from ci\n"
     done = pyspec_command("new mine --from spec.pspec --bare", COUNTER + rest)
     assert "left out: 1 claim (odd), 1 variable (n), 1 flaw (f), 1 model (same)\n" in done.out
+
+
+@pytest.mark.slow
+@pytest.mark.solver
+@pytest.mark.compiler
+@pytest.mark.parametrize("name", WHOLE)
+def test_the_printed_commands_pass(pyspec_command, name):
+    printed = pyspec_command(f"new mine --from {name} --bare").out.partition("after an edit")[0]
+    commands = re.findall(r": pyspec (.*)", printed.replace("'", ""))
+    assert [command.split()[0] for command in commands] == ["check", "diagram", "diagram", "prove"]
+    assert [command for command in commands if pyspec_command(command).code] == []
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize(("name", "option"), [("xdcr", ""), ("xdcr", "--bare"), ("crdt_counter", "--bare")])
+def test_the_proof_follows_a_copy_of_a_copy(pyspec_command, name, option):
+    pyspec_command(f"new first --from {name} {option}")
+    pyspec_command(f"new second --from first.pspec {option}")
+    Path("first.pspec").unlink()
+    assert pyspec_command("prove second_proof.pspec --no-search").code == 0
+
+
+def test_a_proof_with_an_error_is_named_and_left_out(pyspec_command):
+    Path("spec_proof.pspec").write_text("protocol spec_proof\nimport spec\nlemma stale: y\n")
+    done = pyspec_command("new mine --from spec.pspec", COUNTER)
+    assert (done.code, "left out: the proof" in done.out, Path("mine_proof.pspec").exists()) == (0, True, False)
+
+
+def test_only_the_model_of_the_protocol_forgets(pyspec_command):
+    rest = "message M(n: 0..4)\naction tell: send M(x)\nlemma told: all m in network.M: m.n <= x\n"
+    pyspec_command(
+        "new mine --from spec.pspec --bare", f"{COUNTER}{rest}model ci:\n    forget m in network.M: m.n < x\n"
+    )
+    assert ["forget" in Path(file).read_text() for file in ("mine.pspec", "mine_proof.pspec")] == [True, False]

@@ -65,7 +65,7 @@ Specs = dict[str, core.Spec]
 def page() -> str:
     systems, marks = by_system(), inductive()
     parts = [HEAD, _table(SUMMARY, [_summary(system, specs) for system, specs in systems.items()])]
-    parts += [CHAIN, proof_chain.write_markdown(tuple(protocols())).rstrip()]
+    parts += [CHAIN, proof_chain.write_markdown(map(proof_chain.derive_chain, protocols())).rstrip()]
     for system, specs in systems.items():
         rows = [[*_cells(name, spec), marks.get(name, "")] for name, spec in specs.items()]
         parts += [f"## {system}", _table(COLUMNS, rows)]

@@ -8,7 +8,8 @@ file claims every invariant and step property under the specification's heading 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
@@ -58,7 +59,7 @@ _TABLE_HEAD = """\
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
-_MARKDOWN_HEAD = "| implementation | its steps are tested against | proof for any size | guarantees proved |\n"
+_MARKDOWN_HEAD = "| specification | implementation tested against it | proof for any size | guarantees proved |\n"
 
 
 @dataclass(frozen=True)
@@ -101,7 +102,27 @@ def list_unclaimed(guarantees: list[core.Property], proof: core.Spec) -> tuple[s
 
 @cache
 def derive_chain(system: str) -> ProofChain:
-    tested = SPECS / find(system).spec
+    return _link(system, SPECS / find(system).spec)
+
+
+def read_promises(page: str) -> tuple[str, list[str]]:
+    """The specification of a page of docs/systems, and the names in its list "What it guarantees"."""
+    text = (ROOT / "docs" / "systems" / f"{page}.md").read_text(encoding="utf-8")
+    promises = text.partition("## What it guarantees")[2].partition("It does not guarantee")[0]
+    names = [name for listed in re.findall(r"\(`(.*?)`\)", promises) for name in listed.split("`, `")]
+    return re.findall(r"(?m)^pyspec check (\w+)", text)[0], names
+
+
+def derive_page_chain(page: str) -> ProofChain:
+    """From the promises of a page to their proof. Its `system` is empty if no code is tested against that file."""
+    name, promises = read_promises(page)
+    system = next((system for system in SYSTEM_PAGES[page] if derive_chain(system).tested == name), "")
+    whole = _link(system, SPECS / f"{name}.pspec")
+    proved = tuple(promise for promise in promises if promise in whole.proved)
+    return replace(whole, proved=proved, unproved=tuple(promise for promise in promises if promise not in proved))
+
+
+def _link(system: str, tested: Path) -> ProofChain:
     (proof,) = find_proofs(tested) or [tested]
     guarantees = list_guarantees(tested)
     unproved = list_unclaimed(guarantees, library_spec(proof))
@@ -138,25 +159,30 @@ def write_table() -> str:
     return _TABLE_HEAD + "".join("  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows)
 
 
-def write_markdown(systems: tuple[str, ...]) -> str:
-    """The chains of these systems as a table of the manual."""
+def write_markdown(chains: Iterable[ProofChain]) -> str:
+    """These chains as a table of the manual."""
     table = _MARKDOWN_HEAD + "|---|---|---|---|\n"
-    for chain in map(derive_chain, systems):
+    for chain in chains:
         command = f"pyspec prove {chain.proof}"
         if chain.proof in _SEARCHED_REFINEMENTS:
             command += " --no-refinement"
+        if chain.proof == "proofs/zab_agreement":
+            command += " --max-seconds 3600"
         guarantees = ", ".join(chain.proved) or "none"
         if chain.unproved:
             guarantees += f"; **only model checked:** {', '.join(chain.unproved)}"
         if chain.system in _CAVEATS:
             guarantees += f". {_CAVEATS[chain.system]}"
-        table += f"| `{chain.system}` | `{chain.tested}` | `{command}` | {guarantees} |\n"
+        system = f"`{chain.system}`" if chain.system else "none"
+        table += f"| `{chain.tested}` | {system} | `{command}` | {guarantees} |\n"
     return table
 
 
 def write_system_page(page: str) -> str:
     """A page of docs/systems, with its table brought up to date."""
     text = (ROOT / "docs" / "systems" / f"{page}.md").read_text(encoding="utf-8")
-    text, count = re.subn(rf"{re.escape(_MARKDOWN_HEAD)}(\|.*\n)*", write_markdown(SYSTEM_PAGES[page]), text)
+    own = derive_page_chain(page)
+    others = (derive_chain(system) for system in SYSTEM_PAGES[page] if system != own.system)
+    text, count = re.subn(rf"{re.escape(_MARKDOWN_HEAD)}(\|.*\n)*", write_markdown([own, *others]), text)
     assert count == 1, f"{page}.md needs the head of the table: {_MARKDOWN_HEAD}"
     return text

@@ -23,6 +23,12 @@ def test_every_implemented_system_has_a_machine_and_a_normal_run():
         assert "normal_run" in [scenario.name for scenario in own.scenarios], name
 
 
+@pytest.mark.library
+def test_every_label_names_its_actions():
+    machines = [machine for path in ROOT.glob("specs/*.pspec") for machine in library_spec(path).machines]
+    assert [words.text for machine in machines for words in machine.words if not words.actions] == []
+
+
 @pytest.mark.slow
 @pytest.mark.compiler
 @pytest.mark.parametrize("path", [p for p in sorted(ROOT.glob("specs/*.pspec")) if b"\nmachine " in p.read_bytes()])

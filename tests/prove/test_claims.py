@@ -42,6 +42,7 @@ SLOW = {
     "proofs/binlog_durability": {"durability", "no_phantom_read", "answers_stay_visible", "applied_once"},
     "proofs/causal_crdt_consistency": {"causal_reads", "no_local_overdraft", "refines_causal_crdt_core"},
     "proofs/pbft_agreement": {"agreement", "validity", "one_certificate_a_view", "one_request_a_number"},
+    "proofs/pbft_safety": {"agreement", "validity", "reply_validity", "decisions_are_final"},
     "raft_membership_core": {"agreement", "election_safety", "leader_completeness"},
     "zab_core": {"primary_uniqueness", "primary_integrity", "agreement", "primary_order", "integrity"},
     "galera": {"same_verdicts", "equal_at_equal_seqno", "no_lost_update", "durability"},
@@ -78,7 +79,7 @@ LONG = {
         "quorum_log",
         "committed_is_durable",
     },
-    "proofs/zab_agreement": {"agreement"},
+    "proofs/zab_agreement": {"agreement", "delivered_in_order", "leaders_have_the_delivered"},
 }
 
 

@@ -26,6 +26,11 @@ def test_every_chain_is_closed():
         assert chain.proved and not chain.unproved, chain
 
 
+def test_every_promise_of_a_page_is_proved():
+    for chain in map(proof_chain.derive_page_chain, proof_chain.SYSTEM_PAGES):
+        assert chain.proved and not chain.unproved, chain
+
+
 def test_every_system_is_on_one_page():
     assert sorted(system for page in proof_chain.SYSTEM_PAGES.values() for system in page) == sorted(protocols())
 

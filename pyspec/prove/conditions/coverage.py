@@ -10,6 +10,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import bodies, expressions
 from pyspec.lang.queries.forged import forging_assumptions
+from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.domains import cardinality
 from pyspec.prove.conditions.parts import ASSUMED
 from pyspec.prove.conditions.ranges import inhabited
@@ -30,7 +31,17 @@ def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[
     verb = "has" if len(spec.sorts) == 1 else "each have"
     sorts = [f"{', '.join(spec.sorts)} {verb} at least one element"] if spec.sorts and not universe.finite else []
     forged = forging_assumptions(spec, (prop for prop in spec.properties if prop.kind not in core.LIVENESS))
-    return tuple(dict.fromkeys((*axioms, *own, *ranges, *sorts, *forged)))
+    return tuple(dict.fromkeys((*axioms, *own, *_describe_narrowed_starts(spec), *ranges, *sorts, *forged)))
+
+
+def _describe_narrowed_starts(spec: core.Spec) -> Iterator[str]:
+    """Yields each `init where` of a file that imports variables: it may exclude initial states of what it imports."""
+    declarations = {var.span for var in spec.vars}  # an initial value that reads a variable is a condition too
+    for condition in spec.init_where:
+        if spec.origin is None and condition.span not in declarations and condition.span.file in spec.files:
+            imported = spec.files[spec.files.index(condition.span.file) + 1 :]  # a file is read before its imports
+            if any(span.file in imported for span in declarations):
+                yield f"init where {expr_text(condition)}"
 
 
 def not_covered(spec: core.Spec) -> tuple[str, ...]:

@@ -14,10 +14,9 @@ DrawingDecl = s.MachineDecl | s.ScenarioDecl
 def list_drawings(file: ParsedText, gone: Collection[str] = ()) -> list[DrawingDecl]:
     """The machines, and the first scenario that claims a possible run and mentions nothing that is `gone`."""
     machines = [decl for decl in file.decls if isinstance(decl, s.MachineDecl)]
-    for decl in file.decls:
-        if isinstance(decl, s.ScenarioDecl) and decl.claim in (None, s.Name("possible")) and not decl.unless:
-            if not mentions(decl, gone):
-                return [*machines, decl]
+    for scenario in (decl for decl in file.decls if isinstance(decl, s.ScenarioDecl)):
+        if scenario.claim in (None, s.Name("possible")) and not scenario.unless and not mentions(scenario, gone):
+            return [*machines, scenario]
     return [*machines]
 
 

@@ -19,7 +19,7 @@ from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_errors
-from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
 from pyspec.run.verbs.arguments import (
@@ -37,7 +37,7 @@ from pyspec.run.verbs.prove import exporting
 from pyspec.run.verbs.prove.explaining import explain_file
 from pyspec.run.verbs.prove.explaining import write as write_fragment
 from pyspec.run.verbs.prove.interim import InterimReport, News
-from pyspec.run.verbs.prove.proof_files import point_to_proofs
+from pyspec.run.verbs.prove.proof_files import has_proof_beside, point_to_proofs
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file, write
 from pyspec.run.verbs.prove.retrying import call_with_retry
 from pyspec.run.verbs.prove.schema import FileReport, Fragment, InvalidFileReport, ProofReport, SuggestionReport
@@ -136,6 +136,8 @@ def prove(
     _prepare(paths, asked.export, recheck)
     unstarted: list[SkippedClaim] = []
     for path in shard.share(paths) if shard else paths:
+        if not laws and has_proof_beside(path):  # at once, since a proof without its lemmas can take minutes to fail
+            out.print(plain(f"note: {point_to_proofs(path)[0]}"))
         reports.append(_reported(path, not progress, make))
         _write(out, reports[-1])
         if reports[-1].get("interrupted"):

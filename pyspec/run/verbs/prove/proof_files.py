@@ -23,6 +23,12 @@ def find_proofs(protocol: Path) -> list[Path]:
     return proofs
 
 
+def has_proof_beside(path: str) -> bool:
+    """Whether a protocol has its proof where `pyspec new` puts it."""
+    protocol = Path(path)
+    return protocol.parent / name_proof(protocol.stem) in find_proofs(protocol)
+
+
 def point_to_proofs(path: str) -> list[str]:
     """A hint for each such file."""
     protocol = Path(path)

@@ -42,6 +42,7 @@ from pyspec.run.verbs.prove.scope import (
     write_wrapped,
 )
 from pyspec.run.verbs.prove.searching import search_for
+from pyspec.run.verbs.prove.support import explain_breaks, name_supporting, search_guarantees
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -55,6 +56,8 @@ if TYPE_CHECKING:
 REACH_STATES, REACH_SECONDS = 2_000_000, 4.0
 #: Seconds beyond --max-seconds for explaining a result.
 AFTERWARDS = 0.7
+#: More claims than this that were not tried would bury the false one, so they are only listed as skipped.
+MOST_UNTRIED = 8
 
 
 def prove_file(
@@ -175,12 +178,18 @@ def _prove(
     spec: core.Spec, path: str, asked: Asked, until: float, progress: Progress | None, watcher: ProofWatcher | None
 ) -> tuple[ProofReport, ProofResult]:
     """Searches, proves, and explains what is left, all until `cpu_time` reaches `until`. A recheck has its own time."""
+    from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
     from pyspec.prove.recheck import recheck
 
     searched = None if asked.no_search else search_model(spec, asked, (until - cpu_time()) / 2)
     false = violated(searched)
+    supporting = name_supporting(read(path), spec) if spec.origin is None and not asked.flaws else set()
+    again = None
+    if false and false.keys() <= supporting:
+        again = search_guarantees(spec, asked, supporting, (until - cpu_time()) / 2)
+        false |= violated(again)
     options = replace(
         _limits(asked, until), scripts=asked.scripts, only=frozenset(asked.only), resumes=not asked.no_cache
     )
@@ -192,6 +201,8 @@ def _prove(
         report["searched"] = {"model": searched.model, "verdict": searched.verdict, "distinct": searched.distinct}
     mark_false(report, false)
     _add_reached(result, report, until)
+    if supporting and (hints := list(explain_breaks(report, searched, again))):
+        report["hints"] = hints
     if asked.needed and report["verdict"] in ("proved", "inductive"):
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
         needed.add(report, spec, partial(_proof_like, result, asked), small, _limits(asked, until), progress)
@@ -456,12 +467,18 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     out.print(_numbers(report))
     width = max((len(f"{p['kind']} {p['name']}") for p in report["properties"]), default=0)
     settled = VerdictScope.from_json(report).settled
+    untried = [prop for prop in report["properties"] if prop["verdict"] == "not tried"]
+    unlisted = untried if len(untried) > MOST_UNTRIED else []
     for prop in report["properties"]:
-        if prop["verdict"] != "proved" or prop["name"] not in settled:
+        if prop not in unlisted and (prop["verdict"] != "proved" or prop["name"] not in settled):
             out.print(_line(prop, min(60, width)))
     broken = [prop for prop in report["properties"] if prop["verdict"] == "not inductive" and prop["trace"]]
     broken.sort(key=lambda prop: prop["reachable"] != "yes")  # a bug matters more than a missing lemma
     others = [prop["name"] for prop in broken[1:] if prop["kind"] != "defined"]
+    false = [prop for prop in report["properties"] if prop["verdict"] == "false" and prop["trace"]]
+    # A guarantee that fails later than its lemma has the longer run, and that run shows the harm.
+    false.sort(key=lambda prop: (prop["kind"] == "lemma", -len(prop["trace"]["steps"]) if prop["trace"] else 0))
+    others += (prop["name"] for prop in false[1:])
     for prop in report["properties"]:
         if prop["name"] not in others and not (broken and prop["verdict"] == "undecided"):
             _write_property(out, prop)

@@ -230,6 +230,7 @@ class SuggestionReport(FileFields):
     axioms: NotRequired[list[str]]
     properties: NotRequired[list[ClaimReport]]  # those that a search found false, at `sizes`
     sizes: NotRequired[str]
+    dropped: NotRequired[list[str]]  # the false lemmas, without which the search went on
     setting: NotRequired[str]  # of a TLA+ module
     interrupted: NotRequired[bool]
     hints: NotRequired[list[str]]

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.base.source import Source
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.report import of_trace, place
@@ -19,6 +20,7 @@ from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked
 from pyspec.run.verbs.prove.schema import OpenStepReport, SuggestionReport
 from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope, write_lists, write_wrapped
+from pyspec.run.verbs.prove.support import name_supporting
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -44,6 +46,16 @@ ENDS = {
 }
 
 
+@dataclass(frozen=True)
+class _ProofDraft:
+    """The text of a file and its specification, both without the `dropped` lemmas."""
+
+    path: str
+    source: Source
+    spec: core.Spec
+    dropped: tuple[core.Property, ...] = ()
+
+
 def suggest_file(
     path: str,
     asked: Asked,
@@ -51,16 +63,72 @@ def suggest_file(
     on_progress: Callable[[str], None],
     on_news: Callable[[SuggestionReport], None] | None = None,
 ) -> SuggestionReport:
-    """Searches for lemmas and returns the report. `on_news` gets the report to give if the search is cut off."""
+    """Searches for lemmas and returns the report. `on_news` gets the report to give if the search is cut off.
+
+    A lemma that a model shows to be false is set aside, and the search starts again from the others.
+    """
+    from pyspec.lang import load as load_source
+    from pyspec.lang.modules.link import read
+    from pyspec.prove.conditions.limits import cpu_time
+    from pyspec.run.verbs.bare.claims import remove_claims
+    from pyspec.run.verbs.bare.splices import ParsedText
+
+    until = cpu_time() + max_seconds
+    draft = _ProofDraft(path, read(path), load(path))
+    supporting = set() if asked.flaws else name_supporting(draft.source, draft.spec)
+    refuted: list[ClaimReport] = []
+
+    def announce(interim: SuggestionReport) -> None:
+        if on_news is not None:
+            on_news(_with_dropped(interim, refuted))
+
+    while True:
+        report = _suggest_for(draft, asked, max(1.0, until - cpu_time()), on_progress, announce)
+        false = {prop["name"] for prop in report.get("properties", ())}
+        if not false or not false <= supporting or cpu_time() > until:
+            return _with_dropped(report, refuted)
+        announce(report)
+        text = remove_claims(ParsedText(path, draft.source.text + "\n"), false).text
+        source = Source(draft.source.file, text)
+        dropped = (*draft.dropped, *(prop for prop in draft.spec.properties if prop.name in false))
+        try:
+            draft = _ProofDraft(path, source, load_source(source), dropped)
+        except SpecError:  # something else in the file names the lemma
+            return _with_dropped(report, refuted)
+        refuted += report["properties"]
+
+
+def _with_dropped(report: SuggestionReport, refuted: list[ClaimReport]) -> SuggestionReport:
+    """The report of a search without some false lemmas. It fails, since the file still has them."""
+    if not refuted:
+        return report
+    names = [prop["name"] for prop in refuted]
+    scope = VerdictScope.from_json(report)
+    skipped = (*scope.skipped, *(SkippedClaim(name, "false in a model") for name in names))
+    report = report | {
+        "dropped": names,
+        "properties": [*report.get("properties", ()), *refuted],
+        "exit_code": exits.FAILED,
+    }
+    return with_scope(report, replace(scope, skipped=skipped))
+
+
+def _suggest_for(
+    draft: _ProofDraft,
+    asked: Asked,
+    max_seconds: float,
+    on_progress: Callable[[str], None],
+    on_news: Callable[[SuggestionReport], None],
+) -> SuggestionReport:
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.lemmas.samples import has_many_starts
     from pyspec.prove.suggest import Suggestions
     from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
     began = cpu_time()
-    spec = load(path)
+    spec = draft.spec
     report: SuggestionReport = {
-        "file": path,
+        "file": draft.path,
         "protocol": spec.name,
         "status": "nothing",
         "lemmas": [],
@@ -95,21 +163,12 @@ def suggest_file(
 
     def announce(lemmas: Lemmas) -> None:
         so_far = Suggestions("partial" if lemmas else "nothing", tuple(lemmas), None, (), 0, cpu_time() - began)
-        if on_news is not None:
-            on_news(
-                _of_search(
-                    report,
-                    spec,
-                    replace(
-                        so_far, reason="the search was cut off later, and the next one starts from the cached lemmas"
-                    ),
-                    asked,
-                )
-            )
+        reason = "the search was cut off later, and the next one starts from the cached lemmas"
+        on_news(_of_search(report, spec, replace(so_far, reason=reason), asked))
 
     if not hopeless:
         announce(())
-        found = _search(path, spec, asked, began + max_seconds, on_progress, announce)
+        found = _search(draft, asked, began + max_seconds, on_progress, announce)
     found = replace(found, reason="; ".join(filter(None, (found.reason, *reasons))))
     if searchable and not hopeless and found.status != "inductive":
         until = min(max(began + max_seconds, cpu_time() + SEARCH_SHARE * max_seconds), cpu_time() + LAST_SECONDS)
@@ -154,24 +213,28 @@ def _list_unencoded(spec: core.Spec) -> dict[str, str]:
 
 
 def _search(
-    path: str,
-    spec: core.Spec,
+    draft: _ProofDraft,
     asked: Asked,
     until: float,
     on_progress: Callable[[str], None],
     announce: Callable[[Lemmas], None],
 ) -> Suggestions:
     """Searches for lemmas, and checks them as they will be printed."""
-    from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_time
+    from pyspec.prove.conditions.obligations import INDUCTIVE, parts_of
     from pyspec.prove.engine import Options as ProofOptions
     from pyspec.prove.lemmas.naming import name_lemmas
     from pyspec.prove.lemmas.suggestions import add_counterexample
     from pyspec.prove.pasted import confirmed, keep_printable, recall, remember
-    from pyspec.prove.suggest import Options, suggest
+    from pyspec.prove.suggest import Options, Suggestions, suggest
 
-    source = read(path)
+    source, spec = draft.source, draft.spec
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)
+    if draft.dropped:
+        as_it_is = Suggestions("inductive", (), None, (), 0, 0.0)
+        rest = confirmed(source, spec, as_it_is, replace(proof, max_seconds=CONFIRM_SHARE * (until - cpu_time())))
+        if rest.status == "inductive":
+            return rest
     budget = max(1.0, until - cpu_time())
 
     def keep(lemmas: Lemmas) -> None:
@@ -179,6 +242,9 @@ def _search(
         announce(name_lemmas(spec, lemmas))
 
     known = () if asked.no_cache else recall(source, spec)
+    for lemma in draft.dropped:  # some of its conjuncts may still hold
+        if lemma.kind in INDUCTIVE and len(parts := list(parts_of(lemma))) > 1:
+            known += tuple(replace(lemma, body=part.body) for part in parts)
     found = suggest(spec, None, Options(budget, proof, partial(keep_printable, source, spec), known, keep), on_progress)
     if found.lemmas:
         keep(found.lemmas)
@@ -273,9 +339,14 @@ def write(out: Printer, report: SuggestionReport) -> None:
     if report["rounds"]:
         what = f"{plural(report['rounds'], 'round')} in {what}"
     write_wrapped(out, what + (f"; {report['reason']}" if report["reason"] else ""))
+    dropped = report.get("dropped", [])
+    if dropped and report["status"] != "false":
+        write_wrapped(out, f"first delete these false lemmas, also after `from`: {', '.join(dropped)}")
     for lemma in report["lemmas"]:
         out.print(lemma.get("tla", lemma["text"]))
     for prop in report.get("properties", ()):
+        if prop["name"] in dropped:
+            continue
         out.print(plain(f"{prop['name']} is false in a reachable state ({report['sizes']})"))
         for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
             out.print(plain(line))

@@ -60,7 +60,8 @@ def explain_breaks(report: ProofReport, searched: CheckResult | None, again: Che
             yield f"the guarantee {name_first(list(violated(again)))} is false there too, so no other lemma can help"
         else:
             outcome = "hold in" if _has_passed(again) else "were not decided in"
-            yield f"the guarantees {outcome} {model}; to start from the lemmas that still hold: {suggest}"
+            yield f"the guarantees {outcome} {model}"
+            yield f"to start from the lemmas that still hold: {suggest}"
         return
     if any(prop["verdict"] == "false" or prop["reachable"] == "yes" for prop in report["properties"]):
         return

@@ -1,0 +1,142 @@
+"""Each guarantee on a page fails for an added action that breaks it, and none fails for a harmless one.
+
+The actions set no ghost, unless that is the very thing that a client gets, such as an acknowledgement.
+"""
+
+from functools import cache
+
+import pytest
+
+from pyspec import run
+from pyspec.base.files import write_all
+from pyspec.run.verbs.copying import copy_specification
+from tests.docs.proof_chain import SPECS, SYSTEM_PAGES, read_promises
+
+pytestmark = pytest.mark.library
+
+FORGED_VOTE = "(a: Acceptor, v: Value); send Accepted(0, v) from a"
+OWN_ENTRY = "(s: Server, t: 1..2); s.log = [Entry(t, choose v in Value)]; s.commit = 1"
+OWN_TXN = "(s: Server, e: 1..2, v: Value); s.history = [Txn(e, 1, v)]; s.commit = 1"
+FORGED_DECISION = "(r: Replica, m: Value); decided[r] = m"
+LOST_ENTRIES = "(r: Replica); r.store.entries = {}"
+LOST_SIBLINGS = "(r: Replica); r.siblings = {}"
+OLD_DOCUMENT = "(c: Cluster, m in network.Mutation); c.doc = m.doc"
+#: specification -> guarantee -> the parameters and statements of an action
+HARMFUL = {
+    "raft": {
+        "election_safety": "(s: Server); s.mode = leader",
+        "log_matching": "(s: Server, v: Value); s.log = [Entry(1, v)]",
+        "leader_completeness": OWN_ENTRY,
+        "state_machine_safety": OWN_ENTRY,
+    },
+    "zab": {
+        "agreement": OWN_TXN,
+        "delivered_in_order": "(s, l: Server); when len(l.history) == 2; s.history = l.history[1:]; s.commit = 1",
+        "leaders_have_the_delivered": OWN_TXN,
+    },
+    "paxos": {"agreement": FORGED_VOTE, "validity": FORGED_VOTE},
+    "pbft": {
+        "agreement": FORGED_DECISION,
+        "decisions_are_final": FORGED_DECISION,
+        "reply_validity": "(m: Value); believed = m",
+    },
+    "redis_lock": {
+        "mutual_exclusion": "(c: Client); belief[c] = master.counter",
+        "writes_are_fenced": "(c: Client); when belief[c] > 0; highest = belief[c]",
+        "locks_are_not_stolen": "(c: Client); when belief[c] > 0; master.lock = Lock(c, belief[c], false)",
+    },
+    "replica_set": {
+        "no_two_primaries_in_one_term": "(n: Node); n.mode = primary",
+        "acked_is_durable": "(n: Node); acked += {n.last()}",
+        "commit_points_are_durable": "(n: Node); n.commit = n.last()",
+        "leader_completeness": "(n: Node); n.oplog = []",
+    },
+    "binlog": {
+        "durability": "(t in source.log); acked += {t}",
+        "no_phantom_read": "(t in source.log); read += {t}",
+        "replica_consistency": "(s: Server, t: Trx); s.engine = [t]",
+        "applied_once": "(s: Server); when len(s.engine) == 1; s.engine += s.engine",
+    },
+    "galera": {
+        "same_verdicts": "(n: Node, t: Trx); n.failed += {t}",
+        "equal_at_equal_seqno": "(n: Node, r: Row, t: Trx); n.rows[r] = t",
+        "first_committer_wins": "(n: Node); when n.applied < len(order); n.applied += 1",
+        "write_sets_tell_what_was_read": "(n: Node, t: Trx); when n.running[t] != none and len(order) < MAX; "
+        "order += [WriteSet(t, n, n.applied, Row)]; n.running[t] = none",
+    },
+    "xdcr": {
+        "same_versions_converge": OLD_DOCUMENT,
+        "only_winners_replace": OLD_DOCUMENT,
+        "no_resurrection": OLD_DOCUMENT,
+    },
+    "vector_clock": {
+        "only_readers_replace": LOST_SIBLINGS,
+        "writes_are_kept": LOST_SIBLINGS,
+        "siblings_have_concurrent_clocks": "(r, s: Replica); r.siblings += s.siblings",
+        "same_writes_converge": "(r, s: Replica); r.siblings += s.siblings",
+    },
+    "crdt_set": {
+        "same_updates_converge": LOST_ENTRIES,
+        "adds_win": LOST_ENTRIES,
+        "reads_show_only_adds": "(r: Replica, e: Entry); r.store.entries += {e}",
+        "removed_stays_removed": "(r, s: Replica); r.store.entries += s.store.entries",
+    },
+}
+SIZES = {
+    "log_matching": {"Value": 2},
+    "delivered_in_order": {"Server": 2, "LENGTH": 2, "EPOCHS": 1},
+    "leaders_have_the_delivered": {"Server": 2},
+}
+HARMLESS = {
+    "raft": "(s: Server); when s.mode == leader; s.mode = follower",
+    "zab": "(l: Server, v: Value); when l.established and len(l.history) < LENGTH; l.acked[l] += 1; "
+    "l.history += [Txn(l.current_epoch, len(l.history) + 1, v)]; send Propose(l.history[-1]) to l.joined - {l} from l",
+    "paxos": "(a: Acceptor, b: Ballot); when b > a.max_ballot; a.max_ballot = b",
+    "pbft": "(r: Replica, m: Value); when count(s in Replica where decided[s] == m) + FAULTY > F; decided[r] = m",
+    "redis_lock": "(c: Client); highest = max(highest, belief[c])",
+    "replica_set": "(n: Node); when n.mode == primary and n.last().term == n.term; "
+    "when all m in Node: has(m, n.last()); n.commit = n.last()",
+    "binlog": "(r: Server, t in r.engine); when r.member and r != source; read += {t}",
+    "galera": "(n: Node, t: Trx); when len(order) < MAX and started(t) == {}; "
+    "when all m in Node: m.running[t] == none; order += [WriteSet(t, n, n.applied, Row)]",
+    "xdcr": "(c: Cluster); when c.updates < MAX; c.updates += 1; "
+    "c.doc = Doc(c.doc.rev + 1, c.doc.cas + 1, false, c, c.updates); send Mutation(c.doc) from c",
+    "vector_clock": "(r: Replica); when r.counter < MAX; r.counter += 1; "
+    "r.siblings = {Version(Dot(r, r.counter), {s: max({0} | {reach(v, s) for v in r.siblings}) for s in Replica})}",
+    "crdt_set": "(r, s: Replica); r.store = merge(r.store, s.store)",
+    "crdt_register": "(a, b: Site); when a.last == none; a.last = b.last; a.clock = max(a.clock, b.clock)",
+}
+
+
+@cache
+def copy_bare(name):
+    return copy_specification("mine", str(SPECS / f"{name}.pspec"), bare=True)[0]
+
+
+def write_with_action(folder, name, action):
+    params, *statements = action.split("; ")
+    files = dict(copy_bare(name))
+    files["mine.pspec"] += "\n    ".join([f"action extra{params}:", *statements]) + "\n"
+    write_all((folder / path, text) for path, text in files.items())
+    return folder / "mine.pspec"
+
+
+def test_every_promise_of_a_page_is_tried():
+    promised = {name: set(guarantees) for name, guarantees in map(read_promises, SYSTEM_PAGES)}
+    assert promised == {name: set(actions) for name, actions in HARMFUL.items()}
+    assert promised.keys() <= HARMLESS.keys()
+
+
+@pytest.mark.parametrize(("name", "guarantee"), [(name, claim) for name in HARMFUL for claim in HARMFUL[name]])
+def test_a_harmful_action_fails(tmp_path, name, guarantee):
+    path = write_with_action(tmp_path, name, HARMFUL[name][guarantee])
+    checked = run.check(path, only=[guarantee], consts=SIZES.get(guarantee, ()), engine="python")
+    assert (checked.exit_code, f"violated: {guarantee}" in checked.text) == (1, True), checked.text
+
+
+@pytest.mark.slow
+@pytest.mark.compiler
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_harmless_action_passes(tmp_path, name):
+    checked = run.check(write_with_action(tmp_path, name, HARMLESS[name]), threads=1)
+    assert checked.exit_code == 0, checked.text
