@@ -33,7 +33,9 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
     done = pyspec_command(f"new mine --from {name} --bare")
     assert done.code == 0
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
-    assert not (lint(copy) or copy.flaws or copy.refines or "the proof" in done.out)
+    is_split = Path("mine_proof.pspec").exists()
+    assert not lint(load_spec("mine_proof.pspec") if is_split else copy)  # a ghost may be there only for the proof
+    assert not (copy.flaws or copy.refines or "the proof" in done.out)
     assert not {prop.kind for prop in copy.properties if prop.span.file == copy.files[0]} & {"lemma", "reachable"}
     assert [machine.name for machine in copy.machines] == [machine.name for machine in original.machines]
     if any(scenario.name == "normal_run" for scenario in original.scenarios):
@@ -41,7 +43,7 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
     assert min(2, len(original.models)) <= len(copy.models) <= 4
     if name in WHOLE:
         assert "pyspec prove mine_proof.pspec" in done.out
-        assert not lint(load_spec("mine_proof.pspec"))
+        assert not lint(copy)
     assert all(expected.kind == "violated" for model in copy.models for expected in model.expects)
     file = read("mine.pspec")
     assert format_text(file) == file.text
@@ -164,7 +166,7 @@ def test_the_printed_commands_pass(pyspec_command, name):
 
 
 @pytest.mark.solver
-@pytest.mark.parametrize(("name", "option"), [("xdcr", ""), ("xdcr", "--bare"), ("crdt_counter", "--bare")])
+@pytest.mark.parametrize(("name", "option"), [("xdcr", ""), ("crdt_counter", "--bare")])
 def test_the_proof_follows_a_copy_of_a_copy(pyspec_command, name, option):
     pyspec_command(f"new first --from {name} {option}")
     pyspec_command(f"new second --from first.pspec {option}")

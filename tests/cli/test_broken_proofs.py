@@ -42,7 +42,7 @@ def test_a_broken_proof_says_where(pyspec_command, edit, expected):
 
 def test_the_suggested_repair_is_a_proof(pyspec_command):
     write_files("action new: z = 2")
-    done = pyspec_command("prove p_proof.pspec --suggest --json")
+    done = pyspec_command("prove p_proof.pspec --suggest --json --threads 1")
     report = json.loads(done.out)
     assert (done.code, report["status"], report["dropped"]) == (1, "inductive", ["low"])
     lemmas = "\n".join(lemma["text"] for lemma in report["lemmas"])
