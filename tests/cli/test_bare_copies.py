@@ -16,6 +16,7 @@ from pyspec.refine.loading import protocols
 from tests.library import library_spec
 
 WHOLE = ["paxos", *protocols()]
+STREAM = "fair action stream:\n        when doc.rev > 0\n        send Mutation(doc)"
 PEER_ABORTED = "exists p in RM: phase[p] == aborted"
 COUNT_IN_EPOCH = "len([t for t in history if t.epoch == current_epoch])"
 COUNTER = (
@@ -35,11 +36,11 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
     is_split = Path("mine_proof.pspec").exists()
     assert not lint(load_spec("mine_proof.pspec") if is_split else copy)  # a ghost may be there only for the proof
-    assert not (copy.flaws or copy.refines or "the proof" in done.out)
+    assert not (copy.flaws or copy.scenarios or copy.refines or "the proof" in done.out)
     assert not {prop.kind for prop in copy.properties if prop.span.file == copy.files[0]} & {"lemma", "reachable"}
     assert [machine.name for machine in copy.machines] == [machine.name for machine in original.machines]
     if any(scenario.name == "normal_run" for scenario in original.scenarios):
-        assert [scenario.name for scenario in copy.scenarios] == ["normal_run"]
+        assert [scenario.name for scenario in load_spec("mine_run.pspec").scenarios] == ["normal_run"]
     assert min(2, len(original.models)) <= len(copy.models) <= 4
     if name in WHOLE:
         assert "pyspec prove mine_proof.pspec" in done.out
@@ -68,6 +69,7 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
         ("raft", "ci_terms", "when log[k - 1].term == term", "pass", "leader_completeness"),
         ("raft", "ci_heartbeats", "min(leader_commit, upto)", "min(leader_commit, len(log))", "state_machine_safety"),
         ("crdt_counter", "ci", "sum(plus[r] - minus[r]", "sum(plus[r] + minus[r]", "reads_count_updates"),
+        ("xdcr", "ci", "    send Mutation(new)", STREAM, None),
         ("galera", "ci", "if r in w.rows else", "if r in w.rows and rows[r] == none else", "rows_are_certified"),
         ("crdt_register", "ci", "else: a.site > b.site", "else: a.site < b.site", None),
         ("two_phase_commit", "ci", "when Abort in network", f"when Abort in network or {PEER_ABORTED}", None),
@@ -172,6 +174,7 @@ def test_the_proof_follows_a_copy_of_a_copy(pyspec_command, name, option):
     pyspec_command(f"new second --from first.pspec {option}")
     Path("first.pspec").unlink()
     assert pyspec_command("prove second_proof.pspec --no-search").code == 0
+    assert load_spec("second_run.pspec" if option else "second.pspec").scenarios
 
 
 def test_a_proof_with_an_error_is_named_and_left_out(pyspec_command):

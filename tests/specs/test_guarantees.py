@@ -99,7 +99,8 @@ HARMLESS = {
     "binlog": "(r: Server, t in r.engine); when r.member and r != source; read += {t}",
     "galera": "(n: Node, t: Trx); when len(order) < MAX and started(t) == {}; "
     "when all m in Node: m.running[t] == none; order += [WriteSet(t, n, n.applied, Row)]",
-    "xdcr": "(c: Cluster); when c.updates < MAX; c.updates += 1; "
+    "xdcr": "(c: Cluster); when c.updates < MAX and c.doc.rev + 1 in Revision and c.doc.cas + 1 in Time; "
+    "c.updates += 1; "
     "c.doc = Doc(c.doc.rev + 1, c.doc.cas + 1, false, c, c.updates); send Mutation(c.doc) from c",
     "vector_clock": "(r: Replica); when r.counter < MAX; r.counter += 1; "
     "r.siblings = {Version(Dot(r, r.counter), {s: max({0} | {reach(v, s) for v in r.siblings}) for s in Replica})}",

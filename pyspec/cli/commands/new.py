@@ -47,8 +47,9 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     A copy omits the original's expected state counts. A proof in a file of its own becomes NAME_proof.pspec. No file is
     overwritten.
 
-    A bare copy has no flaws, goals or refinements, and its lemmas are in NAME_proof.pspec. If the file has a comment
-    heading `# --- guarantees`, the copy has only the variants above it, and the properties up to the next heading.
+    A bare copy has no flaws, goals or refinements. Its lemmas are in NAME_proof.pspec, and its normal run is in
+    NAME_run.pspec. If the file has a comment heading `# --- guarantees`, the copy has only the variants above it,
+    and the properties up to the next heading.
     """
     from pyspec.run.verbs.next_steps import list_next_steps
 

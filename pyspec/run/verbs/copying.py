@@ -14,6 +14,7 @@ from pyspec.lang import load_spec
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import find, read
 from pyspec.lang.text.parser import parse
+from pyspec.run.verbs.bare.drawings import name_run
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.bare.stripping import make_bare
 from pyspec.run.verbs.prove.proof_files import find_proofs, name_proof
@@ -24,32 +25,36 @@ def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[d
     load_spec(source)
     main = Path(source).resolve()
     try:
-        return _copy(name, main, bare=bare, with_proof=True)
+        return _copy(name, main, bare=bare, with_importers=True)
     except SpecError as wrong:
         problem = wrong.diagnostics[0].message
-    # If the proof was not at fault, this raises the error again.
-    texts, left_out = _copy(name, main, bare=bare, with_proof=False)
-    return texts, ", ".join(filter(None, (left_out, f"the proof, whose copy would have an error ({problem})")))
+    # If neither the proof nor the run was at fault, this raises the error again.
+    texts, left_out = _copy(name, main, bare=bare, with_importers=False)
+    return texts, ", ".join(
+        filter(None, (left_out, f"the proof and the normal run, whose copy would have an error ({problem})"))
+    )
 
 
-def _copy(name: str, main: Path, *, bare: bool, with_proof: bool) -> tuple[dict[str, str], str]:
-    path, proof = f"{name}.pspec", name_proof(name)
+def _copy(name: str, main: Path, *, bare: bool, with_importers: bool) -> tuple[dict[str, str], str]:
+    path, proof, run = f"{name}.pspec", name_proof(name), name_run(name)
     originals = {path: main}
-    if with_proof and (proofs := find_proofs(main)):
+    if with_importers and (proofs := find_proofs(main)):
         originals[proof] = proofs[0].resolve()
+    if with_importers and (earlier_run := main.with_name(name_run(main.stem))).is_file():
+        originals[run] = earlier_run
     texts = _read_with_imports(originals, main, bare=bare)
     for target in originals:
         texts[target] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {Path(target).stem}", texts[target], count=1)
-    if proof in originals:
-        texts[proof] = _redirect(ParsedText(proof, texts[proof]), main.stem, name)
+        if target != path:
+            texts[target] = _redirect(ParsedText(target, texts[target]), main.stem, name)
     if not bare:
-        _load_copies(texts, [proof])
+        _load_copies(texts, [proof, run])
         return texts, ""
     try:
-        texts, left_out = make_bare(texts, main.stem, proof if with_proof else None)
-        _load_copies(texts, [path, proof])
+        texts, left_out = make_bare(texts, main.stem, with_importers=with_importers)
+        _load_copies(texts, [path, proof, run])
     except SpecError as wrong:
-        if with_proof:
+        if with_importers:
             raise
         message = f"a bare copy of {main.stem} would have an error: {wrong.diagnostics[0].message}"
         raise error("E0004", message, hint="copy it without --bare") from None

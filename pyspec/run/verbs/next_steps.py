@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.claims import name_claim
-from pyspec.run.verbs.bare.drawings import list_drawings
+from pyspec.run.verbs.bare.drawings import find_normal_run, name_run
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.prove.proof_files import name_proof
 
@@ -20,12 +20,11 @@ def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, 
     main = ParsedText(path, files[path])
     small = [decl for decl in main.decls if isinstance(decl, s.ModelDecl) and decl.name.startswith("ci")]
     yield "now", f"pyspec check {path}" + (" -m 'ci*'" if len(small) > 1 else "")
-    drawings = list_drawings(main)
-    if any(isinstance(decl, s.MachineDecl) for decl in drawings):
+    if any(isinstance(decl, s.MachineDecl) for decl in main.decls):
         yield "draw its states", f"pyspec diagram {path} --machine"
-    for decl in drawings:
-        if isinstance(decl, s.ScenarioDecl):
-            yield "draw a run", f"pyspec diagram {path} --scenario {decl.name}"
+    run = ParsedText(name_run(name), files[name_run(name)]) if name_run(name) in files else main
+    if scenario := find_normal_run(run):
+        yield "draw a run", f"pyspec diagram {run.path} --scenario {scenario.name}"
     if (proof := name_proof(name)) in files:
         yield "prove it", _write_proof_command(ParsedText(proof, files[proof]))
     elif any(isinstance(decl, s.PropertyDecl) and decl.kind == "lemma" for decl in main.decls):

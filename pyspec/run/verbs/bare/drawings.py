@@ -3,21 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from pathlib import PurePosixPath
 
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.refined import list_nodes
+from pyspec.run.verbs.bare.models import write_importer_model
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 
-DrawingDecl = s.MachineDecl | s.ScenarioDecl
+
+def name_run(protocol: str) -> str:
+    """The file beside a bare copy that has its normal run."""
+    return f"{protocol}_run.pspec"
 
 
-def list_drawings(file: ParsedText, gone: Collection[str] = ()) -> list[DrawingDecl]:
-    """The machines, and the first scenario that claims a possible run and mentions nothing that is `gone`."""
-    machines = [decl for decl in file.decls if isinstance(decl, s.MachineDecl)]
+def find_normal_run(file: ParsedText, gone: Collection[str] = ()) -> s.ScenarioDecl | None:
+    """The first scenario that claims a possible run and mentions nothing that is `gone`."""
     for scenario in (decl for decl in file.decls if isinstance(decl, s.ScenarioDecl)):
         if scenario.claim in (None, s.Name("possible")) and not scenario.unless and not mentions(scenario, gone):
-            return [*machines, scenario]
-    return [*machines]
+            return scenario
+    return None
+
+
+def write_run(main: ParsedText, gone: Collection[str]) -> ParsedText | None:
+    """The normal run in a file of its own. A harmless edit may add a step to it, and must not fail the copy's check."""
+    scenario = find_normal_run(main, gone)
+    if scenario is None:
+        return None
+    protocol = PurePosixPath(main.path).stem
+    path = name_run(protocol)
+    model = write_importer_model(main, gone, scenario.model.name if scenario.model else None)
+    header = f'protocol {PurePosixPath(path).stem}\n"""The normal run of {main.path}."""'
+    return ParsedText(path, f"{header}\n\nimport {protocol}\n\n{main.quote(scenario)}\n\n{model}")
 
 
 def mentions(decl: s.Decl, names: Collection[str]) -> bool:

@@ -50,16 +50,14 @@ def write_models(file: ParsedText, gone: Collection[str], drawn_in: Collection[s
     return "\n".join(_write_model(file, model, gone) for model in chosen)
 
 
-def write_proof_model(file: ParsedText, gone: Collection[str]) -> str:
-    """The text of the default model, for a search of all lemmas. They read what a `view` or `forget` would hide."""
+def write_importer_model(file: ParsedText, gone: Collection[str], name: str | None = None) -> str:
+    """The text of a model for a file with other claims. They may read what a `view` or `forget` would hide."""
     models = _resolve_models(file)
     if not models:
         return ""
-    default = _get_default(models)
-    settings = [
-        setting for setting in default.settings if setting.kind not in (*_CHOICES, "violated", "view", "forget")
-    ]
-    return _write_model(file, replace(default, settings=tuple(settings), doc=None), gone)
+    model = models[name] if name in models else _get_default(models)
+    settings = [setting for setting in model.settings if setting.kind not in (*_CHOICES, "violated", "view", "forget")]
+    return _write_model(file, replace(model, settings=tuple(settings), doc=None), gone)
 
 
 def _list_for_variants(

@@ -13,7 +13,7 @@ from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.claims import name_claim, remove_claims
 from pyspec.run.verbs.bare.drawings import mentions
 from pyspec.run.verbs.bare.folding import fix_switches
-from pyspec.run.verbs.bare.models import write_proof_model
+from pyspec.run.verbs.bare.models import write_importer_model
 from pyspec.run.verbs.bare.pruning import count_uses
 from pyspec.run.verbs.bare.sections import list_within, locate_guarantees, locate_sections, name_superseded
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
@@ -29,7 +29,7 @@ def outline_proof(main: ParsedText, path: str) -> ParsedText | None:
     for claim in _list_proved(main):
         lines += [f"{claim.kind} {protocol}.{claim.name}{_write_premises(claim)}", ""]
     lines += (main.quote(decl) for decl in main.decls if isinstance(decl, s.PropertyDecl) and decl.kind == "hint")
-    return ParsedText(path, "\n".join([*lines, write_proof_model(main, ()), ""]))
+    return ParsedText(path, "\n".join([*lines, write_importer_model(main, ()), ""]))
 
 
 def _is_lemma(decl: s.Decl) -> bool:
@@ -67,16 +67,16 @@ def strip_proof(
         elif isinstance(decl, s.Citation) and decl.claim in moved:
             body = main.quote(moved[decl.claim]).partition(":")[2]
             splices.append(proof.replace(decl, f"{decl.kind} {decl.claim}{_write_premises(decl)}:{body}"))
-    text = f"{proof.apply(splices).text}\n{write_proof_model(proof, switches)}"
+    text = f"{proof.apply(splices).text}\n{write_importer_model(proof, switches)}"
     proof = fix_switches(ParsedText(proof.path, text), switches)
     idle = {decl.name for decl in proof.decls if isinstance(decl, s.PropertyDecl) and mentions(decl, gone)}
-    return remove_claims(proof, idle | name_superseded(main))
+    return remove_claims(proof, idle | name_superseded(main) | name_superseded(proof))
 
 
-def move_definitions(copy: ParsedText, proof: ParsedText) -> tuple[ParsedText, ParsedText]:
-    """Both files, after the functions that only the proof uses have moved there."""
+def move_definitions(copy: ParsedText, proof: ParsedText, others: list[ParsedText]) -> tuple[ParsedText, ParsedText]:
+    """The copy and the proof, after the functions that only the proof uses have moved there."""
     while True:
-        only_in_proof = count_uses([proof]).keys() - count_uses([copy]).keys()
+        only_in_proof = count_uses([proof]).keys() - count_uses([copy, *others]).keys()
         moved = [decl for decl in copy.decls if isinstance(decl, s.DefDecl) and decl.name in only_in_proof]
         if not moved:
             return copy, proof

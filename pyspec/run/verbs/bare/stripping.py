@@ -15,7 +15,7 @@ from pyspec.lang.modules.link import name_claims
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.modules.rename import declared
 from pyspec.run.verbs.bare.claims import name_claim
-from pyspec.run.verbs.bare.drawings import DrawingDecl, list_drawings, remove_causes
+from pyspec.run.verbs.bare.drawings import name_run, remove_causes, write_run
 from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
 from pyspec.run.verbs.bare.models import list_default_settings, write_models
 from pyspec.run.verbs.bare.omissions import describe_omissions
@@ -23,6 +23,7 @@ from pyspec.run.verbs.bare.proof import move_definitions, outline_proof, strip_p
 from pyspec.run.verbs.bare.pruning import prune
 from pyspec.run.verbs.bare.sections import locate_guarantees, locate_sections
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
+from pyspec.run.verbs.prove.proof_files import name_proof
 
 _PROTOCOL = (
     s.Header, s.DocDecl, s.Import, s.SortDecl, s.EnumDecl, s.RecordDecl, s.UnionDecl, s.AliasDecl, s.ConstDeclaration,
@@ -33,29 +34,32 @@ _GUARANTEES = ("invariant", "initially", "step", "law")
 _MODELS = f"# {'-' * 94} models\n\n"
 
 
-def make_bare(texts: Mapping[str, str], original: str, proof_path: str | None) -> tuple[dict[str, str], str]:
+def make_bare(texts: Mapping[str, str], original: str, *, with_importers: bool) -> tuple[dict[str, str], str]:
     """Strip a specification and its imports, given by path with the main file first.
 
-    The proof goes to `proof_path`, where `texts` has that of the original if it is a file of its own.
+    The importers are the files of its proof and its normal run. They are written unless `texts` has them.
     Returns the new texts, and a line on what they lack. Raises SpecError.
     """
-    files = [ParsedText(path, text + "\n") for path, text in texts.items() if path != proof_path]
-    main = files[0]
-    proof = None
-    if proof_path in texts:
-        proof = ParsedText(proof_path, texts[proof_path] + "\n")
-    elif proof_path:
-        proof = outline_proof(main, proof_path)
-    copies = _strip_all(files, proof)
+    parsed = {path: ParsedText(path, text + "\n") for path, text in texts.items()}
+    main = next(iter(parsed.values()))
+    protocol = main.path.removesuffix(".pspec")
+    proof = run = None
+    if with_importers:
+        proof = parsed.pop(name_proof(protocol), None) or outline_proof(main, name_proof(protocol))
+        run = parsed.pop(name_run(protocol), None)
+    files = list(parsed.values())
+    copies = _strip_all(files, proof, run, writes_run=with_importers and run is None)
     bare = {file.path: _tidy(file) for file in copies}
     remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
     return bare | {main.path: remark + bare[main.path]}, describe_omissions(files, copies)
 
 
-def _strip_all(files: list[ParsedText], proof: ParsedText | None) -> list[ParsedText]:
+def _strip_all(
+    files: list[ParsedText], proof: ParsedText | None, run: ParsedText | None, *, writes_run: bool
+) -> list[ParsedText]:
     main, *imported = files
-    settings = [*list_default_settings(main)]
-    settings += (setting for decl in main.decls if isinstance(decl, s.MachineDecl) for setting in decl.settings)
+    machines = [decl for decl in main.decls if isinstance(decl, s.MachineDecl)]
+    settings = [*list_default_settings(main), *(setting for machine in machines for setting in machine.settings)]
     given = {setting.name.rpartition(".")[2] for setting in settings}
     switches = {name: value for file in files for name, value in _list_switches(file, given)}
     gone = {name for file in files for name in _name_declared_by(file, switches)}
@@ -63,17 +67,21 @@ def _strip_all(files: list[ParsedText], proof: ParsedText | None) -> list[Parsed
     # The lemmas of a module speak of its parameters, so they cannot move to the proof.
     cited = {decl.claim for decl in proof.decls if isinstance(decl, s.Citation)} if proof else set()
     cited.difference_update(map(name_claim, main.decls))
-    stripped = [_strip(main, switches, given, citable, list_drawings(main, {*switches, *gone}), gone)]
+    stripped = [_strip(main, switches, given, citable, machines, gone)]
     for file in imported:
         lemmas = [decl for decl in file.decls if name_claim(decl) in cited]
         stripped.append(_strip(file, switches, given, citable, lemmas, gone))
+    if writes_run:
+        run = write_run(main, {*switches, *gone})
+    if run is not None:
+        stripped.append(run)
     copies = prune(stripped, files)
     if proof is None:
         return copies
     gone |= _name_messages(main) - _name_messages(copies[0])
     # Pruned again from the start, since the lemmas may read ghosts that no guarantee does.
-    copy, *modules, proof = prune([*stripped, strip_proof(proof, main, copies[0], switches, gone)], [*files, proof])
-    return [*move_definitions(copy, proof), *modules]
+    copy, *others, proof = prune([*stripped, strip_proof(proof, main, copies[0], switches, gone)], [*files, proof])
+    return [*move_definitions(copy, proof, others), *others]
 
 
 def _name_messages(file: ParsedText) -> set[str]:
@@ -158,7 +166,7 @@ def _strip(
             splices.append(TextSplice(start, start + len(decl.kind), "invariant"))
         if isinstance(decl, s.PropertyDecl | s.Citation) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
-    drawings = [decl for decl in kept if isinstance(decl, DrawingDecl)]
+    drawings = [decl for decl in kept if isinstance(decl, s.MachineDecl)]
     drawn_in = [decl.model.name for decl in drawings if decl.model]
     headings = {part.start for part in locate_sections(file) for decl in drawings if file.locate(decl)[0] in part}
     comments = re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
