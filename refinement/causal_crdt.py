@@ -34,14 +34,14 @@ class AccountMapping(CausalMapping):
     small_sizes = {"Site": 2, "MAX": 1}
     exemptions = (
         Exemption(
-            ["causal_delivery", "strong_convergence", "no_local_overdraft"],
+            ["causal_delivery", "strong_convergence", "no_local_overdraft", "reads_sum_changes"],
             "they scan all packets",
             every=10,
             runs=RANDOM,
         ),
         Exemption(["causal_reads"], "it computes the causal past of each packet", every=100, runs=RANDOM),
         Exemption(
-            ["causal_delivery", "strong_convergence", "no_local_overdraft", "causal_reads"],
+            ["causal_delivery", "strong_convergence", "no_local_overdraft", "causal_reads", "reads_sum_changes"],
             "too slow for the thousands of packets of a live run",
             runs=["live"],
         ),

@@ -33,9 +33,9 @@ class CounterMapping(JoinedMapping):
     role = "Replica"
     exemptions = (
         Exemption(["value_is_what_was_seen", "inflationary"], "they scan 36 replicas", every=5, runs=RANDOM),
-        Exemption(["strong_convergence"], "it compares all pairs of 36 replicas", every=500),
+        Exemption(["strong_convergence", "reads_count_updates"], "they read all pairs of 36 replicas", every=500),
         Exemption(
-            ["value_is_what_was_seen", "inflationary", "strong_convergence"],
+            ["value_is_what_was_seen", "inflationary", "strong_convergence", "reads_count_updates"],
             "too slow for the update counts of a live run",
             runs=["live"],
         ),

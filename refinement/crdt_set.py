@@ -48,7 +48,10 @@ class SetMapping(ProtocolMapping):
     free = frozenset({"Replica.store", "Replica.added", "Replica.removed"})
     exemptions = (
         Exemption(
-            ["strong_convergence", "inflationary"], "they scan a replica for each dot", every=10, runs=(*RANDOM, "live")
+            ["strong_convergence", "same_updates_converge", "adds_win", "inflationary"],
+            "they scan a replica for each dot",
+            every=10,
+            runs=(*RANDOM, "live"),
         ),
     )
     options = {"shards": 2, "compact_records": 12, "piece_rows": 2, "gossip_ticks": 2}

@@ -41,7 +41,7 @@ class GaleraMapping(ListClients, OrderedMapping):
     rare_options = (*OrderedMapping.rare_options, {"sync_wait": True})
     exemptions = (
         Exemption(
-            ["no_lost_update", "no_concurrent_writes"],
+            ["no_lost_update", "no_concurrent_writes", "first_committer_wins"],
             "they compare all pairs of write sets",
             every=20,
             runs=(*RANDOM, "live"),

@@ -16,7 +16,13 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Command, Receive
 from refinement.vector_clock.quorums import QuorumMapping
 
-OVER_WRITES = ("no_lost_update", "no_false_concurrency", "clock_soundness")
+OVER_WRITES = (
+    "no_lost_update",
+    "no_false_concurrency",
+    "clock_soundness",
+    "writes_are_kept",
+    "clocks_tell_what_was_read",
+)
 
 
 class VersionMapping(QuorumMapping):
