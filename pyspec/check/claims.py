@@ -6,11 +6,12 @@ import re
 from collections.abc import Container, Iterator
 from dataclasses import replace
 
-from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.scope import ASSERTION, CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.realtime.gaps import list_time_assumptions
 from pyspec.lang import core
+from pyspec.lang.core import EVALUATION as EVALUATION
 from pyspec.lang.core import LIVENESS
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.shared_queues import list_shared_queues
@@ -18,6 +19,7 @@ from pyspec.lang.core.walk import descendants_through_calls, variables_read
 from pyspec.lang.desugar.clocks import TIME_GOES_ON
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.lang.queries.forged import forging_assumptions
+from pyspec.lang.queries.lints import list_assertions
 from pyspec.lang.queries.vacuous import list_vacuous
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.chosen import list_unchosen
@@ -29,8 +31,6 @@ from pyspec.model.traces.vacuity import NO_STATE_WITHIN
 
 #: Kinds of declarations that are no claims: they restrict constants, excuse deadlocks or help the prover.
 NOT_CLAIMS = frozenset({"assume", "hint", "terminal"})
-#: The claim that every search makes: no assertion fails, and every expression has a value.
-EVALUATION = "evaluation"
 #: How the extent of a search begins that ended before it had seen every state.
 ENDED_EARLY = "the first"
 NOT_TRANSLATED = "E0024"
@@ -53,6 +53,13 @@ NOT_NAMED = "not named with --property"
 def claims_of(spec: core.Spec, only: tuple[str, ...] | None = None) -> list[core.Property]:
     """The properties that a search decides; with `only`, those among these names."""
     return [p for p in spec.properties if p.kind not in NOT_CLAIMS and (only is None or p.name in only)]
+
+
+def split_violated(spec: core.Spec, flaw: core.Flaw) -> tuple[tuple[str, ...], bool]:
+    """The properties that a flaw should violate, and whether it should also make an assertion or an expression fail."""
+    is_declared = any(prop.name == EVALUATION for prop in spec.properties)
+    names = tuple(name for name in flaw.violates if name != EVALUATION or is_declared)
+    return names, names != flaw.violates
 
 
 def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
@@ -82,6 +89,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     if result.distinct:
         shown = "; only what the view shows" if result.viewed else ""
         checked.append(CheckedClaim(EVALUATION, evidence, extent + shown))
+        checked += [CheckedClaim(name, evidence, extent + shown) for name in _name_assertions(instance.spec)]
     elif result.limited:
         skipped.append(SkippedClaim("every step", NO_STATE_WITHIN))
     checked += result.compared
@@ -104,6 +112,12 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     return VerdictScope(
         tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
     )
+
+
+def _name_assertions(spec: core.Spec) -> list[str]:
+    """They are a part of `evaluation`, and are named by themselves where nothing else is claimed."""
+    places = [] if claims_of(spec) or spec.origin else list_assertions(spec)
+    return list(dict.fromkeys(f"{ASSERTION} {span.line}" for span in places))
 
 
 def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedClaim]:
@@ -192,7 +206,9 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
     skipped += [replace(values, excused=True) for values in list_untried_values(instance)]  # runs claim no coverage
     assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
     timing = list_time_assumptions(instance.spec)
-    return VerdictScope(tuple(checked), (*assumed, *timing), (*skipped, *_omissions(instance, result)))
+    return VerdictScope(
+        tuple(checked), (*assumed, *timing, *_list_crashless(instance)), (*skipped, *_omissions(instance, result))
+    )
 
 
 def _coverage(instance: Instance, result: CheckResult) -> tuple[Evidence, str]:
@@ -288,12 +304,30 @@ def _written_names(instance: Instance) -> list[str]:
     return list(dict.fromkeys(origin.name(p.name) if origin else p.name for p in claims_of(instance.spec)))
 
 
+def list_bounds(instance: Instance) -> dict[str, int]:
+    """The value of each `bound` that the protocol uses."""
+    names = {const.name for const in instance.spec.consts if const.is_bound} - instance.spec.unused_constants
+    return {name: value for name, value in instance.constants.items() if name in names and isinstance(value, int)}
+
+
+def _list_crashless(instance: Instance) -> Iterator[str]:
+    outside = [process.name for process in instance.spec.processes if process.role is None]
+    budgets = (
+        instance.constants.get(const.name)
+        for const in instance.spec.consts
+        if const.is_budget and const.name.endswith(".crashes")
+    )
+    if outside and any(isinstance(budget, int) and budget > 0 for budget in budgets):
+        yield f"a process outside a role never crashes: {', '.join(outside)}"
+
+
 def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
     """Forged messages, and for liveness the fairness and temporal assumptions. Those about constants are evaluated."""
     spec = instance.spec
     written = spec.origin.name if spec.origin else str
     yield from forging_assumptions(spec, (p for p in spec.properties if written(p.name) in searched))
     yield from list_time_assumptions(spec)
+    yield from _list_crashless(instance)
     liveness = [p for p in spec.properties if p.kind in LIVENESS and written(p.name) in searched]
     if not liveness:
         return
@@ -308,6 +342,16 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
         )
         if actions:
             yield f"{word} fairness of {', '.join(actions)}"
+    if spec.processes:
+        from pyspec.lang.desugar.processes.scheduling import list_fair_receipts
+
+        receipts = (action for prop in liveness for action in list_fair_receipts(spec, prop))
+        if receivers := dict.fromkeys(action.step.process.name for action in receipts if action.step):
+            yield f"a `receive` does not for ever pass over a message that stays available, in {', '.join(receivers)}"
+    if bounds := list_bounds(instance):
+        values = ", ".join(f"{name} = {value}" for name, value in bounds.items())
+        names = ", ".join(prop.name for prop in liveness) if len(liveness) <= MOST_NAMES else "all liveness"
+        yield f"bound {values}, in {names}: real runs may go beyond it"
     for name in dict.fromkeys(name for prop in liveness for name in prop.premises or ()):
         if name == TIME_GOES_ON:  # listed above
             continue

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Protocol, Self
+
+if TYPE_CHECKING:
+    from pyspec.model.data.state import State
+    from pyspec.model.interpreter.machine import Machine
 
 #: Called periodically with the distinct states, generated states, depth, and states left to expand.
 Progress = Callable[[int, int, int, int], object]
@@ -30,6 +34,17 @@ class Ranks(Protocol):
 
     def alltoall(self, values: list[Any], /) -> list[Any]:
         """Send one value to each rank, and return the values that the ranks sent to this one."""
+
+
+class TrapGraph(Protocol):
+    """The components of an engine's state graph that no step leaves (`pyspec.check.stuck`)."""
+
+    @property
+    def machine(self) -> Machine:
+        """The interpreter whose states the runs have."""
+
+    def list_runs(self, state: str, unchanged: str | None) -> Iterator[list[State]]:
+        """A shortest run into each one in which the property `state` is never true, and `unchanged` never false."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,6 +79,8 @@ class SearchOptions:
     #: Called while a long search for liveness first pauses, with the most states that it should search meanwhile.
     #: An exception ends the paused search.
     interlude: Callable[[int], None] | None = field(default=None, compare=False)
+    #: Called with the graph of the states that the search has found, if that can be built.
+    examine_traps: Callable[[TrapGraph], None] | None = field(default=None, compare=False)
 
     @property
     def folder(self) -> str | None:

@@ -50,7 +50,6 @@ from pyspec.model.traces.trace import Failing, Trace
 from pyspec.model.traces.vacuity import (
     Antecedent,
     list_antecedents,
-    list_repeatable,
     list_warnings,
     no_initial_state,
     unless_empty,
@@ -154,9 +153,6 @@ class Search:
         self.error: Finding | None = None
         self.fired = {action.name: 0 for action in instance.spec.actions}
         self.untested = list_antecedents(instance.spec, wanted)
-        self._repeatable = list_repeatable(instance.spec) if self.deadlock else set()
-        self._repeats = 0  # the steps of those actions that leave the state being expanded as it is
-        self.stands_still = False
         self._antecedent_tests: dict[int, Callable[..., bool]] = {}  # by the id of one of those
         self.functions = {function.name: function for function in instance.spec.functions}
         self.distinct = self.generated = self.depth = 0
@@ -337,12 +333,9 @@ class Search:
         for position, state in enumerate(level):
             if self.stopped is not None:
                 break
-            self._repeats = 0
             successors = sum(self._fire(runner, state, following) for runner in self.machine.runners)
             if not successors and self.deadlock is not None and not self._is_terminal(state):
                 self.found.setdefault(self.deadlock.name, Finding(state))
-            if successors and successors == self._repeats:
-                self._note_standstill(state)
             if position % PROGRESS_EVERY == 0:
                 self._report_progress(len(level) - position + len(following))
         return following
@@ -371,15 +364,7 @@ class Search:
                 self._check_property(prop, False, finding)
         if self.untested:
             self._test_antecedents("step", state, after)
-        if runner.name in self._repeatable and after == state:
-            self._repeats += 1
         self._visit(after, Link(state, runner, args, self.depth + 1), following)
-
-    def _note_standstill(self, state: State) -> None:
-        with suppress(EvaluationError):  # the state has a step, so a `terminal` needs no value in it
-            if any(self.machine.holds(prop.name, state) for prop in self.terminal):
-                return
-        self.stands_still = True
 
     def _is_terminal(self, state: State) -> bool:
         try:
@@ -417,6 +402,10 @@ def search_once(instance: Instance, options: SearchOptions, kind: type[Search] =
 def _check(search: Search, options: SearchOptions) -> CheckResult:
     search.run()
     result = search.report()
+    if options.examine_traps and result.error is None and result.stopped_by in (None, "states"):
+        from pyspec.check.stuck.traps import InterpretedTraps
+
+        options.examine_traps(InterpretedTraps(search.machine, search.distinct))
     if options.explain and result.stopped_by:
         with uninterrupted():  # the time limit may be what ended the search
             result = replace(result, sample=_take_sample(search))
@@ -483,7 +472,7 @@ class _Report:
             seconds=search.budget.seconds(),
             properties=properties,
             actions=tuple(ActionCount(a.name, search.fired[a.name], a.span) for a in search.instance.meant_to_fire),
-            warnings=list_warnings(spec, properties, search.untested, search.stands_still),
+            warnings=list_warnings(spec, properties, search.untested),
             error=failure,
             error_trace=self.undefined.trace if self.undefined else self._error_trace(),
             stopped_by=search.stopped,

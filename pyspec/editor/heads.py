@@ -81,7 +81,7 @@ HEADS: Final[Mapping[type, Callable[[Any, str], str]]] = {
     s.DefDecl: lambda d, name: f"def {d.name}({_params(d.params)}){_given(d.result, ' -> ')}",
     s.ActionDecl: _with_params("action"),
     s.ProcessDecl: _called("process"),
-    s.ProcedureDecl: _with_params("procedure"),
+    s.ProcedureDecl: lambda d, name: _with_params("procedure")(d, name) + _given(d.result, " -> "),
     s.PropertyDecl: lambda d, name: f"{d.kind} {name}" + (f"({_params(d.params)})" if d.params else ""),
     s.LivenessDecl: _with_params("liveness"),
     s.RoleDecl: _called("role"),

@@ -49,7 +49,15 @@ action flip: x = not x
 invariant mine: x or not x
 model ci: Node = 2
 """
-ARGUMENTS = {"quorums": "", "logs": "(0..20)", "dotted": "(Node, bool, 2)", "causal_broadcast": "(Node, bool, 1)"}
+ARGUMENTS = {
+    "quorums": "",
+    "logs": "(0..20)",
+    "dotted": "(Node, bool, 2)",
+    "causal_broadcast": "(Node, bool, 1)",
+    "store": "(Node, bool, false)",
+    "queue": "(Node)",
+    "lease": "(Node)",
+}
 
 
 def write_importer(folder, module, alias="", more=""):

@@ -7,6 +7,7 @@ import zipfile
 
 import pytest
 
+import pyspec
 from pyspec import SpecError, run
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
@@ -215,13 +216,12 @@ def test_a_released_search_without_types_lists_the_warnings_that_it_cannot_give(
 
 
 @pytest.mark.compiler
-def test_a_standstill_that_was_not_recorded_is_skipped(tmp_path, monkeypatch):
+def test_a_standstill_needs_no_record(tmp_path, monkeypatch):
     with monkeypatch.context() as patched:
         patched.setattr(compiled, "make_keys", lambda *given: make_keys(*given)._replace(probes=1))
         search(STANDSTILL, tmp_path, max_states=10)
-    result = search(STANDSTILL, tmp_path, resume=True)
-    assert not result.warnings
-    assert [omission.claim for omission in result.omitted] == ["whether a repeated message hides a deadlock (W0802)"]
+    result = pyspec.load(text=STANDSTILL).check(resume=str(tmp_path))
+    assert [warning.code for warning in result.warnings] == ["W0802"] and not result.omitted
 
 
 @pytest.mark.processes

@@ -17,8 +17,8 @@ Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could n
 
 If the model has `forget` rules, `forgetting.py` makes each search of the instance itself.
 
-Each of their searches is repeated until it has enough room (`rounds.py`), and each round is completed by `engines.py`
-and `liveness.py`. All of them write to a ledger (`ledger.py`), which alone merges results.
+Each of their searches is repeated until it has enough room (`rounds.py`), and each round is completed by `engines.py`,
+`receipts.py` and `liveness.py`. All of them write to a ledger (`ledger.py`), which alone merges results.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
 
 #: The stages that a caller may omit, by the names under which the result then lists them as skipped.
-PlanStage = Literal["the search beyond a violation", "the runs between ticks"]
+PlanStage = Literal["the search beyond a violation", "the runs between ticks", "the search for a standstill"]
 
 
 def decide(
@@ -57,7 +57,6 @@ def decide(
     from pyspec.check.plan.beyond import list_expected, search_beyond
     from pyspec.check.plan.ledger import SearchLedger
     from pyspec.check.plan.safety_first import search_safety_first
-    from pyspec.check.plan.standstill import show_standstill
     from pyspec.check.realtime.gaps import is_timed
     from pyspec.check.room import SearchedInstance
     from pyspec.check.vacuity.demands import warn_of_empty_claims
@@ -108,7 +107,13 @@ def decide(
         from pyspec.check.plan.fairness_advice import advise_fairness
 
         advise_fairness(ledger, expected)
-    show_standstill(ledger)
+    # A TLA+ module has no `terminal`, and ends with a step that changes nothing.
+    if "the search for a standstill" not in omit and instance.spec.origin is None:
+        for prop in ledger.result.properties:
+            if prop.kind == "deadlock_free" and prop.verdict == "holds":
+                from pyspec.check.plan.standstill import warn_of_standstill
+
+                warn_of_standstill(ledger, prop)
     ledger.state(warnings=tuple(warn_of_empty_claims(ledger.instance, ledger.result)))
     for stage, reason in omit.items():
         ledger.omit(stage, reason)

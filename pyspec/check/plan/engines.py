@@ -11,6 +11,7 @@ from pyspec.check.plan.liveness import settle_liveness
 from pyspec.check.plan.rounds import Attempt
 from pyspec.check.renaming import REPEATED, UnconfirmedError
 from pyspec.check.room import SearchedInstance
+from pyspec.lang.core import LIVENESS
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, ended_at_violation, name_bounds
 
@@ -29,7 +30,14 @@ def run_engine(search_once: Attempt, instance: Instance, options: SearchOptions)
     """The verdicts of one engine on exactly this instance. `search_once` may raise UnconfirmedError."""
 
     def search(searched: Instance, asked: SearchOptions) -> SearchedInstance:
-        return SearchedInstance(_record_extent(searched, search_once(searched, asked), asked), searched)
+        kinds = {prop.kind for prop in searched.spec.properties if asked.only is None or prop.name in asked.only}
+        if searched.spec.processes and not kinds.isdisjoint(LIVENESS):
+            from pyspec.check.plan.receipts import search_with_fair_processes
+
+            result = search_with_fair_processes(search_once, searched, asked)
+        else:
+            result = search_once(searched, asked)
+        return SearchedInstance(_record_extent(searched, result, asked), searched)
 
     ledger = SearchLedger(instance, options, search)
     try:

@@ -11,6 +11,7 @@ from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.check.plan.ledger import SearchLedger
 from pyspec.lang import core
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member, fairness_of
+from pyspec.lang.desugar.processes.step_tests import list_arguments
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.starved import StarvedStep, find_starved
 from pyspec.model.traces.steps import TraceData
@@ -75,10 +76,6 @@ def _is_declared_with(action: core.Action, other: core.Action) -> bool:
 
 def _list_values(action: core.Action) -> tuple[core.Expr, ...]:
     """An action is fair for each choice of arguments, and a process for each node."""
-    values = tuple(core.Local(param.type, param.name) for param in action.params)
     if action.step is None:
-        return values
-    if action.role is None:
-        return ()
-    first = action.body[0]
-    return (first.value,) if isinstance(first, core.Let) else values[:1]
+        return tuple(core.Local(param.type, param.name) for param in action.params)
+    return list_arguments(action)[:1] if action.role else ()

@@ -34,7 +34,7 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, ended_at_violation
 from pyspec.model.traces.text import label, trace_text
 from pyspec.model.traces.trace import Trace
-from pyspec.model.traces.vacuity import STANDSTILL, is_called_vacuous, list_antecedents
+from pyspec.model.traces.vacuity import is_called_vacuous, list_antecedents
 
 DROPPED_RULE = "W0803"
 TOO_DEEP = "E0712"
@@ -207,10 +207,9 @@ class _ForgettingAttempts:
         return replace(result, properties=tuple(properties))
 
     def _object_to_warnings(self, result: CheckResult, rules: ForgetRules) -> bool:
-        """What a search did not see may need a deleted message: a premise, a step from a standstill, or an action."""
-        doubted = {warning.claim for warning in result.warnings if warning.code == STANDSTILL and warning.claim}
+        """What a search did not see may need a deleted message: a premise or an action."""
         vacuous = (claim for claim in self._claims if is_called_vacuous(claim, result.warnings))
-        doubted.update(claim.name for claim in vacuous if self._may_be_tested_in_full(claim, rules))
+        doubted = {claim.name for claim in vacuous if self._may_be_tested_in_full(claim, rules)}
         if result.verdict == "holds" and result.limited and result.depth == 0:  # the limit would be called vacuous
             doubted.update(claim.name for claim in self._claims)
         idle = {name for name in result.idle_actions or () if rules.list_pools_read(self.full.action(name).params)}

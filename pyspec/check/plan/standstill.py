@@ -1,50 +1,121 @@
-"""Finds the run to a standstill: a state whose only steps receive or send a message again, with no effect.
+"""Warns if `deadlock free` holds of a design that can get stuck (`pyspec.check.stuck`).
 
-A search notes only that there is one. It is a deadlock once those steps must change something, so a second search
-finds a shortest run to it.
+That takes a search of its own. Symmetry exchanges the processes that it asks about, and partial order, views and
+`forget` lose steps, so it uses none of them. It is therefore the same however the main search was made or resumed.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 
+from pyspec.base.deadline import OutOfTime, time_limit
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.scope import NO_ROOM_FOR_GRAPH
+from pyspec.check.options import TrapGraph
 from pyspec.check.plan.ledger import SearchLedger
-from pyspec.lang import core
-from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.walk import variables_written
+from pyspec.check.stuck.bounds import RaisedBounds
+from pyspec.check.stuck.goals import ProgressGoal, list_declared_terminals, list_goals, with_goals
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.interleaving import list_places, name_actor
+from pyspec.model.traces.replay import replay, step_of
+from pyspec.model.traces.result import PropertyResult
 from pyspec.model.traces.text import trace_text
-from pyspec.model.traces.vacuity import STANDSTILL, list_repeatable
+from pyspec.model.traces.trace import Trace
+from pyspec.model.traces.vacuity import STANDSTILL
+
+QUESTION = f"whether the design can get stuck ({STANDSTILL})"
+_UNDEFINED = "a `terminal` or a step cannot be evaluated in some state"
+#: The graph may have twice the states of the main search, and at least what each engine builds in a few seconds.
+LEAST_STATES = {"python": 50_000, "native": 1_000_000}
+#: About two gigabytes.
+MOST_STATES = 10_000_000
 
 
-def show_standstill(ledger: SearchLedger) -> None:
-    """Adds the run to the warning of a standstill, if there is one and the budgets allow."""
-    warning = next((warning for warning in ledger.result.warnings if warning.code == STANDSTILL), None)
-    if warning is None:
+def warn_of_standstill(ledger: SearchLedger, claim: PropertyResult) -> None:
+    """Adds the warning to a `deadlock free` that holds, or says how far the question stays open."""
+    main = ledger.result
+    most = min(max(LEAST_STATES[main.engine], 2 * main.distinct), MOST_STATES)
+    if ledger.options.ranks is not None:  # each rank builds the graph by itself
+        most = LEAST_STATES["native"]
+    finder = _StandstillFinder(ledger.instance, claim)
+    try:
+        with time_limit(None):  # running out of time here must not lose the verdicts
+            search = ledger.search(
+                ledger.instance.derive(with_goals),
+                examine_traps=finder.examine,
+                only=(),
+                whole=True,
+                max_states=most,
+                may_be_short=main.engine == "python",
+                symmetry=False,
+                partial_order=False,
+                recheck=False,
+                hunt=False,
+                ranks=None,
+            )
+    except OutOfTime:
+        ledger.omit(QUESTION, NO_ROOM_FOR_GRAPH)
         return
-    stricter = ledger.search(ledger.instance.derive(_forbid_repeats), only=None, keep_going=False, recheck=False)
-    trace = next((prop.trace for prop in stricter.properties), None)
-    if trace is not None:
-        run = trace_text(replace(trace, failing=None)).rstrip()
-        # Stating the same verdict again drops the warning that came with it.
-        ledger.revise(next(prop for prop in ledger.result.properties if prop.name == warning.claim))
-        ledger.state(warnings=(replace(warning, hint=f"{warning.hint}\n{run}"),))
+    except (EvaluationError, SpecError):
+        ledger.omit(QUESTION, _UNDEFINED)
+        return
+    if search.stopped_by == "interrupt":
+        ledger.interrupt()
+    elif finder.warning is not None:
+        ledger.state(warnings=(finder.warning,))
+    elif not finder.has_finished:
+        ledger.omit(QUESTION, _UNDEFINED if search.error else NO_ROOM_FOR_GRAPH)
+    elif search.stopped_by:
+        ledger.omit(QUESTION, f"without reductions, only the first {most:,} states were examined")
+    elif finder.bounds:
+        ledger.omit(QUESTION, f"some runs stop at the bound {', '.join(sorted(finder.bounds))}")
 
 
-def _forbid_repeats(instance: Instance) -> Instance:
-    spec = instance.spec
-    repeatable = list_repeatable(spec)
-    actions = tuple(_require_change(action, spec) if action.name in repeatable else action for action in spec.actions)
-    properties = tuple(prop for prop in spec.properties if prop.kind in ("deadlock_free", "terminal"))
-    return replace(instance, spec=replace(spec, actions=actions, properties=properties))
+class _StandstillFinder:
+    def __init__(self, instance: Instance, claim: PropertyResult) -> None:
+        self._instance = instance
+        self._claim = claim
+        self._raised = RaisedBounds(instance)
+        self.warning: Diagnostic | None = None
+        self.bounds: set[str] = set()
+        self.has_finished = False
 
+    def examine(self, graph: TrapGraph) -> None:
+        """Looks for a trap that lacks a goal, and that no bound explains."""
+        for goal in list_goals(self._instance.spec):
+            self.warning = self.warning or self._examine_goal(graph, goal)
+        self.has_finished = True
 
-def _require_change(action: core.Action, spec: core.Spec) -> core.Action:
-    written = variables_written(action.body)
-    variables = [core.StateVar(var.type, var.name) for var in spec.vars if var.name in written]
-    saved = [core.Let(f"{var.name}..before", var) for var in variables]
-    changed: core.Expr = core.Lit(BOOL, False)
-    for let in saved:
-        differs = core.Op(BOOL, "ne", (let.value, core.Local(let.value.type, let.name)))
-        changed = core.Op(BOOL, "or", (differs, changed))
-    return replace(action, body=(*saved, *action.body, core.When(changed)))
+    def _examine_goal(self, graph: TrapGraph, goal: ProgressGoal) -> Diagnostic | None:
+        for states in graph.list_runs(goal.state, goal.unchanged):
+            run = replay(graph.machine, states)
+            blamed = self._raised.blame(run, goal)
+            if not blamed:
+                return self._warn(graph.machine, run, goal)
+            self.bounds.update(blamed)
+            if self._raised.is_spent:
+                break
+        return None
+
+    def _warn(self, machine: Machine, run: Trace, goal: ProgressGoal) -> Diagnostic:
+        spec = machine.instance.spec
+        if goal.process is not None:
+            owner = f" of {show(goal.node)}" if goal.process.role else ""
+            problem = f"process `{goal.process.name}`{owner} can never leave its wait or loop"
+        elif list_declared_terminals(self._instance.spec):
+            problem = "it reaches no `terminal`, and changes nothing on which a property depends"
+        else:
+            problem = "no step changes a variable any more"
+        last = list(run.states())[-1]
+        steps = [(runner.action, step_of(runner, args, after)) for runner, args, after in machine.successors(last)]
+        moving = {(action.step.process.var, name_actor(action, step)) for action, step in steps if action.step}
+        lines = list(list_places(spec, last, "waits", moving))
+        if others := dict.fromkeys(action.name for action, _ in steps if not action.step):
+            lines.append(f"still enabled: {', '.join(others)}")
+        hint = "if a run may end like this one, say so with a `terminal`"
+        story = "\n".join([hint, trace_text(replace(run, failing=None)).rstrip(), "", *(f"  {line}" for line in lines)])
+        message = f"`deadlock free` holds, but the design can get stuck: {problem}"
+        return Diagnostic(STANDSTILL, message, self._claim.span, story.rstrip(), "warning", claim=self._claim.name)

@@ -65,6 +65,10 @@ class Explored:
             self._expand(at)
             at += 1
 
+    def list_leaving(self) -> set[int]:
+        """The states with a step to one that was left out."""
+        return {source for source, _ in self._beyond}
+
     def _admits(self, state: State) -> bool:
         return len(self.states) != self._most and self.machine.within_limits(state)
 

@@ -95,7 +95,8 @@ class Problem:
                     is_triggered = run(self.trigger) is not None
             vacuous = not is_triggered and premise != ltl.TRUE and run(premise) is None
             # Some behaviour satisfies fairness, if not within the limit; `within_limit` decides whether that matters.
-            satisfiable = self.assumed == ltl.TRUE or bool(limited and prop.second and is_fairness(prop.second))
+            is_only_fair = prop.assumes_only_fairness or (prop.second and is_fairness(prop.second))
+            satisfiable = self.assumed == ltl.TRUE or bool(limited and is_only_fair)
             if not (satisfiable or is_triggered) and (vacuous or premise == ltl.TRUE) and run() is None:
                 within = " within the limit" if "limit" in evidence else ""
                 return unknown(prop, f"no fair behaviour{within} satisfies the assumptions: {', '.join(prop.premises)}")

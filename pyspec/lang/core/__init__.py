@@ -67,7 +67,7 @@ from pyspec.lang.core.expressions import (
     Value,
     With,
 )
-from pyspec.lang.core.flaw_edits import AppliedEdit
+from pyspec.lang.core.flaw_edits import AppliedEdit, EditChoice
 from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.identity import Binder
 from pyspec.lang.core.machines import StateMachine
@@ -181,10 +181,14 @@ class Function:
     max_depth: int = field(default=0, repr=False)
     #: The action, if it stands for `taken` of one. Its last parameters are the next values of all variables.
     taken: str = field(default="", compare=False, repr=False, kw_only=True)
+    #: For each parameter before those, its position among the node and the parameters of that action.
+    taken_with: tuple[int, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: The action, if it stands for `enabled` of one.
     enabled: str = field(default="", compare=False, repr=False, kw_only=True)
 
 
+#: The claim that every search makes: no assertion fails, and every expression has a value.
+EVALUATION = "evaluation"
 #: Kinds of safety properties over steps. Their bodies may use Prime.
 STEP_KINDS = frozenset({"step", "refines"})
 #: All kinds whose bodies relate a state to the next one, including liveness.
@@ -210,6 +214,10 @@ class Property:
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     premises: tuple[str, ...] = field(default=(), compare=False, repr=False)  # premises that the prover tries first
+    #: Whether its assumptions are known to be fairness, although they do not have that form.
+    assumes_only_fairness: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Whether nobody wrote it: the `terminal` for the end of all processes.
+    is_implicit: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: The message types whose forged messages all count as sent in it, where they may be what makes it true.
     counted_as_sent: tuple[str, ...] = field(default=(), compare=False, repr=False)
 
@@ -321,6 +329,7 @@ class ConstDecl:
     doc: str | None = None
     span: Span = field(default=NOWHERE, compare=False, repr=False)
     is_budget: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    is_variant: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Declared with `bound`. Only the checks of real runs read it, so digests of a model leave it out.
     is_bound: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
@@ -445,7 +454,7 @@ class Spec:
     #: The edits of all flaws, also of those that an import has turned off.
     edits: tuple[AppliedEdit, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: Desugars the text again with only some edits of bodies. `replace` drops it too.
-    keep_edits: Callable[[frozenset[Span]], Spec] | None = field(default=None, compare=False, repr=False, init=False)
+    keep_edits: Callable[[EditChoice], Spec] | None = field(default=None, compare=False, repr=False, init=False)
 
 
 __all__ = [

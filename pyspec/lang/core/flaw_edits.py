@@ -28,6 +28,15 @@ class AppliedEdit:
         return span.file == self.span.file and self.span.line <= span.line <= self.span.end_line
 
 
+@tree_node
+class EditChoice:
+    """Which edits of bodies a text has. A flaw's edit is known by its span, and a variant by that of its declaration."""
+
+    kept: frozenset[Span]  # the edits of flaws that it has at all
+    made: frozenset[Span] = frozenset()  # the edits and variants that are plain text, and no conditionals
+    unmade: frozenset[Span] = frozenset()  # the variants that it lacks
+
+
 def explain_stale(flaw: str, edits: Iterable[AppliedEdit]) -> list[Diagnostic]:
     """An error for each stale edit of a flaw."""
     problems = (edit.problem for edit in edits if edit.problem is not None)

@@ -7,6 +7,7 @@ from collections.abc import Container, Mapping
 from dataclasses import dataclass
 
 from pyspec.base.source import Span
+from pyspec.lang.core.expressions import Expr
 
 #: The place of a process that has ended.
 DONE = "done"
@@ -37,6 +38,8 @@ class Process:
     span: Span
     #: The text of statements, by file and line.
     quotes: Mapping[tuple[str, int], str]
+    #: The conditions on constants without which it never ends.
+    ends_if: tuple[Expr, ...] = ()
 
     def quote(self, span: Span) -> str:
         """The line on which a statement stands."""

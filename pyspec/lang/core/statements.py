@@ -68,6 +68,8 @@ class Assign(Stmt):
     value: Expr
     #: Whether it only saves the place or a local of a process at the end of a step. No engine reads it.
     is_bookkeeping: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Whether it moves a process to the top of a loop that has no exit. No engine reads it.
+    begins_round: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node
@@ -111,3 +113,5 @@ class Assert(Stmt):
 
     cond: Expr
     message: str | None = None
+    #: Whether it is an `assert` of the text, and so a claim. No engine reads it.
+    is_written: bool = field(default=False, compare=False, repr=False, kw_only=True)

@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import call_graph, callees, reachable
 from pyspec.lang.core.distinct import refuse_equal_names
+from pyspec.lang.core.flaw_edits import EditChoice
 from pyspec.lang.core.forging_costs import ForgingCause
 from pyspec.lang.core.ghosts import check_ghosts
 from pyspec.lang.core.walk import tabulate_reads
@@ -78,15 +78,24 @@ def elaborate(linked: Linked) -> c.Spec:
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     """Like `elaborate`, but also returns the symbol table, for typing further expressions later."""
     spec, names, linked = type_with_fitting_edits(linked, lambda tried: (*_resolve_members(tried), tried))
-    if linked.edits:
-        object.__setattr__(spec, "keep_edits", partial(_keep_edits, linked))
-    return spec, names
+    return _attach_edits(spec, linked), names
 
 
-def _keep_edits(linked: Linked, kept: frozenset[Span]) -> c.Spec:
-    omitted = frozenset(edit.span for edit in linked.edits) - kept - linked.mapped_edits
-    # The result has no `keep_edits`, so asking it again costs nothing.
-    return type_with_fitting_edits(linked.select(replace(linked.selection, omitted=omitted)), _resolve_members)[0]
+def _attach_edits(spec: c.Spec, linked: Linked) -> c.Spec:
+    if linked.edits or (spec.processes and any(const.is_variant for const in spec.consts)):
+        object.__setattr__(spec, "keep_edits", partial(_keep_edits, linked, {}))
+    return spec
+
+
+def _keep_edits(linked: Linked, known: dict[EditChoice, c.Spec], choice: EditChoice) -> c.Spec:
+    if choice not in known:
+        omitted = frozenset(edit.span for edit in linked.edits) - choice.kept - linked.mapped_edits
+        chosen = linked.select(replace(linked.selection, omitted=omitted | choice.unmade, made=choice.made))
+        # The result has no `keep_edits`, so asking it again costs nothing. An edit that is made must not go stale.
+        known[choice], _ = (
+            _resolve_members(chosen) if choice.made else type_with_fitting_edits(chosen, _resolve_members)
+        )
+    return known[choice]
 
 
 def _resolve_members(linked: Linked) -> tuple[c.Spec, Names]:
@@ -109,7 +118,8 @@ def _retry_ambiguous(linked: Linked, run: Callable[[Linked], T]) -> T:
 def _reforge(linked: Linked, scenarios: tuple[c.Scenario, ...], needed: frozenset[ForgingCause]) -> c.Spec:
     # A scenario may name a step that is now gone. They are kept as they were, for reports to list them.
     spec, _ = _run_phases(linked, needed)
-    return _attach_text(replace(spec, scenarios=scenarios), linked)
+    spec = _attach_text(replace(spec, scenarios=scenarios), linked)
+    return _attach_edits(spec, linked) if spec.processes else spec
 
 
 def _desugar_plainly(linked: Linked) -> c.Spec:
@@ -394,7 +404,7 @@ def _lower_processes(decls: tuple[s.Decl, ...], out: Lowered) -> bool:
             if isinstance(item, s.ProcessDecl):
                 from pyspec.lang.desugar.processes.lowering import lower_process
 
-                out.attempt(partial(lower_process, item, role, decls, out))
+                out.attempt(partial(lower_process, item, role, out))
     out.attempt(partial(define_early_places, out))
     return len(out.found) == count
 

@@ -300,7 +300,7 @@ def _refuse_repeated(settings: list[c.Setting]) -> None:
 
 def flaw_of(d: s.FlawDecl, names: Names, properties: list[str], models: dict[str, c.Model]) -> c.Flaw:
     """Build a flaw, with the properties it violates and the model and settings that expose it."""
-    violated = tuple(_resolve_property(name.name, name.span, properties) for name in d.violates)
+    violated = tuple(_resolve_property(name.name, name.span, [*properties, c.EVALUATION]) for name in d.violates)
     overrides = overrides_of(d.model, d.settings, names, models)
     return c.Flaw(d.name, violated, d.doc, d.model.name if d.model else None, overrides, span=d.span, edits=d.applied)
 

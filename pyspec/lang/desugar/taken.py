@@ -17,6 +17,7 @@ from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import variables_written
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion, Values
 from pyspec.lang.desugar.enabled import is_taken, over_arguments
+from pyspec.lang.desugar.fairness import parameters
 from pyspec.lang.desugar.lower import Lowered, op
 
 
@@ -35,7 +36,10 @@ def expand_taken(out: Lowered) -> None:
         params, body = over_arguments(sig, action, out.names, partial(_arrives, completion, following, action.span))
         params += tuple((local.name, local.type) for local in following.values())
         doc = f"Whether {sig.name} is taken."
-        out.functions.append(c.Function(name, params, BOOL, body, doc, span=action.span, taken=action.name))
+        positions = tuple(list(parameters(action, out.names)).index(given) for given, _ in sig.params)
+        out.functions.append(
+            c.Function(name, params, BOOL, body, doc, span=action.span, taken=action.name, taken_with=positions)
+        )
     out.properties[:] = [
         replace(p, body=replace_taken(p.body, out), second=replace_taken(p.second, out)) for p in out.properties
     ]

@@ -102,12 +102,21 @@ def find_site(edit: s.BodyEdit, decls: tuple[s.Decl, ...]) -> EditSite:
     raise misfit(f"this has {plural(len(sites), 'occurrence')} in `{name}`", span, hint, *notes)
 
 
+def find_holder(site: EditSite) -> s.Node | None:
+    """The innermost evaluated expression or statement of which the site is a part."""
+    nodes = (node for node in _list_evaluated(site.owner) if isinstance(node, s.Expr | s.Stmt))
+    around = [node for node in nodes if any(part is site.node for part in _list_evaluated(_get_evaluated_parts(node)))]
+    return around[-1] if around else None
+
+
 def _list_matches(edit: s.BodyEdit, owner: s.Decl) -> Iterator[s.Node]:
     if edit.old is None:
         if isinstance(owner, s.DefDecl if edit.verb == "return" else ACTING):
             yield owner
     elif not isinstance(owner, s.RoleDecl):
         yield from (node for node in _list_evaluated(owner) if _is_quoted(node, edit.old))
+        if edit.old == s.Name("atomic") and edit.verb != "becomes":  # no other verb takes a variable of that name
+            yield from (node for node in _list_evaluated(owner) if isinstance(node, s.AtomicStmt))
 
 
 def _is_quoted(node: s.Node, old: s.Node) -> bool:

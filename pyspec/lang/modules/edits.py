@@ -23,7 +23,7 @@ from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.core.flaw_edits import AppliedEdit
 from pyspec.lang.modules.edit_sites import find_site, find_stable_field, list_place_names, misfit
-from pyspec.lang.modules.edit_switches import NodeRewrite, guard_declaration, plan_edit
+from pyspec.lang.modules.edit_switches import NodeRewrite, guard_declaration, join_copies, plan_edit
 from pyspec.lang.modules.scopes import parts_of
 from pyspec.lang.modules.shadowing import locate_names
 from pyspec.lang.modules.variant_clashes import exclude_clashes
@@ -40,6 +40,8 @@ class EditSelection:
 
     omitted: frozenset[Span] = frozenset()
     ill_typed: Mapping[Span, Diagnostic] = field(default_factory=dict)
+    #: The edits to make with no conditional. Here and in `omitted`, the span of a variant stands for all of its edits.
+    made: frozenset[Span] = frozenset()
 
     def blame(self, edits: Iterable[AppliedEdit], errors: Sequence[Diagnostic]) -> Blame:
         """The first error inside each edit. None is blamed twice, so trying again without them comes to an end."""
@@ -115,6 +117,7 @@ class _FileEditor:
         self._decls = decls
         self._selection = selection
         self._rewrites: dict[int, list[NodeRewrite]] = defaultdict(list)
+        self._copied: dict[int, dict[str, s.Name]] = defaultdict(dict)
         self._owners: set[int] = set()
         self._lost_with: dict[tuple[int, str], list[s.Name]] = defaultdict(list)
         self._losing: list[s.Name] = []
@@ -128,13 +131,13 @@ class _FileEditor:
         for edit in variant.edits:
             if isinstance(edit, s.VolatileEdit):
                 raise misfit("only a flaw can make a field volatile", edit.span, "declare a `restart action` instead")
-        problems = [edit.problem for edit in self.plan(variant.name, variant.edits) if edit.problem]
+        problems = [edit.problem for edit in self.plan(variant.name, variant.edits, variant.span) if edit.problem]
         if problems:
             prefix = f"an edit of `{variant.name}` does not fit: "
             raise SpecError([replace(problem, message=prefix + problem.message) for problem in problems])
-        return replace(variant, edits=())
+        return replace(variant, edits=(), is_variant=True)
 
-    def plan(self, name: str, edits: tuple[s.FlawEdit, ...]) -> tuple[AppliedEdit, ...]:
+    def plan(self, name: str, edits: tuple[s.FlawEdit, ...], variant: Span | None = None) -> tuple[AppliedEdit, ...]:
         """Note the changes that the flaw or constant `name` turns on, and return the outcome of each edit."""
         applied = []
         rewrites: list[NodeRewrite] = []
@@ -153,9 +156,9 @@ class _FileEditor:
                     self._plan_declarations(edit, switch)
                 elif isinstance(edit, s.BodyEdit):
                     site = find_site(edit, self._decls)
-                    planned = plan_edit(edit, site, switch)
+                    planned = plan_edit(edit, site, None if (variant or edit.span) in self._selection.made else switch)
                     outcome = replace(outcome, site=site.node.span)
-                    if edit.span not in self._selection.omitted:
+                    if (variant or edit.span) not in self._selection.omitted:
                         self._owners.add(id(site.owner))
                         rewrites += planned
             except SpecError as wrong:
@@ -165,6 +168,9 @@ class _FileEditor:
             self.rewrites_of[name] = rewrites
             for rewrite in rewrites:
                 self._rewrites[id(rewrite.node)].append(rewrite)
+                if rewrite.copied is not None:
+                    holder, switch = rewrite.copied
+                    self._copied[id(holder)][name] = switch
         return tuple(applied)
 
     def _plan_declarations(self, edit: s.DeclareEdit, switch: s.Name) -> None:
@@ -197,30 +203,37 @@ class _FileEditor:
         if isinstance(d, s.RoleDecl):
             yield replace(d, items=tuple(new for item in d.items for new in self.rewrite_declaration(item)))
             return
-        new = self._rewrite(d) if id(d) in self._owners else d
+        new = self._rewrite(d, {}) if id(d) in self._owners else d
         if isinstance(new, s.VarDecl) and any(self._lost_with[id(d), name.name] for name in new.names):
             for name in new.names:
                 yield replace(new, names=(name,), unless=(*new.unless, *self._lost_with[id(d), name.name]))
         else:
             yield new
 
-    def _rewrite(self, tree: Any) -> Any:
+    def _rewrite(self, tree: Any, known: Mapping[str, bool]) -> Any:
+        """`known` says for which values of some flaws this copy of the tree is."""
         if isinstance(tree, tuple):
             parts: list[object] = []
             for part in tree:
                 rewrites = self._rewrites.get(id(part), ())
                 parts += [stmt for rewrite in rewrites for stmt in rewrite.before]
-                parts.append(self._rewrite(part))
+                new = self._rewrite(part, known)
+                parts += new if isinstance(part, s.Stmt) and isinstance(new, tuple) else [new]
                 parts += [stmt for rewrite in rewrites for stmt in rewrite.after]
             return tree if len(parts) == len(tree) and all(map(is_, parts, tree)) else tuple(parts)
         if not isinstance(tree, s.Node):
             return tree
-        kind: Any = type(tree)
-        fields = {name: self._rewrite(getattr(tree, name)) for name in parts_of(kind)}
-        node = tree
-        if any(value is not getattr(tree, name) for name, value in fields.items()):
-            node = replace(tree, **fields)
+        node = self._rewrite_parts(tree, known)
         for rewrite in self._rewrites.get(id(tree), ()):
-            if rewrite.wrap is not None:
+            if rewrite.wrap is not None and (rewrite.copied is None or known.get(rewrite.copied[1].name)):
                 node = rewrite.wrap(node)
         return node
+
+    def _rewrite_parts(self, tree: s.Node, known: Mapping[str, bool]) -> Any:
+        for name, switch in self._copied.get(id(tree), {}).items():
+            if name not in known:
+                return join_copies(switch, *(self._rewrite_parts(tree, {**known, name: on}) for on in (True, False)))
+        kind: Any = type(tree)
+        fields = {name: self._rewrite(getattr(tree, name), known) for name in parts_of(kind)}
+        is_changed = any(value is not getattr(tree, name) for name, value in fields.items())
+        return replace(tree, **fields) if is_changed else tree

@@ -85,7 +85,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.ActionDecl: {"name": DECLARES, "fair": WORD},
     s.HandlerDecl: {"message": TYPE, "alias": BINDS, "fair": WORD},
     s.FairStep: {"action": ACTION, "args": WORD},
-    s.ProcedureDecl: {"name": DECLARES},
+    s.ProcedureDecl: {"name": DECLARES, "result": WRITTEN_TYPE},
     s.RestartItem: {"word": WORD},
     s.RoleDecl: {"name": DECLARES, "sort": TYPE, "self_name": BINDS, "doc": WORD},
     s.PropertyDecl: {"kind": WORD, "name": DECLARES, "premises": OTHER},

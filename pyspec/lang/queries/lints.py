@@ -287,8 +287,15 @@ def _constant(spec: c.Spec) -> Iterator[Diagnostic]:
             yield _warn("W0705", f"{p.kind.replace('_', ' ')} `{p.name}` does not depend on the state", p.span)
 
 
+def list_assertions(spec: c.Spec) -> list[Span]:
+    """The place of each `assert` that a user wrote in an action or a process."""
+    nodes = (node for action in spec.actions for node in descendants(action.body))
+    return list(dict.fromkeys(node.span for node in nodes if isinstance(node, c.Assert) and node.is_written))
+
+
 def _unclaimed(spec: c.Spec) -> Iterator[Diagnostic]:
-    if spec.vars and not spec.scenarios and all(p.kind in ("terminal", "assume", "hint") for p in spec.properties):
+    has_property = any(p.kind not in ("terminal", "assume", "hint") for p in spec.properties)
+    if spec.vars and not (spec.scenarios or has_property or list_assertions(spec)):
         hint = "`invariant NAME: ...` says what must be true in every state"
         yield _warn("W0707", f"{spec.name} has no property to check", spec.vars[0].span, hint)
 

@@ -167,6 +167,7 @@ class ConstDeclaration(Decl):
     doc: str | None
     edits: tuple[FlawEdit, ...] = ()  # those of a variant, until the linker applies them
     is_bound: bool = False
+    is_variant: bool = field(default=False, compare=False, repr=False, kw_only=True)  # its edits have been applied
 
 
 @tree_node
@@ -320,6 +321,7 @@ class ProcedureDecl(Decl):
     name: str
     params: tuple[ParamDecl, ...]
     body: Suite
+    result: Expr | None = field(default=None, kw_only=True)
 
 
 @tree_node

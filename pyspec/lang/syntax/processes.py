@@ -20,9 +20,10 @@ class WhileStmt(Stmt):
 
 @tree_node
 class JumpStmt(Stmt):
-    """`word` is "break", "continue" or "return"."""
+    """`word` is "break", "continue" or "return". Only the last can have a `value`."""
 
     word: str
+    value: Expr | None = None
 
 
 @tree_node

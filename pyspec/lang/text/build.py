@@ -414,7 +414,7 @@ DECLARATIONS: dict[str, Rule] = {
     "fair_steps": lambda sp, c: tuple(c),
     "fair_step": lambda sp, c: s.FairStep(s.Name(c[0], span=sp), _present(c[1:]), span=sp),
     "handler": _handler,
-    "procedure": lambda sp, c: s.ProcedureDecl(c[0].name, c[1] or (), c[2], span=sp),
+    "procedure": lambda sp, c: s.ProcedureDecl(c[0].name, c[1] or (), c[3], result=c[2], span=sp),
     "params": lambda sp, c: tuple(c),
     "param": lambda sp, c: s.ParamDecl((c[0],), c[1] if len(c) > 1 else None, span=sp),
     "param_in": lambda sp, c: s.ParamDecl((c[0],), None, c[1], c[2], span=sp),

@@ -15,6 +15,19 @@ from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 
+#: The words of other languages for control flow, each with what to write here.
+_FOREIGN_WORDS = {
+    "parallel par concurrently concurrent cobegin and spawn fork go async thread background gather": (
+        "for code that runs at the same time, declare another `process`; `await` can make it start later"
+    ),
+    "oneof choice choose any alt nondet maybe": "for a choice, write `either:` and `or:`; to wait in it, `select:`",
+    "try except catch rescue finally defer ensure": "for a step that may fail, write `either:` and `or:`",
+    "forever loop repeat do until": "for a loop, write `while true:`, and leave it with `break`",
+    "atomically synchronized transaction d_step": "for a single step, write `atomic:`",
+    "otherwise default elif elsif unless switch case": "for cases, write `if`, `elif` and `else:`, or `match`",
+}
+_OUR_WORDS = {s.WhileStmt: "while", s.ForStmt: "while", s.AtomicStmt: "atomic", s.EitherStmt: "either"}
+
 
 def warn_of_misreadings(file: s.File) -> Iterator[Diagnostic]:
     """The warnings for one file."""
@@ -34,10 +47,22 @@ def warn_of_misreadings(file: s.File) -> Iterator[Diagnostic]:
                     around = ()
             if isinstance(node, s.VarDecl):
                 yield from _warn_of_survivor(node)
+            if isinstance(node, s.LabelStmt):
+                yield from _warn_of_foreign_word(node)
             if isinstance(node, s.Logic):
                 yield from layout.examine(node, around)
             inner = (*around, node) if isinstance(node, s.Expr) and _name_operator(node) else ()
             pending += [(getattr(node, field.name), inner) for field in fields(node)]
+
+
+def _warn_of_foreign_word(statement: s.LabelStmt) -> Iterator[Diagnostic]:
+    first = statement.body[0]
+    for words, spelling in _FOREIGN_WORDS.items():
+        ours = _OUR_WORDS.get(type(first))
+        is_spelled = len(statement.body) == 1 and ours is not None and f"`{ours}" in spelling  # `loop: while ...`
+        if statement.label in words.split() and not is_spelled:
+            message = f"`{statement.label}` is only a label: its statements run once, in order"
+            yield Diagnostic("W0729", message, statement.span.start, f"{spelling}. Or rename the label", "warning")
 
 
 def _warn_of_survivor(field: s.VarDecl) -> Iterator[Diagnostic]:

@@ -82,6 +82,8 @@ def _is_keyword(statement: Sequence[Lexeme], callables: Container[str]) -> bool:
     """Whether the first word of a statement is a keyword, and not what it assigns or calls."""
     word = _WORDS[statement[0].text]
     following = statement[1].kind if statement[1:] else ""
+    if word.text == "return" and following:
+        return following in _BEGINS_VALUE and not _is_assignment(statement)
     if not word.has_operand:
         return following == (":" if word.opens_block else "")
     if word.text in ("receive", "var"):
@@ -148,7 +150,7 @@ PROCESS_RULES: dict[str, Callable[[Span, list[Any]], Any]] = {
     "old_while": lambda sp, c: s.WhileStmt(c[0], (), span=sp),
     "break_stmt": lambda sp, c: s.JumpStmt("break", span=sp),
     "continue_stmt": lambda sp, c: s.JumpStmt("continue", span=sp),
-    "leave_stmt": lambda sp, c: s.JumpStmt("return", span=sp),
+    "leave_stmt": lambda sp, c: s.JumpStmt("return", c[0], span=sp),
     "atomic_stmt": lambda sp, c: s.AtomicStmt(c[0], span=sp),
     "select_stmt": lambda sp, c: s.SelectStmt(tuple(c), span=sp),
     "label_block": lambda sp, c: s.LabelStmt(c[0].name, c[1], span=sp),

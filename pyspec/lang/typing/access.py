@@ -231,7 +231,8 @@ def _call_name(name: str, e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     if name in BUILTINS:
         return BUILTINS[name](e, env, value_of(want))
     if name in table.procedures or (env.role and name in env.role.procedures):
-        raise error("E0322", f"`{name}` is a procedure: call it as a statement, not in an expression", e.span)
+        hint = f"if it is declared with `-> TYPE`, a process can write `let result = {name}(...)` before this line"
+        raise error("E0322", f"`{name}` is a procedure: call it as a statement, not in an expression", e.span, hint)
     raise table.unknown(name, e.func.span, tuple(BUILTINS), "function")
 
 

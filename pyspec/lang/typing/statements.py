@@ -73,7 +73,7 @@ def _any(stmt: s.AnyStmt, env: Env) -> list[c.Stmt]:
 
 
 def _assert(stmt: s.AssertStmt, env: Env) -> list[c.Stmt]:
-    return [c.Assert(boolean(stmt.cond, env, "`assert`"), stmt.message, span=stmt.span)]
+    return [c.Assert(boolean(stmt.cond, env, "`assert`"), stmt.message, span=stmt.span, is_written=True)]
 
 
 def _if(stmt: s.IfStmt, env: Env) -> list[c.Stmt]:
@@ -130,9 +130,7 @@ def _call(stmt: s.CallStmt, env: Env) -> list[c.Stmt]:
 def enter_procedure(stmt: s.CallStmt, env: Env) -> tuple[list[c.Stmt], s.Suite, Env]:
     """The statements that bind the parameters of a called procedure, its body, and the scope of that."""
     call = stmt.call
-    name = call.func.name if isinstance(call, s.CallExpr) and isinstance(call.func, s.Name) else None
-    if isinstance(call, s.CallExpr) and isinstance(call.func, s.Attr):
-        name = dotted_name(call.func)
+    name = _name_called(call)
     if name is None or not isinstance(call, s.CallExpr):
         raise error(
             "E0413", "this is a value, not a statement", stmt.span, "assign it, or write `when` or `assert` before it"
@@ -143,6 +141,21 @@ def enter_procedure(stmt: s.CallStmt, env: Env) -> tuple[list[c.Stmt], s.Suite, 
         raise error("E0203", f"unknown procedure `{name}`", call.func.span, closest(name, known))
     lets, inner = _bind_arguments(found, call, env)
     return lets, found.body, inner
+
+
+def _name_called(call: object) -> str | None:
+    if not isinstance(call, s.CallExpr):
+        return None
+    if isinstance(call.func, s.Attr):
+        return dotted_name(call.func)
+    return call.func.name if isinstance(call.func, s.Name) else None
+
+
+def find_result_type(call: object, env: Env) -> s.Expr | None:
+    """The written type of the result, if a node calls a procedure that has one."""
+    name = _name_called(call)
+    procedure = _procedure(name, env) if name else None
+    return procedure.result if procedure else None
 
 
 def _procedure(name: str, env: Env) -> s.ProcedureDecl | None:

@@ -18,6 +18,7 @@ from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.flaw_edits import explain_stale
 from pyspec.lang.core.walk import bodies, descendants, variables_written
 from pyspec.lang.desugar.fairness import Fairness, FairSpec, Member
+from pyspec.lang.queries.unedited import settle_edits
 from pyspec.model.data.domains import LISTABLE, TooManyValues, cardinality
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.data.values import Value, show
@@ -141,6 +142,15 @@ class InstanceRecipe:
         model = core.Model(self.model.name, keep_values(self.model.settings))
         return dataclasses.replace(self, spec=abstract, model=model, overrides=overrides, changes=(), load=None)
 
+    def settle_edits(self) -> core.Spec:
+        """The specification for these flaws and variants. Its processes may have other steps than those of `spec`."""
+
+        def value_of(name: str) -> Value:
+            given = Given(self.spec, self.model, self.overrides, self.capped)
+            return Concretizer(self.spec, given, self.flaws, self.most_elements).const(name)
+
+        return settle_edits(self.spec, self.flaws, value_of)
+
     def make(self, shared: FoldedParts | None = None) -> Instance:
         """Makes the instance. Raises SpecError."""
         spec = self.spec
@@ -150,6 +160,7 @@ class InstanceRecipe:
             block = dataclasses.replace(block, settings=(*block.settings, *added))
         check_flaws(spec, self.flaws)
         try:
+            spec = self.settle_edits()
             given = Given(spec, block, self.overrides, self.capped)
             make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             departures: list[Departure] = []

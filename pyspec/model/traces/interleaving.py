@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple
 
 from pyspec.base.source import Span
 from pyspec.lang import core
-from pyspec.lang.core.processes import DONE, Process
+from pyspec.lang.core.processes import DONE, Process, ProcessPlace
 from pyspec.lang.core.walk import children, variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -64,6 +64,16 @@ def list_run_lines(instance: Instance, action: core.Action, before: State, step:
 
     Lines that only pass control on are left out.
     """
+    notes = _take_notes(instance, action, before, step)
+    return [line for title, noted in notes.items() for line in (title, *(f"    {note}" for note in noted))]
+
+
+def list_run_notes(instance: Instance, action: core.Action, before: State, step: Step) -> list[str]:
+    """What a step of a process read and chose, without its lines."""
+    return list(dict.fromkeys(note for noted in _take_notes(instance, action, before, step).values() for note in noted))
+
+
+def _take_notes(instance: Instance, action: core.Action, before: State, step: Step) -> dict[str, dict[str, None]]:
     assert action.step is not None
     process = action.step.process
     variables = {var.name: var for var in instance.spec.vars}
@@ -87,7 +97,7 @@ def list_run_lines(instance: Instance, action: core.Action, before: State, step:
         if has_chosen and isinstance(statement, core.Assign) and statement.var == process.var:
             place = process.find_place(show(evaluate(statement.value, scope)))
             notes[next(reversed(notes))]["ends" if place.name == DONE else f"goes on to line {place.span.line}"] = None
-    return [line for title, noted in notes.items() for line in (title, *(f"    {note}" for note in noted))]
+    return notes
 
 
 def _list_unseen_write(assign: core.Assign, var: core.Var, scope: Scope, after: Scope) -> Iterator[str]:
@@ -130,8 +140,13 @@ def _show_read(var: core.Var, keys: list[core.Expr], entry: core.Expr, scope: Sc
     return f"{name}{''.join(f'[{key}]' for key in shown)} = {show(value)}"
 
 
-def list_places(spec: core.Spec, state: State, verb: str = "is") -> Iterator[str]:
-    """Yield where each process of each node stands, with its locals."""
+def list_places(
+    spec: core.Spec, state: State, verb: str = "is", moving: Container[tuple[str, str]] = ()
+) -> Iterator[str]:
+    """Yield where each process of each node stands, with its locals.
+
+    `moving` has the variable and the `name_actor` of those that spin.
+    """
     values = state.values()
     for process in spec.processes:
         if process.var not in values:
@@ -146,7 +161,17 @@ def list_places(spec: core.Spec, state: State, verb: str = "is") -> Iterator[str
                 who = f"{show(node)}.{process.name}" if has_siblings else show(node)
             place = process.find_place(show(own.pop(process.var)))
             held = [f"{name.rpartition('.')[2]} = {show(v)}" for name, v in own.items() if v not in (None, frozenset())]
-            steps = [action.step for action in spec.actions if action.step and action.step.place is place]
-            span = steps[0].spans[0] if len(steps) == 1 else place.span  # of `atomic`, the statement that may wait
-            where = "has ended" if place.name == DONE else f"{verb} at {cite(process, span)}"
+            span = _find_wait(spec, place)
+            does = "spins" if (process.var, process.name if node is None else show(node)) in moving else verb
+            where = "has ended" if place.name == DONE else f"{does} at {cite(process, span)}"
             yield f"{who} {where}" + (f"  ({', '.join(held)})" if held else "")
+
+
+def _find_wait(spec: core.Spec, place: ProcessPlace) -> Span:
+    """The statement at a place; of `atomic`, the first that touches more than locals, unless a choice comes before."""
+    steps = [(action.step, action.body) for action in spec.actions if action.step and action.step.place is place]
+    if len(steps) != 1:
+        return place.span
+    ((step, body),) = steps
+    chooses = any(isinstance(part, core.Either | core.Any) and part.span.line == place.span.line for part in body)
+    return place.span if chooses else step.spans[0]

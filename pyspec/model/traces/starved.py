@@ -69,6 +69,7 @@ def advice(
         machine = machine or Machine(trace.instance)
         around = _around(machine, trace)
         lines += _only_aided(machine, around)
+        lines += _list_idling(machine, around)
         reached = _goal_test(machine, trace, prop, goal)
         found = reached and _starved(machine, around, reached)
     except (EvaluationError, SpecError):
@@ -127,6 +128,15 @@ def _only_aided(machine: Machine, around: list[State]) -> tuple[str, ...]:
     return tuple(f"`{name}` is fair, but here it needs a Byzantine node, which may stay silent" for name in names)
 
 
+def _list_idling(machine: Machine, around: list[State]) -> tuple[str, ...]:
+    """A line for each step of a process that the loop can repeat unseen."""
+    idle = (runner.action for state in around for runner, _, after in machine.successors(state) if after == state)
+    places = dict.fromkeys((_written(action), action.span.line) for action in idle if action.step)
+    return tuple(
+        f"`{name}` can repeat line {line} with no effect, and fairness forces no choice" for name, line in places
+    )
+
+
 def _starved(machine: Machine, around: list[State], reached: Callable[[State], object]) -> StarvedStep | None:
     """The starved step from which the goal is nearest, or None."""
     waiting = _waiting(machine, around)
@@ -152,6 +162,8 @@ def _waiting(machine: Machine, around: list[State]) -> list[StarvedStep]:
     taken: set[tuple[str, Args]] = set()
     for state in states:
         for runner, args, after in machine.successors(state):
+            if after == state and runner.action.step and (runner.action.fair or not runner.action.message):
+                taken.add(_identify(runner.action, args))
             if after == state or _needs_byzantine(machine, runner.action, args, state):
                 continue
             step = _identify(runner.action, args)

@@ -1,4 +1,4 @@
-"""What both engines look for to tell an empty pass: the occasions of claims (`claim_parts.py`), and a standstill."""
+"""What both engines look for to tell an empty pass: the occasions of claims (`claim_parts.py`)."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.moved import supply_released_names
 from pyspec.base.scope import SkippedClaim
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
-from pyspec.lang.core.walk import variables_written
 from pyspec.model.traces.claim_parts import NO_PREMISE, ClaimSplitter, Moment, Occasion
 from pyspec.model.traces.result import CheckResult, PropertyResult, overall
 
@@ -58,7 +58,7 @@ def is_called_vacuous(prop: core.Property, warnings: Iterable[Diagnostic]) -> bo
 
 
 def list_warnings(
-    spec: core.Spec, results: Iterable[PropertyResult], untested: Iterable[Antecedent], stands_still: bool
+    spec: core.Spec, results: Iterable[PropertyResult], untested: Iterable[Antecedent]
 ) -> tuple[Diagnostic, ...]:
     """The warnings of a search, for the properties that hold."""
     holding = {result.name: result for result in results if result.verdict == "holds"}
@@ -73,10 +73,6 @@ def list_warnings(
         if not own and holding[prop.name].is_untriggered and spec.origin is None:
             hint = "its premise, its assumptions and fairness may exclude each other"
             warnings.append(warn_of_vacuity(prop, prop.span, "no fair behaviour puts it to the test", hint))
-        if prop.kind == "deadlock_free" and stands_still:
-            message = "`deadlock free` holds only because a message can be received or sent again, with no effect"
-            hint = "a run leads to a state that no step changes; if it may end there, say so with a `terminal`"
-            warnings.append(Diagnostic(STANDSTILL, message, prop.span, hint, "warning", claim=prop.name))
     return tuple(warnings)
 
 
@@ -84,16 +80,6 @@ def skip_unrecorded(code: str, finding: str) -> SkippedClaim:
     """Says that a resumed search cannot give a warning. It is excused, since the verdicts do not depend on it."""
     reason = "another version began this search; search from the start to find out"
     return SkippedClaim(f"whether {finding} ({code})", reason, excused=True)
-
-
-def list_repeatable(spec: core.Spec) -> set[str]:
-    """The actions that only hide a deadlock where they change nothing: handlers, and those that send."""
-    if not any(prop.kind == "deadlock_free" for prop in spec.properties):
-        return set()
-    networks = {message.var for message in spec.messages}
-    return {
-        action.name for action in spec.actions if action.kind == "handler" or variables_written(action.body) & networks
-    }
 
 
 def no_initial_state(spec: core.Spec) -> Diagnostic:
@@ -137,3 +123,6 @@ def _close(prop: core.Property, occasion: Occasion) -> Antecedent:
     if occasion.implication is None:  # it may have the names of an inlined function
         tested = spell_binders(tested)
     return Antecedent(prop, tested, occasion.span, occasion.context.moment, occasion.lack, occasion.implication)
+
+
+supply_released_names(globals())

@@ -19,7 +19,6 @@ from pyspec.lang import core
 from pyspec.lang.desugar.fairness import fairness_of
 from pyspec.model.data.values import Atom, Bag, Map, Rec, ordered
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.vacuity import list_repeatable
 from pyspec.native.codegen.model import Generated
 
 #: The fields that only output or the front end reads.
@@ -55,9 +54,8 @@ def make_keys(instance: Instance, made: Generated) -> SearchKeys:
     occasions = tuple((occasion.prop, occasion.tested) for occasion in made.cover)
     counters = (made.actions, made.properties, occasions[: len(made.em.cover)])
     states = hasher.make_key((behaviour, cells, streams, fingerprints, counters))
-    repeatable = list_repeatable(spec)
     moments = tuple(occasion.moment.encode() for occasion in made.cover)
-    return SearchKeys(states, hasher.make_key((occasions, moments, tuple(name in repeatable for name in made.actions))))
+    return SearchKeys(states, hasher.make_key((occasions, moments)))
 
 
 class _TreeHasher:

@@ -22,7 +22,7 @@ from pyspec.native.codegen.guards import hoisted
 from pyspec.native.codegen.layout import Layout, bits_of, make_layout, pack_cells, unpack_cells
 from pyspec.native.codegen.liveness import Lively, formulas, label, lively, step_atoms, step_bits
 from pyspec.native.codegen.operators import OPERATORS
-from pyspec.native.codegen.probes import define_probes, list_probes, write_probes
+from pyspec.native.codegen.probes import list_probes, write_probes
 from pyspec.native.codegen.statements import Place, Run, Statements, put, splits_in_loop
 from pyspec.native.codegen.symmetry import Symmetry
 from pyspec.native.data import domains as d
@@ -116,7 +116,7 @@ class Model:
         props = tuple(p for kind in CHECKED for p in self.by_kind[kind])
         probes = list_probes(self.spec)
         self.functions += write_probes(em, probes, props)
-        source = "\n".join([*define_probes(self.spec, probes), self._assemble(members)])
+        source = "\n".join([f"#define N_PROBES {len(probes)}", self._assemble(members)])
         deadlock = next(iter(self.by_kind["deadlock_free"]), None)
         return Generated(source, em, self.layout, tuple(em.spans), (*em.cover, *probes),
                          tuple(a.name for a in self.spec.actions), props, deadlock, self.symmetry.names,

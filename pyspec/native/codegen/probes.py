@@ -1,4 +1,4 @@
-"""Generates the C that looks for the occasions of claims, and for a standstill (`pyspec.model.traces.vacuity`).
+"""Generates the C that looks for the occasions of claims (`pyspec.model.traces.vacuity`).
 
 A probe is evaluated only until one thread has seen it true, which for most is within the first levels.
 """
@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pyspec.lang import core
 from pyspec.lang.core.walk import locals_in
 from pyspec.model.instances.variants import VARIANT
-from pyspec.model.traces.vacuity import Antecedent, list_antecedents, list_repeatable
+from pyspec.model.traces.vacuity import Antecedent, list_antecedents
 from pyspec.native.codegen.emitter import Em, truth
 from pyspec.native.codegen.memos import read_mask
 from pyspec.native.data.domains import CannotEmit
@@ -21,16 +21,6 @@ def list_probes(spec: core.Spec) -> list[Antecedent]:
     occasions = list_antecedents(spec, spec.properties)
     # In a function that was merged from several variants, a search never enters the branches of the others.
     return [each for each in occasions if each.implication is None and VARIANT not in locals_in(each.tested)]
-
-
-def define_probes(spec: core.Spec, probes: Sequence[Antecedent]) -> list[str]:
-    """The macros that the runtime reads."""
-    repeatable = list_repeatable(spec)
-    tests = [f"(a) == {number}" for number, action in enumerate(spec.actions) if action.name in repeatable]
-    macros = [f"#define N_PROBES {len(probes)}"]
-    if tests:
-        macros.append(f"#define IS_REPEATABLE(a) ({' || '.join(tests)})")
-    return macros
 
 
 def write_probes(em: Em, probes: Sequence[Antecedent], numbered: Sequence[core.Property]) -> list[str]:

@@ -183,7 +183,6 @@ static void read_probes(Search *g, Stream *s) {
     for (int i = 0; i < N_PROBES; i++) is_guessed &= saved.met[i] == MET;
     if (saved.key == RESUMED_PROBES_KEY && !is_guessed) memcpy(g->met, saved.met, sizeof g->met);
     else memset(g->met, MAYBE_MET, sizeof g->met); /* another version saved the search */
-    if (saved.key == RESUMED_PROBES_KEY && saved.met[N_PROBES] == MET) g->met[N_PROBES] = MET;
 }
 
 enum { NOT_SAVED = -1, OTHER_MODEL = -2, DAMAGED = -3 };

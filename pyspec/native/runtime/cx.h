@@ -86,7 +86,7 @@ typedef struct Search {
     uint8_t cover[AT_LEAST_1(N_COVER)];
     Finding found[PROPERTIES];
     uint8_t wanted[PROPERTIES];
-    uint8_t met[N_PROBES + 1]; /* the probes that were true (codegen/probes.py); the last is a standstill */
+    uint8_t met[N_PROBES + 1]; /* the probes that were true (codegen/probes.py); checkpoints have one more, unused */
 #endif
 } Search;
 
@@ -110,7 +110,7 @@ struct __attribute__((aligned(128))) Cx { /* threads share no cache line, nor a 
     unsigned cn;
     const U *nw; /* nxt packed, while properties look at it */
     U padded[W_MAX + 1];
-    U successors, repeats; /* of cur; a repeat is a step of a repeatable action that changes nothing */
+    U successors; /* of cur */
     U depth;
     U fired[AT_LEAST_1(N_ACTIONS)];
     uint8_t cover[AT_LEAST_1(N_COVER)];

@@ -210,10 +210,6 @@ FN void forget_changed(Cx *cx) {
 #endif
 }
 
-#ifdef IS_REPEATABLE
-static int is_unexcused(Cx *cx, const S *s, const S *n UNUSED) { return !model_terminal(cx, s); }
-#endif
-
 static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     cx->cw = w;
     cx->cn = n;
@@ -236,15 +232,12 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
     cx->phase = EXPANDING;
     cx->item = 0;
-    cx->successors = cx->repeats = 0;
+    cx->successors = 0;
 #ifdef HAS_ORBITS
     if (cx->g->o.symmetry) orbits_move(&ORBITS, cx->orbits, cx->cw);
 #endif
     choose_transitions(cx);
     expand_state(cx);
-#ifdef IS_REPEATABLE
-    if (cx->repeats && cx->repeats == cx->successors && !is_met(cx, N_PROBES)) try_probe(cx, N_PROBES, is_unexcused, &cx->cur, NULL);
-#endif
 }
 
 /* ------------------------------------------------------------------------------------------------ one level */

@@ -132,10 +132,6 @@ HOT void completed(register Cx *cx, int action, unsigned n) {
     }
     cx->fired[action]++;
     cx->generated++;
-#ifdef IS_REPEATABLE
-    /* Only until the state has had one step that is no repeat. */
-    if (IS_REPEATABLE(action) && cx->repeats == cx->successors && n == cx->cn && same_words(e->w, cx->cw, n)) cx->repeats++;
-#endif
     cx->successors++;
     cx->nw = e->w;
 #if REUSE && !(N_STEPS || HAS_LIMIT || HAS_VIEW || HAS_SYMMETRY)

@@ -216,6 +216,8 @@ def _search(
                 code.optimize()
                 search.lib = code.library.handle
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began, cycles)
+            if asked.examine_traps and result.error is None and result.stopped_by in (None, "states"):
+                liveness.examine_traps(instance, search, budget, asked.examine_traps)
             if asked.recheck and not (result.stopped_by or asked.bitstate or ended_early(result, asked)):
                 result = audit_search(instance, asked, search, result)
             # Sampling, freeing a large table and deleting its log may outlast the time limit, and must keep the result.

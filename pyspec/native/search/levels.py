@@ -144,9 +144,9 @@ def _view(search: Search, function: str) -> c.Array[c.c_char]:
 
 def _doubt_probes(saved: str) -> str:
     """The probes of 0.5.0, without those that it may have guessed: see `read_probes` in runtime/checkpoint.h."""
-    *probes, standstill = bytes.fromhex(saved)
+    *probes, unused = bytes.fromhex(saved)
     maybe_met = 2
-    return bytes([maybe_met] * len(probes) + [standstill or maybe_met]).hex() if all(probes) else saved
+    return bytes([maybe_met] * len(probes) + [unused]).hex() if all(probes) else saved
 
 
 def _digest(value: object) -> str:

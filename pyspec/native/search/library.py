@@ -148,14 +148,14 @@ class Search:
         return Progress(*to)
 
     def counters(self) -> tuple[list[int], list[bool | None]]:
-        """The number of successors of each action, and whether each of `made.cover`, and last a standstill, arose.
+        """The number of successors of each action, and whether each of `made.cover` arose.
 
         That is None if it may have arisen before the search was resumed.
         """
         fired = (U64 * max(len(self.made.actions), 1))()
         cover = (c.c_uint8 * (len(self.made.cover) + 1))()
         self.lib.search_counters(self.handle, fired, cover)
-        return list(fired)[: len(self.made.actions)], [_HAS_ARISEN[code] for code in cover]
+        return list(fired)[: len(self.made.actions)], [_HAS_ARISEN[code] for code in cover[:-1]]
 
     def finding(self, number: int) -> Finding | None:
         """What was found for a property."""

@@ -12,13 +12,15 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
 from pyspec.base.lazy import cached_property
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
+from pyspec.check.options import TrapGraph
+from pyspec.check.stuck.traps import InterpretedTraps
 from pyspec.check.temporal.cut_runs import obligations_of_form, within_limit
 from pyspec.check.temporal.graph import LIVENESS, Explored
 from pyspec.check.temporal.lasso import confirmed
@@ -119,6 +121,19 @@ def after_reduction(props: list[core.Property], search: Search, budget: Budget) 
     return [PropertyResult(p.name, p.kind, "unknown", "reduced", None, p.span) for p in props]
 
 
+def examine_traps(instance: Instance, search: Search, budget: Budget, examine: Callable[[TrapGraph], None]) -> None:
+    """Calls a function with the graph of a search that has ended, unless there is no room or time for it."""
+    state = search.progress()
+    try:
+        with _graph(wanted(instance, None), search, budget, state.distinct if state.stop else 0) as graph:
+            graph.build(budget.enough)
+            graph.find_traps()
+            examine(Lassos(instance, search, graph))
+    except NoGraph as problem:
+        if not isinstance(problem, OutOfTime) and state.distinct <= LARGEST_PART:
+            examine(InterpretedTraps(Machine(instance), state.distinct))
+
+
 def undecided(props: list[core.Property]) -> list[PropertyResult]:
     """The verdicts after an incomplete search."""
     return [PropertyResult(p.name, p.kind, "incomplete", "bounded", None, p.span) for p in props]
@@ -212,8 +227,15 @@ class Lassos:
 
     def run(self, found: Lasso | None) -> tuple[list[State], int] | None:
         """The states of a lasso, and the index of the first that repeats."""
-        if found is None:
-            return None
+        return None if found is None else (self._decode(found.states), found.loop)
+
+    def list_runs(self, state: str, unchanged: str | None) -> Iterator[list[State]]:
+        """See `TrapGraph`."""
+        formulas = {compiled.prop.name: compiled.first for compiled in self.search.made.lively}
+        kept = None if unchanged is None else formulas[unchanged]
+        return map(self._decode, self.graph.list_paths_to_traps(formulas[state], kept))
+
+    def _decode(self, numbers: Iterable[int]) -> list[State]:
         made = self.search.made
-        words = [self.search.record(self.graph.at(number))[0] for number in found.states]
-        return [self.machine.state(decode_state(made.em, made.layout, w)) for w in words], found.loop
+        words = [self.search.record(self.graph.at(number))[0] for number in numbers]
+        return [self.machine.state(decode_state(made.em, made.layout, w)) for w in words]

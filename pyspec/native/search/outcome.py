@@ -22,9 +22,7 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import ActionCount, CheckResult, PropertyResult, Verdict, exhaustive, overall
 from pyspec.model.traces.vacuity import (
-    STANDSTILL,
     VACUOUS,
-    list_repeatable,
     list_warnings,
     no_initial_state,
     skip_unrecorded,
@@ -91,7 +89,7 @@ def outcome(
         properties=results,
         actions=tuple(ActionCount(a.name, fired[made.actions.index(a.name)], a.span) for a in instance.meant_to_fire),
         warnings=_vacuous(instance, compiled, cover, results),
-        omitted=tuple(_list_unrecorded(instance, compiled, cover, results)),
+        omitted=tuple(_list_unrecorded(compiled, cover, results)),
         error=error,
         error_trace=problem[1] if problem else None,
         stopped_by=STOPS.get(state.stop),
@@ -147,25 +145,19 @@ def _property(prop: core.Property, number: int, traces: Traces, ended: bool, who
 def _vacuous(
     instance: Instance, compiled: Compiled, cover: list[bool | None], results: tuple[PropertyResult, ...]
 ) -> tuple[Diagnostic, ...]:
-    *arose, stands_still = cover
-    never = (occasion for occasion, seen in zip(compiled.made.cover, arose, strict=True) if seen is False)
+    never = (occasion for occasion, seen in zip(compiled.made.cover, cover, strict=True) if seen is False)
     own = (occasion for occasion in never if occasion.prop in instance.spec.properties)
-    return list_warnings(instance.spec, results, own, bool(stands_still))
+    return list_warnings(instance.spec, results, own)
 
 
 def _list_unrecorded(
-    instance: Instance, compiled: Compiled, cover: list[bool | None], results: tuple[PropertyResult, ...]
+    compiled: Compiled, cover: list[bool | None], results: tuple[PropertyResult, ...]
 ) -> Iterator[SkippedClaim]:
     """The warnings that depend on the states before a checkpoint which does not say what happened in them."""
-    *arose, stands_still = cover
-    in_doubt = {occasion.prop.name for occasion, seen in zip(compiled.made.cover, arose, strict=True) if seen is None}
+    in_doubt = {occasion.prop.name for occasion, seen in zip(compiled.made.cover, cover, strict=True) if seen is None}
     for prop in results:
-        if prop.verdict != "holds":
-            continue
-        if prop.name in in_doubt:
+        if prop.verdict == "holds" and prop.name in in_doubt:
             yield skip_unrecorded(VACUOUS, f"{prop.name} is vacuous")
-        if prop.kind == "deadlock_free" and stands_still is None and list_repeatable(instance.spec):
-            yield skip_unrecorded(STANDSTILL, "a repeated message hides a deadlock")
 
 
 def _collision(bits: int, instance: Instance, state: Progress) -> float:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import TYPE_CHECKING
 
-from pyspec.base.scope import NOT_CHOSEN, VerdictScope
+from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.larger import explain_finding, get_finding
@@ -250,6 +250,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"holds: {which}, decided in the first {seen}; the search ended there{cached}", "bold green")
     if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
         scope += " after its reduction"
+    if any(item.claim.startswith(ASSERTION) for item in VerdictScope.from_json(report).checked):
+        return Line(f"holds: every assertion, in {what} of the model{scope}{cached}", "bold green")
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = _name_checked(report)

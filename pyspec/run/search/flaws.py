@@ -115,7 +115,7 @@ class Campaign:
         The control leaves out expected violations, and goals that the bounds may put out of reach. With overrides it
         also leaves out liveness, unless the flaw names it: liveness rules out symmetry reduction.
         """
-        from pyspec.check.claims import claims_of
+        from pyspec.check.claims import claims_of, split_violated
         from pyspec.lang.core import LIVENESS
         from pyspec.model.instances.instance import choose_model
 
@@ -124,18 +124,24 @@ class Campaign:
         kinds = {*(LIVENESS if flaw.overrides else ()), *(("reachable",) if self._bounded(flaw) else ())}
         left_out = self._expected(model) | {p.name for p in self.spec.properties if p.kind in kinds}
         without = tuple(sorted(left_out - set(flaw.violates)))
-        flawed = replace(request, flaws=(flaw.name,), only=flaw.violates, keep_going=len(flaw.violates) > 1)
+        named, must_fail = split_violated(self.spec, flaw)
+        flawed = replace(request, flaws=(flaw.name,), only=named, keep_going=len(flaw.violates) > 1)
+        if must_fail:
+            flawed = replace(flawed, whole=True)
         control = replace(request, flaws=(), only=None)
         unchosen = set(choose_model(self.spec, model).left_out)
         if not unchosen.isdisjoint(flaw.violates):  # it must hold without the flaw, whatever the model chooses
             names = (claim.name for claim in claims_of(self.spec) if claim.name not in unchosen | left_out)
-            return flawed, replace(control, only=tuple(sorted({*names, *flaw.violates})))
+            return flawed, replace(control, only=tuple(sorted({*names, *named})))
         if control in self._models and not self._expected(model):
             return flawed, control
-        if not self._named_only:
+        if must_fail or not self._named_only:
             return flawed, replace(control, without=without)
         alike = (f for f in self.spec.flaws if (self.base.model or f.model, f.overrides) == (model, flaw.overrides))
-        return flawed, replace(control, only=tuple(sorted({name for f in alike for name in f.violates} - set(without))))
+        return flawed, replace(
+            control,
+            only=tuple(sorted({name for f in alike for name in split_violated(self.spec, f)[0]} - set(without))),
+        )
 
     def _bounded(self, flaw: Flaw) -> bool:
         """Whether the flaw's model, its overrides or the given constants may put goals out of reach."""
@@ -143,6 +149,8 @@ class Campaign:
 
     def outcome(self, flaw: Flaw) -> FlawReport:
         """The report on one flaw, from its search and the control search."""
+        from pyspec.check.claims import EVALUATION, split_violated
+
         with_flaw, without = self._requests(flaw)
         flawed = self._search(with_flaw)
         clean = self._without(without, flaw)
@@ -150,6 +158,11 @@ class Campaign:
         excused = goals - set(flaw.violates)
         already = [p["name"] for p in clean["properties"] if p["verdict"] == "violated" and p["name"] not in excused]
         violated = {p["name"]: p["trace"] for p in flawed["properties"] if p["verdict"] == "violated"}
+        searched = flawed
+        if split_violated(self.spec, flaw)[1] and flawed["error_trace"]:
+            violated[EVALUATION] = flawed["error_trace"]
+            if violated.keys() >= set(flaw.violates):  # or else the error has ended the search too soon
+                flawed = {**flawed, "errors": []}
         traces = [t for name in flaw.violates if (t := violated.get(name))]
         decision = verdict(flaw, flawed, set(violated), clean, already)
         self._record_scope(flaw, decision, clean)
@@ -171,7 +184,7 @@ class Campaign:
                 "seconds": clean["seconds"],
                 "violated": already,
             },
-            "changes_nothing": runner.is_flaw_idle(self.spec, (with_flaw, without), (flawed, clean)),
+            "changes_nothing": runner.is_flaw_idle(self.spec, (with_flaw, without), (searched, clean)),
             "trace": traces[0] if traces else None,
         }
 

@@ -34,7 +34,10 @@ if TYPE_CHECKING:
     from pyspec.model.traces.result import CheckResult
     from pyspec.native.search.engine import Compiled
 
-_OMITTED: dict[PlanStage, str] = {"the search beyond a violation": "one violation kills a mutant"}
+_OMITTED: dict[PlanStage, str] = {
+    "the search beyond a violation": "one violation kills a mutant",
+    "the search for a standstill": "a warning kills no mutant",
+}
 #: A mutant may have this many times the states of the specification itself, and never less than FEW.
 GROWTH, FEW = 20, 100_000
 #: It may take this much longer, and never less than LEAST seconds.
@@ -68,6 +71,7 @@ class MutantResult:
     by: str = ""
     model: str = ""
     explained: str = ""
+    also: str = ""  # what else it violates, of the claims that killed no mutant
 
 
 @dataclass(frozen=True)
@@ -128,6 +132,40 @@ def _in_model(
         max_seconds=max(LEAST, PATIENCE * plain.seconds),
         draft=plain.draft,
     )
+    found = _search_all(pool, workers, each, plain, mutants)
+    alike = {i: mutants[i] for i, one in sorted(found.items()) if one.distinct == plain.distinct <= COMPARED}
+    compared = _compared(request, plain, spec, alike)
+    results = [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
+    # A search ends at the first violation, which may hide that of another claim. So those are asked for by themselves.
+    claims = list_mutable_claims(_instantiate(request, spec).spec)
+    left = [i for i, result in enumerate(results) if result.fate == "killed"]
+    while left and (unviolated := list_unviolated(claims, results)):
+        asked = replace(each, only=unviolated, max_states=max(FEW, plain.distinct))
+        again = _search_all(pool, workers, asked, plain, [mutants[i] for i in left])
+        killers = {left[at]: searched.result for at, searched in again.items()}
+        left = sorted(i for i, result in killers.items() if list_unviolated(unviolated, [result]) != unviolated)
+        for i in left:
+            results[i] = replace(results[i], also=", ".join(filter(None, (results[i].also, killers[i].by))))
+    return results
+
+
+def list_mutable_claims(spec: Spec) -> list[str]:
+    """The claims about steps and the states that they reach. A lemma only serves a proof."""
+    from pyspec.check.claims import claims_of
+
+    return [claim.name for claim in claims_of(spec) if claim.kind not in ("law", "initially", "lemma")]
+
+
+def list_unviolated(claims: Sequence[str], results: Sequence[MutantResult]) -> tuple[str, ...]:
+    """Those of the claims that none of the mutants was found to violate."""
+    killed = (result for result in results if result.fate == "killed")
+    violated = {name for result in killed for name in f"{result.by}, {result.also}".split(", ")}
+    return tuple(name for name in claims if name not in violated)
+
+
+def _search_all(
+    pool: ProcessPoolExecutor, workers: int, each: Request, plain: Plain, mutants: Sequence[Mutant]
+) -> dict[int, _Searched]:
     parts = max(math.ceil(len(mutants) / TOGETHER), min(workers, len(mutants)))
     jobs = [(each, plain, mutants[i::parts]) for i in range(parts)]
     found: dict[int, _Searched] = {}
@@ -139,9 +177,7 @@ def _in_model(
     except TimeoutError:
         raise OutOfTime from None
     _require_time_left()
-    alike = {i: mutants[i] for i, one in sorted(found.items()) if one.distinct == plain.distinct <= COMPARED}
-    compared = _compared(request, plain, spec, alike)
-    return [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
+    return found
 
 
 def _require_time_left() -> None:
@@ -250,7 +286,8 @@ def _search_and_walk(request: Request, instance: Instance, shared: tuple[Compile
 
     engines = driver.EngineChoice(check_variant) if shared else choose_engines(request)
     result, widened = plan.decide(instance, request, engines, omit=_OMITTED)
-    if result.stopped_by in ("states", "time") and result.engine == "native" and result.verdict != "violated":
+    is_unfinished = result.stopped_by in ("states", "time") and request.only is None
+    if is_unfinished and result.engine == "native" and result.verdict != "violated":
         return _deeper(widened) or result
     return result
 

@@ -23,6 +23,7 @@ NEUTRAL = frozenset(
         *("checkpoint", "resume", "checkpoint_seconds"),  # a saved search has a key of its own, and bypasses the cache
         "hunt",  # a result to which it has added is not cached
         "interlude",  # it can only end a search at a violation
+        "examine_traps",  # it only reads the graph
         *("path", "use_cache", "progress"),  # the key has the texts instead of their place
     }
 )

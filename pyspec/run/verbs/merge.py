@@ -143,7 +143,13 @@ def _merge_mutate(shards: Sequence[ShardJson], out: Transcript) -> MergeRun:
     skipped = VerdictScope.from_json(shards[0]).skipped  # they depend only on the specification
     of_spec = shards[0].get("warnings", ())
     scored = score_mutants(
-        shards[0]["spec"], fates, shards[0]["threshold"], out.print, skipped=skipped, of_spec=of_spec
+        shards[0]["spec"],
+        fates,
+        shards[0]["threshold"],
+        out.print,
+        skipped=skipped,
+        of_spec=of_spec,
+        claims=shards[0].get("claims", ()),
     )
     return _conclude(RunResult(scored.outcomes), out, scored.to_json())
 

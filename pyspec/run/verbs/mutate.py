@@ -19,7 +19,7 @@ from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search.discovery import locate
-from pyspec.run.search.mutation import FATES, MutantResult, search_mutants
+from pyspec.run.search.mutation import FATES, MutantResult, list_mutable_claims, list_unviolated, search_mutants
 from pyspec.run.search.runner import Request, load
 from pyspec.run.search.shards import Shard
 from pyspec.run.search.warnings import report_warnings
@@ -77,15 +77,19 @@ def mutate(
     with refusing_after(max_seconds):
         fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
         skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
+        left_out = {omission.claim for omission in skipped}
+        claims = [name for name in list_mutable_claims(load(path)) if name not in left_out]
         warnings = _list_stale_notes(path, fates)
         of_spec = report_warnings(path, (model, *more), request.consts)
     if shard is None or score_shard:
-        return score_mutants(path, fates, threshold, on_line, skipped=skipped, warnings=warnings, of_spec=of_spec)
+        return score_mutants(
+            path, fates, threshold, on_line, skipped=skipped, warnings=warnings, of_spec=of_spec, claims=claims
+        )
     scored = score_mutants(
         path, fates, threshold, on_line, alone=False, skipped=skipped, warnings=warnings, of_spec=of_spec
     )
     found = {"spec": path, "threshold": threshold, "mutants": [vars(f) for f in fates], "warnings": list(of_spec)}
-    report = shard.to_json("mutate", [path], (request.decides(), more, threshold), **found)
+    report = shard.to_json("mutate", [path], (request.decides(), more, threshold), claims=claims, **found)
     return MutateRun.conclude(
         scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
     )
@@ -123,10 +127,12 @@ def score_mutants(
     skipped: Sequence[SkippedClaim] = (),
     warnings: Sequence[str] = (),
     of_spec: Sequence[DiagnosticReport] = (),
+    claims: Sequence[str] = (),
 ) -> MutateRun:
     """Computes the score and compares it with the threshold, unless other shards have more mutants (not `alone`).
 
-    `warnings` are about notes on survivors, and `of_spec` are those of the specification.
+    `warnings` are about notes on survivors, and `of_spec` are those of the specification. Each of the `claims` that
+    no mutant violates is named.
     """
     score, out = _score(fates), Transcript(on_line)
     survivors = [_line(f) for f in fates if f.fate != "killed" and _is_counted(f)]
@@ -137,11 +143,14 @@ def score_mutants(
     diagnostics.show(out, map(diagnostics.from_json, of_spec))
     for warning in warnings:
         out.print(warning)
+    unviolated = list_unviolated(claims, fates) if fates else ()
+    for name in unviolated:
+        out.print(f"note: no mutant was found to violate {name}; does it say what you mean?")
     _show(out, fates, score)
     write_scope(out, scope)
     for failure in result.failures:
         out.print(f"failed: {failure.problem}")
-    totals = {"score": score, "killed": _killed(fates), "total": len(fates)}
+    totals = {"score": score, "killed": _killed(fates), "total": len(fates), "unviolated": list(unviolated)}
     report = {"spec": spec, **totals, "mutants": [vars(f) for f in fates], "warnings": list(of_spec)}
     return MutateRun.conclude(result.outcomes, scope, out.text, report, mutants=tuple(fates), score=score)
 

@@ -10,10 +10,11 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.lang.desugar.departures import carry_claims
+from pyspec.lang.desugar.processes.scheduling import count_idle_steps, list_fair_receipts
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.hypotheses import holds_in_model
-from pyspec.model.instances.instance import instantiate
+from pyspec.model.instances.instance import InstanceRecipe, instantiate
 from pyspec.tla.export.expressions import translate
 from pyspec.tla.export.files import Export, ExportedClaim, Omission, Writer
 from pyspec.tla.export.module import Module, Unsupported
@@ -21,6 +22,8 @@ from pyspec.tla.export.scenarios import build_claim_spec, name_claim_module, nam
 from pyspec.tla.export.simplify import simplified
 
 __all__ = ["Export", "ExportedClaim", "Omission", "to_tla"]
+
+_ANY_MESSAGE = "In TLA+ a fair `receive` may pass over a message for ever, so TLC may find more counterexamples."
 
 
 def to_tla(
@@ -51,6 +54,12 @@ def _export_model(
     about: str | None = None,
 ) -> tuple[Export, Writer]:
     instance = instantiate(spec, model, overrides, flaws)
+    spec = InstanceRecipe(spec, instance.model, overrides, flaws).settle_edits()
+    lively = (prop for prop in spec.properties if prop.kind in core.LIVENESS)
+    notes = (_ANY_MESSAGE,) if any(list_fair_receipts(spec, prop) for prop in lively) else ()
+    if (restated := count_idle_steps(spec)) is not spec:
+        spec = restated
+        instance = instantiate(spec, model, overrides, flaws)
     concrete = Concretizer(spec, Given(spec, instance.model, overrides), flaws)
     if instance.departures:
         spec, _ = carry_claims(spec, partial(holds_in_model, concrete))
@@ -66,7 +75,8 @@ def _export_model(
         module = Module(simplified(spec, instance), instance, concrete, translate)
         writer = Writer(module, instance.model.settings, symmetry, about)
         writer.omitted += unmapped
-        return writer.export(), writer
+        export = writer.export()
+        return replace(export, notes=(*export.notes, *notes)), writer
     except Unsupported as problem:
         raise error("E0040", f"{spec.name} cannot be exported: {problem.reason}", problem.span) from None
     except RecursionError:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
@@ -15,22 +15,24 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import descendants, variables_named, variables_written
 from pyspec.lang.desugar.lower import lower_receipt, op
-from pyspec.lang.desugar.processes.graph import FlowKind, FlowNode
+from pyspec.lang.desugar.processes.calls import extract_calls, has_call
+from pyspec.lang.desugar.processes.graph import FlowKind, FlowNode, list_reached
 from pyspec.lang.desugar.processes.places import refuse_reserved_label
 from pyspec.lang.desugar.processes.storage import ProcessStorage
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.binders import bind
 from pyspec.lang.typing.functions import function_body
-from pyspec.lang.typing.infer import boolean, check, copies, element_type, infer
+from pyspec.lang.typing.infer import boolean, check, copies, element_type, infer, joined, pair
 from pyspec.lang.typing.loops import block
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.patterns import match_pattern
-from pyspec.lang.typing.statements import SEQUENTIAL, enter_procedure, name_statement
+from pyspec.lang.typing.statements import SEQUENTIAL, enter_procedure, find_result_type, name_statement
 from pyspec.lang.typing.written_types import resolve_type
 
 #: Procedures are inlined, so a few lines can stand for very many statements.
 MOST_NODES = 5000
+Part = TypeVar("Part")
 
 
 class FlowBuilder:
@@ -44,6 +46,8 @@ class FlowBuilder:
         self._labels: tuple[str, ...] = ()
         #: Where `break`, `continue` and `return` lead.
         self._jumps: dict[str, FlowNode] = {}
+        #: What `return` binds in the procedure that is being typed, if that has a result.
+        self._result: c.Local | None = None
         #: The first node of the `atomic` block that is being typed, and whether that block may have written yet.
         self._atomic: FlowNode | None = None
         self._has_written = False
@@ -112,7 +116,8 @@ class FlowBuilder:
         statements = [statement for statement in suite if not isinstance(statement, s.Doc)]
         if not statements:  # every path through a label or a loop has a node at which it can stop
             self._add("do", span)
-        for statement in statements:
+        for written in statements:
+            statement = self._run_calls(written, env)
             if self._atomic and isinstance(statement, s.WhileStmt | s.SelectStmt | s.LabelStmt):
                 hint = "`atomic` is one step, with the statements of an action; end the block before this line"
                 raise error(
@@ -126,6 +131,8 @@ class FlowBuilder:
         if type(statement) not in _BUILDERS or (self._atomic and isinstance(statement, s.ForStmt)):
             return True
         if any(isinstance(part, (*SEQUENTIAL, s.CallStmt)) for part in list_nodes(statement)):
+            return False
+        if has_call(statement, env):
             return False
         if self._atomic:
             return True
@@ -181,7 +188,7 @@ class FlowBuilder:
     def _add_if(self, statement: s.IfStmt, env: Env) -> None:
         with self._branches(env, statement.span) as add_branch:
             for cond, body in statement.branches:
-                test = boolean(cond, env, "`if`")
+                test = boolean(self._run_calls(cond, env), env, "`if`")
                 self._add_test(test, cond.span)
                 add_branch(body, env.knowing(narrowing.implied(test)).child())
                 env = env.knowing(narrowing.implied(test, False))
@@ -189,7 +196,7 @@ class FlowBuilder:
 
     def _add_match(self, statement: s.MatchStmt, env: Env) -> None:
         span = statement.span.start
-        value = infer(statement.item, env)
+        value = infer(self._run_calls(statement.item, env), env)
         matched = c.Local(value.type, c.Binder("matched"), span=span)
         self._add_block((c.Let(matched.name, value, span=span),), span)
         with self._branches(env, span) as add_branch:
@@ -259,9 +266,7 @@ class FlowBuilder:
     # ----------------------------------------------------------------------------------------- loops and calls
 
     @contextmanager
-    def _loop(self, test: c.Expr, span: Span) -> Iterator[None]:
-        head = self._add("link", span)
-        head.is_loop_head = True
+    def _loop(self, head: FlowNode, test: c.Expr, span: Span) -> Iterator[None]:
         after = self._make("link", span)
         fork = None if test == c.Lit(BOOL, True) else self._add_test(test, span)
         outer = self._jumps
@@ -274,10 +279,12 @@ class FlowBuilder:
             self._add("do", span)  # as for an empty branch
             self._go_to(after)
         self._tail = after
+        head.is_endless = list_reached(head).isdisjoint((after, *outer.values()))
 
     def _add_while(self, statement: s.WhileStmt, env: Env) -> None:
-        test = boolean(statement.cond, env, "`while`")
-        with self._loop(test, statement.cond.span):
+        head = self._add("link", statement.cond.span)
+        test = boolean(self._run_calls(statement.cond, env), env, "`while`")
+        with self._loop(head, test, statement.cond.span):
             self._add_suite(statement.body, env.knowing(narrowing.implied(test)).child(), statement.span)
         env.present |= narrowing.implied(test, False)
 
@@ -287,7 +294,7 @@ class FlowBuilder:
         if len(statement.binder.targets) != 1:
             raise error("E0309", "`for` binds one variable", span)
         storage, inner = self._storage, env.child()
-        over = copies(statement.binder.domain, env)
+        over = copies(self._run_calls(statement.binder.domain, env), env)
         item = element_type(over, span)
         name, parts = bind(statement.binder.targets[0], item, inner)
         inner.present |= narrowing.of_element(name, over)
@@ -295,7 +302,7 @@ class FlowBuilder:
         self._add_block((storage.save(cell, over, span),), span)
         left = storage.read(cell, span)
         empty, take, rest = _split_off(left, c.Local(item, name, span=span), span)
-        with self._loop(op("ne", BOOL, span, left, empty), span):
+        with self._loop(self._add("link", span), op("ne", BOOL, span, left, empty), span):
             lets = (c.Let(part, value, span=span) for part, value in parts)
             self._add_block((take, storage.save(cell, rest, span), *lets), span).waits = False
             self._add_suite(statement.body, inner, span)
@@ -303,23 +310,84 @@ class FlowBuilder:
     def _add_jump(self, statement: s.JumpStmt, env: Env) -> None:
         if statement.word not in self._jumps:
             raise error("E0470", f"`{statement.word}` is outside a loop", statement.span, "`return` ends a process")
-        self._add("do", statement.span)
+        self._add_block(self._bind_result(statement, env) if statement.word == "return" else (), statement.span)
         self._go_to(self._jumps[statement.word])
         self._tail = self._make("link", statement.span)  # nothing leads to what follows
 
-    def _add_call(self, statement: s.CallStmt, env: Env) -> None:
-        arguments, body, inner = enter_procedure(statement, env)
+    def _bind_result(self, statement: s.JumpStmt, env: Env) -> c.Block:
+        result, span = self._result, statement.span
+        if result is None and statement.value is None:
+            return ()
+        if result is None:
+            raise error("E0470", "only a procedure that is declared with `-> TYPE` can return a value", span)
+        if statement.value is None:
+            raise error("E0470", "this procedure must return a value", span)
+        return (c.Let(result.name, check(statement.value, env, result.type, "the result"), span=span),)
+
+    def _add_call(self, statement: s.CallStmt, env: Env) -> c.Local | None:
+        """Return the result, if the procedure has one."""
+        call, span = statement.call, statement.span
+        if isinstance(call, s.CallExpr):
+            call = replace(call, args=self._run_calls(call.args, env), named=self._run_calls(call.named, env))
+        arguments, body, inner = enter_procedure(replace(statement, call=call), env)
         inner.renaming = False
         if arguments:
-            self._add_block(tuple(arguments), statement.span).binds_arguments = True
-        self._add_routine(body, inner, statement.span)
+            self._add_block(tuple(arguments), span).binds_arguments = True
+        written = find_result_type(call, env)
+        if written is None:
+            self._add_routine(body, inner, span)
+            return None
+        of = resolve_type(written, self._names)
+        result = c.Local(value_type(of), c.Binder("result"), span=written.span)
+        self._add_routine(body, inner, span, result)
+        self._storage.bound_types[result.name] = of
+        return result
 
-    def _add_routine(self, body: s.Suite, env: Env, span: Span) -> None:
-        outer = self._jumps
-        self._jumps = {"return": self._make("link", span)}
+    def _add_routine(self, body: s.Suite, env: Env, span: Span, result: c.Local | None = None) -> None:
+        outer = self._jumps, self._result
+        self._jumps, self._result = {"return": self._make("link", span)}, result
+        first = self._tail
         self._add_suite(body, env, span)
+        if result is not None and self._tail in list_reached(first):
+            raise error("E0470", "this procedure can end without a value", result.span, "end each path with `return`")
         self._go_to(self._jumps["return"])
-        self._jumps = outer
+        self._jumps, self._result = outer
+
+    def _run_calls(self, node: Part, env: Env) -> Part:
+        """Add the calls in a statement or an expression, and return it with their results in their place."""
+        rest: Part = extract_calls(node, env, self._add_value)
+        return rest
+
+    def _add_value(self, e: s.CallExpr | s.Ternary, env: Env) -> s.Name:
+        if isinstance(e, s.Ternary):
+            result: c.Local | None = self._add_conditional(e, env)
+        else:
+            result = self._add_call(s.CallStmt(e, span=e.span), env)
+        assert result is not None
+        name = f"result {len(self.nodes)} {len(env.locals)}"  # no user can write it
+        env.locals[name] = (result.type, result)
+        return s.Name(name, span=e.span)
+
+    def _add_conditional(self, e: s.Ternary, env: Env) -> c.Local:
+        test = boolean(self._run_calls(e.cond, env), env)
+        fork = self._add_test(test, e.cond.span)
+        ends, rests, scopes = [], [], []
+        for branch, is_true in ((e.then, True), (e.other, False)):
+            self._tail = fork
+            self._add("link", e.span)
+            scopes.append(env.knowing(narrowing.implied(test, is_true)).child())
+            rests.append(self._run_calls(branch, scopes[-1]))
+            ends.append(self._tail)
+        typed = pair(rests[0], rests[1], scopes[0], None, scopes[1])
+        then, other, of = joined(*typed, e.span, "the two branches have different types:")
+        result = c.Local(of, c.Binder("result"), span=e.span)
+        meeting = self._make("link", e.span)
+        for end, value in zip(ends, (then, other), strict=True):
+            self._tail = end
+            self._add_block((c.Let(result.name, value, span=e.span),), e.span)
+            self._go_to(meeting)
+        self._storage.bound_types[result.name] = of
+        return result
 
 
 def _may_wait(part: object) -> bool:
@@ -346,7 +414,7 @@ def _split_off(left: c.Expr, item: c.Local, span: Span) -> tuple[c.Expr, c.Stmt,
     return c.SetLit(of, ()), take, op("set.diff", of, span, left, c.SetLit(of, (item,)))
 
 
-_BUILDERS: dict[type, Callable[[FlowBuilder, Any, Env], None]] = {
+_BUILDERS: dict[type, Callable[[FlowBuilder, Any, Env], object]] = {
     s.AwaitStmt: FlowBuilder._add_await,
     s.VarStmt: FlowBuilder._add_var,
     s.IfStmt: FlowBuilder._add_if,

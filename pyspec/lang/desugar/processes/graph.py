@@ -33,7 +33,8 @@ class FlowNode:
     chooses: bool = False
     #: It is inside `atomic`. The node that begins the block has the three flags above for all of it.
     is_glued: bool = False
-    is_loop_head: bool = False
+    #: It is the head of a `while true` that nothing leaves.
+    is_endless: bool = False
     binds_arguments: bool = False
     is_place: bool = False
 
@@ -47,6 +48,16 @@ class FlowNode:
         head = (*self.receipt.params, *self.receipt.body) if self.receipt else ()
         declaring = (part for part in (*head, *self.body) if isinstance(part, c.Let | c.Any | c.Param))
         return [name for part in declaring for name in list_bound(part)]
+
+
+def list_reached(start: FlowNode) -> set[FlowNode]:
+    """The nodes to which a path leads, and the node itself."""
+    reached, waiting = {start}, [start]
+    while waiting:
+        new = set(waiting.pop().successors) - reached
+        reached |= new
+        waiting += new
+    return reached
 
 
 def find_live(nodes: list[FlowNode], cells: Container[str], depth: int) -> dict[FlowNode, set[str]]:

@@ -92,10 +92,8 @@ def _only_gives_values(node: FlowNode) -> bool:
 class ProcessSteps:
     """The places of a process, with the steps from each. `start` leads to the first."""
 
-    def __init__(self, first: FlowNode, fair: str | None) -> None:
+    def __init__(self, first: FlowNode) -> None:
         self._find_places(first)
-        if fair is not None and self._split_idle_rounds(fair == "strong"):
-            self._find_places(first)
         for step in (step for place in self.places if place.kind == "select" for _, step in self.places[place]):
             only_calls = all(node.binds_arguments or node.kind == "link" for node in step.list_nodes())
             if only_calls and any(end.waits or end.kind == "select" for end in step.list_ends()):
@@ -134,25 +132,6 @@ class ProcessSteps:
                 return StepTree(tuple(nodes), tuple(self._follow(branch, progress) for branch in node.successors))
             (node,) = node.successors
         return StepTree(tuple(nodes), place=node)
-
-    def _split_idle_rounds(self, is_strong: bool) -> bool:
-        """Make a place of the head of each loop that one step can go round, if fairness could tell. Return whether any.
-
-        Fairness ignores a step that changes nothing. It would force the process to make another choice in the end, or
-        if it is strong, to test the condition of its loop at a lucky moment.
-        """
-        heads = []
-        for place, steps in self.places.items():
-            for _, step in steps:
-                nodes = list(step.list_nodes())
-                # Receiving one message again and again is no fair way to ignore the others.
-                may_idle = nodes[0].kind != "receive" and (len(steps) > 1 or is_strong)
-                if place in step.list_ends() and (may_idle or any(node.chooses for node in nodes)):
-                    heads += [node for node in nodes if node.is_loop_head]
-        for head in heads:
-            head.kind = "do"
-            head.is_shared = head.waits = True
-        return bool(heads)
 
     def list_switches(self) -> dict[FlowNode, list[Switch]]:
         """For each place, the switches without which it is not reached, as the places in a flaw's edit are not."""

@@ -20,24 +20,12 @@ from pyspec.lang.desugar.processes.building import FlowBuilder
 from pyspec.lang.desugar.processes.graph import FlowNode, find_live
 from pyspec.lang.desugar.processes.joining import ProcessSteps, StepTree, Switch, require_switch
 from pyspec.lang.desugar.processes.storage import ProcessStorage
-from pyspec.lang.modules.refined import list_nodes
-from pyspec.lang.typing.names import Role, short
+from pyspec.lang.typing.names import Role
 
 
-def lower_process(d: s.ProcessDecl, role: Role | None, decls: tuple[s.Decl, ...], out: Lowered) -> None:
+def lower_process(d: s.ProcessDecl, role: Role | None, out: Lowered) -> None:
     """Lower a `process` declaration."""
-    _ProcessLowering(d, role, out, decls).add_to_spec()
-
-
-def _find_fairness(d: s.ProcessDecl, nodes: list[FlowNode], decls: tuple[s.Decl, ...]) -> str | None:
-    """The strongest fairness that some step may have, by the process's own word or by a line `fair NAME`."""
-    names = {short(d.name), *(str(label) for node in nodes for label in node.labels)}
-    names |= {f"line_{node.span.line}" for node in nodes}
-    lines = (node for node in list_nodes(decls) if isinstance(node, s.FairDecl))
-    naming = [line for line in lines if any(short(step.action.name) in names for step in line.steps)]
-    if any(line.strong for line in naming):
-        return "strong"
-    return d.fair or ("weak" if naming else None)
+    _ProcessLowering(d, role, out).add_to_spec()
 
 
 def _name_places(nodes: list[FlowNode]) -> dict[FlowNode, ProcessPlace]:
@@ -55,7 +43,7 @@ def _name_places(nodes: list[FlowNode]) -> dict[FlowNode, ProcessPlace]:
 
 
 class _ProcessLowering:
-    def __init__(self, d: s.ProcessDecl, role: Role | None, out: Lowered, decls: tuple[s.Decl, ...]) -> None:
+    def __init__(self, d: s.ProcessDecl, role: Role | None, out: Lowered) -> None:
         self._decl, self._role, self._out = d, role, out
         self._var = f"{role.name}.{d.name}" if role else d.name
         self._refuse_taken_name()
@@ -65,7 +53,7 @@ class _ProcessLowering:
         builder = FlowBuilder(storage, self._env, d.span)
         builder.add_process(d.body, self._env.child())
         self._live = find_live(builder.nodes, storage.cells, len(storage.path))
-        self._steps = ProcessSteps(builder.nodes[0], _find_fairness(d, builder.nodes, decls))
+        self._steps = ProcessSteps(builder.nodes[0])
         self._places = _name_places([node for node in builder.nodes if node in self._steps.places])
         self._enum = t.Enum(f"{self._var}.Place", tuple(place.name for place in self._places.values()))
         out.names.types[self._enum.name] = self._enum
@@ -75,10 +63,21 @@ class _ProcessLowering:
         lasting = set[str]().union(*(self._live[place] for place in self._places)) - locals_in(storage.node)
         for node in builder.nodes:
             for name in filter(lasting.__contains__, node.list_bound()):
-                self._cells[name] = storage.add_cell(str(name), storage.bound_types[name], node.span)
+                if name not in self._cells:  # each `return` of a procedure binds its result
+                    self._cells[name] = storage.add_cell(str(name), storage.bound_types[name], node.span)
         places = tuple(self._places.values())
+        self._needed = self._steps.list_switches()
+        ends_if = tuple(map(require_switch, self._needed.get(builder.nodes[-1], ())))
         self._process = Process(
-            d.name, role.name if role else None, self._var, places, (*storage.cells,), d.fair, d.span, out.names.lines
+            d.name,
+            role.name if role else None,
+            self._var,
+            places,
+            (*storage.cells,),
+            d.fair,
+            d.span,
+            out.names.lines,
+            ends_if,
         )
 
     def _refuse_taken_name(self) -> None:
@@ -93,10 +92,9 @@ class _ProcessLowering:
         out.names.processes.append(self._process)
         for local, cell in {self._var: self._var, **self._cells}.items():
             out.vars.append(self._storage.finish(cell, self._build_first_value(local, self._steps.start, {})))
-        needed = self._steps.list_switches()
         for place in self._places:
             for switches, step in self._steps.places[place]:
-                out.actions.append(self._build_action(place, [*needed[place], *switches], step))
+                out.actions.append(self._build_action(place, [*self._needed[place], *switches], step))
 
     def _build_first_value(self, local: str, start: StepTree, known: Mapping[str, c.Expr]) -> c.Expr:
         """The initial value of the variable for a local or the place. `known` has the values of the locals so far."""
@@ -161,24 +159,27 @@ class _ProcessLowering:
             action, name=name, body=(*action.body[:split], *rest), role=self._process.role, span=span, step=origin
         )
 
-    def _build_block(self, step: StepTree, held: set[str], bound: set[str], span: Span) -> c.Block:
+    def _build_block(
+        self, step: StepTree, held: set[str], bound: set[str], span: Span, is_round: bool = False
+    ) -> c.Block:
         """`held` are the locals whose variables may not be blank, and `bound` the names that this step has bound."""
         body = tuple(statement for node in step.nodes for statement in node.body)
         held = held | variables_written(body)
         bound = bound.union(*(node.list_bound() for node in step.nodes))
+        is_round = is_round or any(node.is_endless for node in step.nodes)
         if step.place is not None:
-            return (*body, *self._stop_at(step.place, held, bound, span))
+            move = c.Assign(self._var, self._storage.path, self._name(step.place, span), span=span, is_bookkeeping=True)
+            return (*body, *self._save_locals(step.place, held, bound, span), replace(move, begins_round=is_round))
         fork = step.nodes[-1]
-        branches = tuple(self._build_block(branch, held, bound, span) for branch in step.branches)
+        branches = tuple(self._build_block(branch, held, bound, span, is_round) for branch in step.branches)
         if fork.cond is None:
             return (*body, c.Either(branches, span=fork.span))
         return (*body, c.If(fork.cond, *branches, span=fork.span))
 
-    def _stop_at(self, place: FlowNode, held: set[str], bound: set[str], span: Span) -> Iterator[c.Stmt]:
+    def _save_locals(self, place: FlowNode, held: set[str], bound: set[str], span: Span) -> Iterator[c.Stmt]:
         storage = self._storage
         for local, cell in self._cells.items():
             if local in self._live[place] and local in bound:
                 yield storage.save(cell, c.Local(value_type(storage.cells[cell]), local, span=span), span)
             elif local not in self._live[place] and local in held:
                 yield c.Assign(cell, storage.path, storage.make_blank(cell, span), span=span, is_bookkeeping=True)
-        yield c.Assign(self._var, storage.path, self._name(place, span), span=span, is_bookkeeping=True)

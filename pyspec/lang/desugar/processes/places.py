@@ -66,8 +66,10 @@ def _build_test(owner: str, node: c.Expr | None, label: str, names: Names, span:
     places = [(process, place) for process in processes for place in process.places]
     named = [(process, place) for process, place in places if label in (place.name, *place.labels)]
     tests = [_is_at(process, place.name, node, names, span) for process, place in named]
+    if label == DONE and len(tests) > 1:
+        return _have_ended([process for process, _ in named], tests, span)
     if tests:
-        return conjunction(tests, span) if label == DONE or len(tests) == 1 else op("or", BOOL, span, *tests)
+        return tests[0] if len(tests) == 1 else op("or", BOOL, span, *tests)
     if not processes:
         raise error("E0471", f"{owner} has no process", span)
     if label == DONE:
@@ -75,6 +77,17 @@ def _build_test(owner: str, node: c.Expr | None, label: str, names: Names, span:
     known = dict.fromkeys(name for _, place in places for name in (*place.labels, place.name))
     hint = closest(label, known) or f"it can be at {', '.join(known)}"
     raise error("E0471", f"no process of {owner} stops at `{label}`", span, hint)
+
+
+def _have_ended(processes: list[Process], tests: list[c.Expr], span: Span) -> c.Expr:
+    """A process that the constants keep from ending does not count, unless all are such."""
+    ends = [
+        op("implies", BOOL, span, conjunction(list(process.ends_if), span), test) if process.ends_if else test
+        for process, test in zip(processes, tests, strict=True)
+    ]
+    if all(process.ends_if for process in processes):
+        ends.append(op("or", BOOL, span, *tests))
+    return conjunction(ends, span)
 
 
 def _is_at(process: Process, place: str, node: c.Expr | None, names: Names, span: Span) -> c.Expr:
@@ -102,7 +115,7 @@ def allow_end(out: Lowered) -> None:
             nodes = op("set.diff", nodes.type, span, nodes, c.StateVar(nodes.type, f"{role.name}.byzantine", span=span))
         ends.append(c.Quant(BOOL, "all", node.name, nodes, _is_at(process, DONE, node, names, span), span=span))
     name = name_apart("processes_ended", {prop.name for prop in out.properties})
-    out.properties.append(c.Property("terminal", name, conjunction(ends, span), span=span))
+    out.properties.append(c.Property("terminal", name, conjunction(ends, span), span=span, is_implicit=True))
 
 
 RULES[s.AtExpr] = _type_at

@@ -17,6 +17,7 @@ from pyspec.model.traces.charts.chart import Arrow, Chart, Lane, Row
 from pyspec.model.traces.charts.fields import Fields
 from pyspec.model.traces.charts.flights import Flights, Message
 from pyspec.model.traces.charts.parties import GLOBAL, Parties, action_text, actors, nodes, parties
+from pyspec.model.traces.interleaving import list_run_notes
 from pyspec.model.traces.steps import Step, TraceData
 from pyspec.model.traces.text import changes, group_ticks, label, message_of
 
@@ -109,6 +110,9 @@ class ChartBuilder:
         if step.state is not None:
             self.flights.departures(number, lane, before, step.state, arrows)
             news = tuple(self._changes(before, step.state, lane))
+        if action.step is not None and self.fields.variables is None:
+            notes = list_run_notes(self.instance, action, before, step)
+            news = (*((lane, self.fields.trim(note)) for note in notes), *news)
         found = tuple(
             Arrow(
                 self._label(m),

@@ -261,6 +261,45 @@ static int live_decide(Live *l, int shape, U formula) {
     return found;
 }
 
+/* -------------------------------------------------------------------------------------------------------- traps */
+
+static int live_is_closed(Live *l, const N *state, N m) {
+    for (N i = 0; i < m; i++)
+        for (U e = l->edge[state[i]]; e < l->edge[state[i] + 1]; e++)
+            if (l->target[e] == BLOCKED || l->part[l->target[e]] != l->part[state[i]]) return DISCARD;
+    return FAIR_PART;
+}
+
+/* Gives a part to each component that no step leaves (pyspec/check/stuck), and 0 to all other states. The graph must have
+ * no fair steps. Returns 0 or a fault. */
+API int liveness_find_traps(Live *l) {
+    N *every = malloc(((size_t)l->n + 1) * sizeof(N));
+    if (!every) return L_MEMORY;
+    for (N s = 0; s < l->n; s++) { every[s] = s; l->part[s] = 1; l->num[s] = 0; }
+    l->breaks = UNFAIR;
+    l->accepts = live_is_closed;
+    int fault = live_all_fair(l, every, l->n);
+    l->accepts = NULL;
+    free(every);
+    return fault;
+}
+
+/* Writes the first state of each trap in which a formula never holds, and no step breaks the formula `kept` (if that is not
+ * negative). Returns their number. */
+API N liveness_list_traps(Live *l, U formula, I kept, N *out) {
+    N count = 0, *is_settled = l->low; /* by part - 1: there are at most n components, numbered from 2 */
+    N breaking = kept < 0 ? BLOCKED : live_breaking(l, (U)kept);
+    memset(is_settled, 0, ((size_t)l->n + 1) * sizeof(N));
+    for (N s = 0; s < l->n; s++) {
+        if (!l->part[s]) continue;
+        is_settled[l->part[s] - 1] |= (N)live_holds(l, 0, formula, s);
+        for (U e = l->edge[s]; e < l->edge[s + 1]; e++) is_settled[l->part[s] - 1] |= l->label[e] == breaking;
+    }
+    for (N s = 0; s < l->n; s++)
+        if (l->part[s] && !is_settled[l->part[s] - 1]) { is_settled[l->part[s] - 1] = 1; out[count++] = s; }
+    return count;
+}
+
 /* ------------------------------------------------------------------------------------------------------- lassos */
 
 /* Finds a shortest path from `from` to `to` through states with the marks `through`. BLOCKED as an end means any state with

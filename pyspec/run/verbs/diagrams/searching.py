@@ -31,26 +31,32 @@ def find_trace(
 ) -> Trace:
     """The run that gives a property this verdict. Raises SpecError or BudgetSpent if there is none."""
     from pyspec.draw import saved
+    from pyspec.lang.core import EVALUATION
     from pyspec.model.instances.instance import choose_model, instantiate
     from pyspec.run.search.runner import Request, bounds
 
+    is_of_error = prop == EVALUATION and all(declared.name != prop for declared in spec.properties)
     request = Request(
         wanted.spec,
         model,
         wanted.consts,
         flaws,
-        only=(prop,),
+        only=() if is_of_error else (prop,),
+        whole=is_of_error,
         bounds_of=bounds_of,
         max_states=wanted.max_states,
         max_seconds=wanted.max_seconds,
     )
     report = _run(spec, request)
     found = next((p for p in report["properties"] if p["name"] == prop), None)
-    if found is None or found["verdict"] != verdict or not found["trace"]:
+    trace = found["trace"] if found is not None and found["verdict"] == verdict else None
+    if is_of_error:
+        trace = report["error_trace"]
+    if not trace:
         raise _no_trace(wanted, prop, flaws, report, verdict)
     block = bounds(spec, choose_model(spec, model), bounds_of)
     instance = instantiate(spec, block, dict(wanted.consts), flaws)
-    return saved.trace_of(dict(found["trace"]), instance)
+    return saved.trace_of(dict(trace), instance)
 
 
 def _run(spec: core.Spec, request: Request) -> Report:

@@ -1,0 +1,12 @@
+"""Finds out whether a design can get stuck, although `deadlock free` holds.
+
+A *trap* is a strongly connected component of the state graph that no step leaves. Every state leads to one, so a goal
+stays reachable from everywhere exactly if each trap has it. A step to a state beyond the graph leaves its component.
+Hence a limit makes no trap, and a trap of a part of the graph is one of the whole.
+
+- `goals.py`: what must stay reachable, which is the rule;
+- `traps.py`: the traps in the interpreter's graph (in C: `native/runtime/common/cycles.c`);
+- `bounds.py`: whether only a `bound` closes a trap.
+
+`pyspec.check.plan.standstill` runs them.
+"""

@@ -1,0 +1,96 @@
+"""Fairness to a process has one meaning, however it is written and wherever a variable is kept."""
+
+import re
+
+import pytest
+
+import pyspec
+from pyspec import run
+from tests.processes.random_processes import RandomProcess
+
+COLLECT = """protocol p
+message Ack from Replica to Leader
+role Replica:
+    fair process answer: send Ack to Leader
+role Leader:
+    acks: set[Replica] = {}
+    fair process collect:
+        while acks != Replica:
+            receive Ack from r
+            acks += {r}
+liveness ends: eventually all l in Leader: l at done
+model ci: Replica = 2, Leader = 1
+"""
+RECEIPT = "receive Ack from r\n            acks += {r}"
+SELECT = COLLECT.replace(
+    RECEIPT, "select:\n                " + RECEIPT.replace("\n", "\n    ") + "\n            or: OTHER"
+)
+RESENT = COLLECT.replace(
+    "fair process answer: send Ack to Leader",
+    "fair action answer:\n        when all m in network.Ack: m.from != self\n        send Ack to Leader",
+)
+QUEUED = RESENT.replace("m in network.Ack: m.from != self", "l in Leader: network.Ack[self, l] == []")
+VERDICTS = {
+    "a set": (COLLECT, "holds"),
+    "a bag": (RESENT + "network bag\n", "holds"),
+    "queues": (QUEUED + "network fifo\n", "holds"),
+    "a lossy bag": (RESENT + "network bag lossy\n", "violated"),
+    "lossy queues": (QUEUED + "network fifo lossy\n", "violated"),
+    "the only branch that can run": (SELECT.replace("OTHER", "await len(Leader) > 1"), "holds"),
+    "one of two branches": (SELECT.replace("OTHER", "pass"), "violated"),
+    "a pattern": (COLLECT.replace("from r\n", "from r where acks <= {r}\n"), "violated"),
+    "a traitor": (COLLECT.replace("role Rep", "byzantine role Rep").replace("= 1", "= 1, byzantine = 1"), "violated"),
+}
+
+
+def make_local(text):
+    field, head = "    acks: set[Replica] = {}\n", "    fair process collect:\n"
+    return text.replace(field + head, f"{head}        var {field.lstrip()}")
+
+
+def assume_instead(text, role="Leader", name="collect"):
+    word = "strongly" if f"strongly fair process {name}" in text else "weakly"
+    unfair = re.sub(f"(strongly )?fair process {name}", f"process {name}", text)
+    return f"{unfair}assume scheduled(who: {role}): {word}_fair(taken(who.{name}))\n"
+
+
+def check(text, engine="python", **options):
+    result = pyspec.load(text=text).check(engine=engine, threads=1, **options)
+    assert result.error is None and str(result)
+    return result
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", VERDICTS)
+def test_a_receive_passes_over_no_message_and_forces_nothing_else(name, engine):
+    text, verdict = VERDICTS[name]
+    for form in (text, make_local(text), assume_instead(text), assume_instead(make_local(text))):
+        result = check(form, engine)
+        assert result.verdict == verdict, form
+        assert any("pass over a message" in assumption for assumption in result.assumed)
+
+
+@pytest.mark.compiler
+def test_the_native_engine_passes_over_no_message():
+    assert check(COLLECT, "native").verdict == "holds"
+
+
+@pytest.mark.parametrize("seed", [*range(12), *(pytest.param(n, marks=pytest.mark.slow) for n in range(12, 100))])
+def test_fair_changes_no_state_and_agrees_with_the_assumption(seed):
+    text = RandomProcess(seed).write() + "liveness a: always eventually x != 0\nliveness b: always eventually y != 1\n"
+    declared, assumed = (
+        check(form, keep_going=True, max_states=1500) for form in (text, assume_instead(text, "Node", "run"))
+    )
+    assert (declared.distinct, declared.generated) == (assumed.distinct, assumed.generated)
+    assert [prop.verdict for prop in declared.properties] == [prop.verdict for prop in assumed.properties]
+
+
+@pytest.mark.parametrize("fair", ["fair", "strongly fair"])
+def test_a_process_may_try_for_ever_inside_a_label(fair, tmp_path):
+    text = f"protocol p\n{fair} process dial:\n    while true:\n        trying: atomic:\n"
+    text += "            any answered in bool\n            if answered: break\n"
+    text += "liveness moves_on: dial at trying leads to not (dial at trying)\n"
+    assert "can repeat line 4 with no effect" in str(check(text))
+    (tmp_path / "p.pspec").write_text(text)
+    assert run.export(tmp_path / "p.pspec", tmp_path / "out").ok
+    assert "due_fairness" in (tmp_path / "out" / "p.tla").read_text()
