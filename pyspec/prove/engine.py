@@ -21,6 +21,7 @@ from functools import partial
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.scope import SkippedClaim
 from pyspec.lang import core
+from pyspec.lang.queries.unedited import settle_edits
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
@@ -83,6 +84,7 @@ def prove(
 ) -> ProofResult:
     """Proves the invariants, lemmas and step properties of a specification for any size."""
     options = options or Options()
+    spec = settle_edits(spec, flaws)
     prover = RefinementProver(
         prove_as_is=lambda variant, limits: _prove_any_size(variant, flaws, limits, progress, watcher),
         prove_again=lambda variant, limits: prove(variant, flaws, limits, progress),
