@@ -27,6 +27,8 @@ BOTH, PYSPEC, TLA = ("pyspec", "tla"), ("pyspec",), ("tla",)
 _NEEDS = {
     "add_field": r"\$field",
     "assume_fairness": r"\n(strongly )?fair action \w+:",
+    "assume_fair_process": r"fair process toil",
+    "keep_local_in_field": r"process toil",
     "pause_for_safety": r"\nliveness ",
     "run_flaws": r"\nflaw ",
     "search_laws": r"\nlaw ",
@@ -162,6 +164,8 @@ CHANGES = (
     _rewrite(rewrites.add_deadlock_check, same_counts=False),
     _rewrite(rewrites.restate_properties, same_counts=False),
     _rewrite(rewrites.assume_fairness, fairness_assumed=True),
+    _rewrite(rewrites.assume_fair_process, fairness_assumed=True),
+    _rewrite(rewrites.keep_local_in_field, same_counts=False),
     _rewrite(rewrites.add_known_formulas, same_counts=False),
     _rewrite(rewrites.refine_copy, may_refuse=True),
     _rewrite(tla_subjects.override_definition, TLA, may_refuse=True),

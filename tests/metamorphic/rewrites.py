@@ -171,6 +171,27 @@ def assume_fairness(subject: Subject, random: Random) -> Subject:
     return replace(subject, declarations=tuple(declarations), claims=claims)
 
 
+def assume_fair_process(subject: Subject, random: Random) -> Subject:
+    """States the fairness of the process as an assumption."""
+    fair = re.search(r"(strongly )?fair process toil", "\n".join(subject.declarations))
+    if fair is None or any("assuming" in claim.text for claim in subject.claims):
+        raise NotCompared("no fair process, or a property leaves out assumptions")
+    assumption = f"assume fair_toil(qh: Helper): {'strongly' if fair[1] else 'weakly'}_fair(taken(qh.toil))"
+    declarations = (*(text.replace(fair[0], "process toil") for text in subject.declarations), assumption)
+    claims = tuple(Claim(claim.name, claim.text) for claim in subject.claims)
+    return replace(subject, declarations=declarations, claims=claims)
+
+
+def keep_local_in_field(subject: Subject, random: Random) -> Subject:
+    """Makes a field of a local of the process."""
+    local = r"(?m)^(.*process toil:\n) +var (\w+).* = 0\n"
+    declarations = tuple(re.sub(local, r"    \2: 0..2 = 0\n\1", text) for text in subject.declarations)
+    sees_steps = any(re.search(r"'|taken|enabled", claim.text) for claim in subject.claims)
+    if declarations == subject.declarations or sees_steps:
+        raise NotCompared("no local, or a property sees the further steps")
+    return replace(subject, declarations=declarations)
+
+
 def add_known_formulas(subject: Subject, random: Random) -> Subject:
     """Adds a tautology, which cannot be violated, and a contradiction, which cannot hold."""
     values = {"P": random.choice(subject.atoms), "Q": random.choice(subject.atoms)}

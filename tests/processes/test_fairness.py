@@ -78,6 +78,7 @@ def test_the_native_engine_passes_over_no_message():
 @pytest.mark.parametrize("seed", [*range(12), *(pytest.param(n, marks=pytest.mark.slow) for n in range(12, 100))])
 def test_fair_changes_no_state_and_agrees_with_the_assumption(seed):
     text = RandomProcess(seed).write() + "liveness a: always eventually x != 0\nliveness b: always eventually y != 1\n"
+    text = text.replace("process run:\n", "process run:\n        begin: pass\n")  # `taken` needs a step
     declared, assumed = (
         check(form, keep_going=True, max_states=1500) for form in (text, assume_instead(text, "Node", "run"))
     )

@@ -13,9 +13,9 @@ role Client:
     fair process pay:
         while true:
             let seen = db.read(balance)
-            if db.swap(balance, seen, seen + {self}) == ok: break
+            if db.swap(balance, seen, seen + {self}) == db.ok: break
         let total = sums.read(balance)
-        if sums.write(balance, total + 1) == timed_out: pass
+        if sums.write(balance, total + 1) == sums.timed_out: pass
 invariant kept: all c in Client: c at done implies c in db.data[balance]
 invariant once: sums.data[balance] <= len(Client)
 liveness ends: eventually all c in Client: c at done

@@ -30,7 +30,7 @@ class AppliedEdit:
 
 @tree_node
 class EditChoice:
-    """Which edits of bodies a text has. A flaw's edit is known by its span, and a variant by that of its declaration."""
+    """Which edits of bodies a text has. A flaw's edit is known by its span, and a variant by its declaration's."""
 
     kept: frozenset[Span]  # the edits of flaws that it has at all
     made: frozenset[Span] = frozenset()  # the edits and variants that are plain text, and no conditionals
