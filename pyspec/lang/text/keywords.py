@@ -60,6 +60,7 @@ STATEMENT_TABLE = (
     StatementWord("select", "sequential", has_operand=False, opens_block=True),
     # In an action these two must stay syntax errors, so they get terminals of their own.
     StatementWord("var", "sequential", terminal="local"),
+    StatementWord("return", "sequential", terminal="leave"),
     StatementWord("return", "sequential", has_operand=False, terminal="leave"),
 )
 
