@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
@@ -13,8 +14,10 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.desugar.elaborate import lowered, models_of, refined
-from pyspec.lang.desugar.lower import Lowered, lower_action
+from pyspec.lang.desugar.lower import Lowered, lower_action, role_env
 from pyspec.lang.desugar.machines import lower_machines
+from pyspec.lang.desugar.processes.building import FlowBuilder
+from pyspec.lang.desugar.processes.storage import ProcessStorage
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.typing.declare import declare
 from pyspec.lang.typing.infer import typed
@@ -91,6 +94,10 @@ def _procedures(decls: tuple[s.Decl, ...], out: Lowered) -> None:
     for d in decls:
         role = out.names.roles.get(d.name) if isinstance(d, s.RoleDecl) else None
         for item in d.items if isinstance(d, s.RoleDecl) else (d,):
-            if isinstance(item, s.ProcedureDecl):
+            if isinstance(item, s.ProcedureDecl) and item.result is not None:
+                env, _ = role_env(role, out.names)
+                builder = FlowBuilder(ProcessStorage(f"procedure {item.name}", role, out.names), env, item.span)
+                out.attempt(partial(builder.add_procedure, item, env))
+            elif isinstance(item, s.ProcedureDecl):
                 alone = s.ActionDecl(f"procedure {item.name}", item.params, None, item.body, span=item.span)
                 out.attempt(lambda a=alone, r=role: lower_action(a, r, out))  # type: ignore[misc]

@@ -208,9 +208,12 @@ NEEDY = {
     "a state beyond a limit": declare("invariant needy: all n in Node: n.term < 2 or network.Beat == {}")
     + "    limit all n in Node: n.term < 2",
     "liveness": declare("liveness needy: eventually alarm"),
-    "a standstill": declare("deadlock free"),
     "a terminal": declare("deadlock free\nterminal over: len(network.Beat) < 3", IGNORING),
 }
+
+
+def test_a_standstill_is_found_in_the_full_model():
+    assert "W0802" in [warning.code for warning in compare(declare("deadlock free"), keep_going=True).warnings]
 
 
 @pytest.mark.parametrize("text", NEEDY.values(), ids=NEEDY)

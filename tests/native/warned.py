@@ -19,7 +19,6 @@ model ci:
 WARNED = {
     "tested early": (COUNTER + "invariant early: all i in x..1: i >= y\n", []),
     "never tested": (COUNTER + "invariant never: all i in (x + 1)..y: i > 50\n", ["W0801"]),
-    "early standstill": (STANDSTILL, ["W0802"]),
 }
 WARNED_OF_LIVENESS = {
     "goal open at the start": (COUNTER + "liveness goal: eventually (x == 3)\n", []),

@@ -79,6 +79,7 @@ def test_a_name_without_its_folder_gets_a_hint() -> None:
 
 
 def test_modules_are_used() -> None:
-    texts = [path.read_text() for path in (*SPECS, *MODULES)]
+    designs = Path(__file__).parents[1] / "processes" / "test_modules.py"  # the services are for users' processes
+    texts = [path.read_text() for path in (*SPECS, *MODULES, designs)]
     for module in MODULES:
         assert any(f"lib.{module.stem}" in text for text in texts), f"no specification imports {module.stem}"

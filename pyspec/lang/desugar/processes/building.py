@@ -14,7 +14,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import descendants, variables_named, variables_written
-from pyspec.lang.desugar.lower import lower_receipt, op
+from pyspec.lang.desugar.lower import bound_params, lower_receipt, op
 from pyspec.lang.desugar.processes.calls import extract_calls, has_call
 from pyspec.lang.desugar.processes.graph import FlowKind, FlowNode, list_reached
 from pyspec.lang.desugar.processes.places import refuse_reserved_label
@@ -58,6 +58,12 @@ class FlowBuilder:
         span = self._tail.span
         self._add_routine(body, env, span)
         self._add("end", span)
+
+    def add_procedure(self, d: s.ProcedureDecl, env: Env) -> None:
+        """Add the body of a procedure by itself, so that the editor sees its types."""
+        bound_params(d.params, env)
+        result = d.result and c.Local(value_type(resolve_type(d.result, self._names)), c.Binder("result"), span=d.span)
+        self._add_routine(d.body, env, d.span, result)
 
     # --------------------------------------------------------------------------------------------------- nodes
 
