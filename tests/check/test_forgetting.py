@@ -213,7 +213,8 @@ NEEDY = {
 
 
 def test_a_standstill_is_found_in_the_full_model():
-    assert "W0802" in [warning.code for warning in compare(declare("deadlock free"), keep_going=True).warnings]
+    text = declare("deadlock free").replace("bound TERMS", "const TERMS")
+    assert "W0802" in [warning.code for warning in compare(text, keep_going=True).warnings]
 
 
 @pytest.mark.parametrize("text", NEEDY.values(), ids=NEEDY)

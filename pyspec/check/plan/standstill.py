@@ -29,7 +29,7 @@ from pyspec.model.traces.vacuity import STANDSTILL
 QUESTION = f"whether the design can get stuck ({STANDSTILL})"
 _UNDEFINED = "a `terminal` or a step cannot be evaluated in some state"
 #: The graph may have twice the states of the main search, and at least what each engine builds in a few seconds.
-LEAST_STATES = {"python": 50_000, "native": 1_000_000}
+LEAST_STATES = {"python": 50_000, "native": 2_000_000}
 #: About two gigabytes.
 MOST_STATES = 10_000_000
 

@@ -71,5 +71,5 @@ def write_summary(out: Printer, scope: VerdictScope) -> None:
         kinds = ", ".join(f"{count(number)} {kind}" for kind, number in evidence.most_common())
         out.print(f"  checked: {plural(len(scope.checked), 'claim')} ({kinds})")
     if len(scope.assumed) > MAX_NAMED:
-        out.print(f"  assumed: {count(len(scope.assumed))} conditions of fairness or time, listed by --json")
+        out.print(f"  assumed: {count(len(scope.assumed))} bounds and conditions of fairness or time, listed by --json")
     write_scope(out, VerdictScope((), scope.assumed if len(scope.assumed) <= MAX_NAMED else (), scope.skipped))
