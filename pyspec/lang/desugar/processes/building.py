@@ -62,7 +62,9 @@ class FlowBuilder:
     def add_procedure(self, d: s.ProcedureDecl, env: Env) -> None:
         """Add the body of a procedure by itself, so that the editor sees its types."""
         bound_params(d.params, env)
-        result = d.result and c.Local(value_type(resolve_type(d.result, self._names)), c.Binder("result"), span=d.span)
+        result = None
+        if d.result is not None:
+            result = c.Local(value_type(resolve_type(d.result, self._names)), c.Binder("result"), span=d.span)
         self._add_routine(d.body, env, d.span, result)
 
     # --------------------------------------------------------------------------------------------------- nodes
