@@ -96,6 +96,7 @@ def implements(
     services: Mapping[str, str | Deployment] | None = None,
     rule_out: Sequence[str] | str = (),
     isolate: bool | None = None,
+    then: Sequence[str] | str | None = None,
     **settings: Any,
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
@@ -104,6 +105,7 @@ def implements(
     `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
     is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
     Among them, `bounds=[...]` lists the constants that only keep a model finite, if the specification marks none.
+    With `then`, each event of the program is one step, and only the actions that it lists may follow in that event.
     docs/your-code.md and docs/services.md describe the rest. Wrong arguments are reported when the test runs.
     """
     import os
@@ -140,6 +142,7 @@ def implements(
         services,
         rule_out,
         isolate,
+        then,
     )
     if isinstance(spec, type):
         raise declared.invalid("`pyspec.implements` needs parentheses", 'write @pyspec.implements("my.pspec")')

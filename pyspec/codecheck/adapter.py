@@ -70,6 +70,7 @@ class Declaration:
     services: Any = None
     rule_out: Any = ()
     isolate: Any = None
+    then: Any = None
 
     def invalid(self, message: str, hint: str | None = None) -> SpecError:
         """Returns the error for a wrong argument."""
@@ -181,6 +182,8 @@ def _prefer_constants(given: Declaration, spec: core.Spec | None) -> Declaration
     names = {*spec.sorts, *(decl.name for decl in spec.consts)} if spec else set()
     if "isolate" in names and given.isolate is not None:
         given = replace(given, settings={**given.settings, "isolate": given.isolate}, isolate=None)
+    if "then" in names and given.then is not None:
+        given = replace(given, settings={**given.settings, "then": given.then}, then=None)
     if "rule_out" in names and not _names_leniencies(given.rule_out):
         given = replace(given, settings={**given.settings, "rule_out": given.rule_out}, rule_out=())
     return given
@@ -314,13 +317,20 @@ def _checker(given: Declaration, spec: core.Spec | None, roles: dict[Any, list[s
         if unused := [
             *given.settings,
             *(name for name in ("flaws", "model", "timer_only", "rule_out") if getattr(given, name)),
+            *([] if given.then is None else ["then"]),
         ]:
             near = difflib.get_close_matches(unused[0], vars(given).keys() - {unused[0], "place", "settings"}, 1, 0.85)
             hint = f"did you mean {near[0]}=?" if near else None
             raise given.invalid(f"{unused[0]}= is no option, or needs a specification", hint)
         return None
+    then = (given.then,) if isinstance(given.then, str) else given.then
+    is_listed = isinstance(then, list | tuple | set | frozenset) and all(isinstance(name, str) for name in then)
+    if then is not None and not is_listed:
+        raise given.invalid(f"then= must be a list of actions, not {given.then!r}", "then=[] allows none")
     try:
-        return Checker(spec, roles, dict(given.settings), given.model, tuple(sorted(flaws)), _read_ruled_out(given))
+        return Checker(
+            spec, roles, dict(given.settings), given.model, tuple(sorted(flaws)), _read_ruled_out(given), then
+        )
     except SpecError as wrong:
         first = wrong.diagnostics[0]
         if first.span.line:

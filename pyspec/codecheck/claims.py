@@ -12,6 +12,7 @@ from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import Totals
 from pyspec.codecheck.tracing import list_uncalled
 from pyspec.inference import Checker
+from pyspec.inference.caveats import describe_then, list_unproven, skip_durations
 from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
@@ -41,6 +42,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
             *deployments,
             *_describe_sharing(adapter, totals),
             *_describe_fixtures(adapter, totals),
+            *(describe_then(adapter.checker, totals.reach.leaps) if adapter.checker else ()),
             *totals.reach.leniencies.describe(),
         ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
@@ -66,7 +68,7 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
             reasons[name] = f"it reads {names}, which no view shows"
         elif name in left_open:
             reasons[name] = left_open[name]
-    return reasons | checker.unevaluated
+    return reasons | list_unproven(checker, totals.reach.leaps) | checker.unevaluated
 
 
 def name_files(files: list[str], most: int = MOST_FILES) -> str:
@@ -129,6 +131,7 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool) -> I
         unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
         yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
     yield from (SkippedClaim(name, reason, excused=True) for name, reason in unchecked.items())
+    yield from skip_durations(checker)
 
 
 def _judge_messages(checker: Checker, totals: Totals, is_replay: bool) -> Iterator[Claim]:

@@ -15,6 +15,8 @@ from typing import Any
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.arrivals import WireContents
+from pyspec.codecheck.event_counts import EventCounter
 from pyspec.codecheck.exceptions import (
     describe,
     format_frames,
@@ -106,6 +108,7 @@ class Run(RunRecord):
         self._view = self._check = None
         self.messages: MessageReader | None = None
         self._timers = TimerSteps(adapter.timer_only, self.sim)
+        self._events = EventCounter(self.sim, self._views)
         # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
         self._stalls_hide_views = adapter.checker is None
         if not self._stalls_hide_views:
@@ -135,6 +138,8 @@ class Run(RunRecord):
         self._view, self._check = getattr(self._instance, "view", None), getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
+        if self.adapter.checker is not None and self.adapter.checker.then is not None and self._view is not None:
+            self._events.watch_turns(self._view)
         try:
             with (
                 noting_unawaited(self.tolerated, self.adapter.place),
@@ -163,6 +168,8 @@ class Run(RunRecord):
         if self.messages is not None:
             self.messages.add_beginnings(self.observations)
             self.completed_at = self.messages.completed_at
+        if self.adapter.checker is not None:
+            self._events.complete(self.observations, self.messages.contents if self.messages else WireContents())
         self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
         return self
 
@@ -418,6 +425,7 @@ class Run(RunRecord):
         messages = (
             self.messages.read(step, self.sim.transmissions[step.index]) if self.messages and step.sent_to else ()
         )
+        self._events.note_step(step, has_changed=change is not None)
         barred = self._timers.list_barred(step, has_view=view is not None)
         observation = Observation(
             node,

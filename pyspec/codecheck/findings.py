@@ -24,6 +24,8 @@ from pyspec.codecheck.strength import list_flaws
 from pyspec.codecheck.tracing import SourceLine
 from pyspec.codecheck.unhandled import LOGGED
 from pyspec.inference import Observation
+from pyspec.inference.caveats import warn_of_leaps
+from pyspec.inference.gaps import describe_missing_keys
 from pyspec.sim.program_files import is_program_file
 
 MOST_LINES = 40
@@ -95,6 +97,7 @@ class Findings:
     possibly_exposed_flaws: tuple[str, ...] = ()
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
     spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
+    infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
 
 
 def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:
@@ -152,6 +155,8 @@ def findings(
 ) -> Findings:
     """Sums up a search."""
     checker = adapter.checker
+    if checker is not None:  # workers may have read all the views
+        checker.add_view_notes((totals.reach.shown, set(), totals.reach.gaps))
     tolerated = totals.tolerated.most_common(5)
     warnings = [
         Diagnostic(
@@ -170,6 +175,8 @@ def findings(
         schedules.append(totals.demoted.schedule)
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
+    if found is None:
+        warnings += _warn_of_inferred(adapter, totals)
     warnings += _warn_of_unreached_files(adapter, totals)
     for name, why in totals.reach.missed_patches.items():
         message = f"the runs do not see a fixture's change of {name}: {why}"
@@ -215,6 +222,7 @@ def findings(
         scope=scope,
         fault_counts=counts,
         compares_messages=bool(totals.reach.messages),
+        infers_messages=bool(checker and checker.spec.messages and not totals.reach.messages),
         longest_pause=totals.reach.longest_pause,
     )
     if verdict != "passed" or is_replay:
@@ -235,6 +243,18 @@ def _choose_code(warning: str) -> str:
     if warning.endswith(LOGGED):
         return "W0877"
     return "W0878" if warning.startswith(STUCK) else "W0872"
+
+
+def _warn_of_inferred(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
+    if adapter.checker is None:
+        return
+    for message in warn_of_leaps(adapter.checker, totals.reach.leaps):
+        yield Diagnostic("W0886", message, adapter.place, "pass then=[], so that one event is one step", "warning")
+    if missing := describe_missing_keys(totals.reach.gaps):
+        hint = "show every key, with ... for a value that is not known"
+        if adapter.checker.then is None:
+            hint += "; with then=[], a missing key of a map to an option is none"
+        yield Diagnostic("W0887", missing, adapter.place_of("view"), hint, "warning")
 
 
 def _warn_of_unreached_files(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
@@ -259,7 +279,14 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
     for corrupted in _corrupted(observations):
         if adapter.checker.check(corrupted, effort=0, goals=False).verdict != "accepted":
             return None
-    return "the view shows too little: runs that were corrupted on purpose were all accepted", "show more variables"
+    evidence = "runs that were corrupted on purpose were all accepted"
+    if adapter.checker.hidden:
+        return f"the view shows too little: {evidence}", "show more variables"
+    if adapter.checker.gaps:
+        return f"the view shows too little: {evidence}", "show each variable whole"
+    if adapter.checker.then is None:
+        return f"some steps lead from any view to any other: {evidence}", "pass then=[], so that one event is one step"
+    return None
 
 
 def _corrupted(observations: list[Observation]) -> Iterator[list[Observation]]:

@@ -9,10 +9,11 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.arrivals import WireContents
 from pyspec.codecheck.transcript import Transcript
 from pyspec.inference import Observation
 from pyspec.inference.views import WireMessage
-from pyspec.sim.records import Step, Transmission
+from pyspec.sim.records import DatagramRead, Step, Transmission
 
 METHOD = "view_message"
 
@@ -27,6 +28,7 @@ class WrittenStream:
     def __init__(self) -> None:
         self.unread = bytearray()
         self.offset = 0
+        self.taken = 0  # the bytes before `unread`
         self.is_ended = False
         self.was_read = False
         self.writers: set[int] = set()  # the steps that wrote what is unread
@@ -61,6 +63,7 @@ class MessageReader:
         self._method = method
         self._transcript = transcript
         self._streams: dict[tuple[str, str, object], WrittenStream] = {}
+        self.contents = WireContents()
         self.completed_at: dict[int, float] = {}  # when the message was known of which a step wrote a part
         self._earlier: dict[int, list[WireMessage]] = defaultdict(list)
         self._begun: dict[int, list[WireMessage]] = defaultdict(list)
@@ -68,7 +71,7 @@ class MessageReader:
     def read(self, step: Step, transmissions: Sequence[Transmission]) -> tuple[WireMessage, ...]:
         """Returns the messages that one step has completed. Raises SpecError."""
         messages: list[WireMessage] = []
-        for transmission in transmissions:
+        for position, transmission in enumerate(transmissions):
             if transmission.receiver in self._adapter.services:
                 continue
             try:
@@ -76,10 +79,15 @@ class MessageReader:
             except Exception as problem:  # noqa: BLE001 - the user's code
                 raise self._adapter.raised(METHOD, problem) from None
             first = len(messages)
-            for result in results:
+            for result, end in results:
+                known = len(messages)
                 for shown in result if isinstance(result, list) else [result]:
                     if shown is not None and (message := self._convert(step.node, transmission.receiver, shown)):
                         messages.append(message)
+                if transmission.stream is None:
+                    self.contents.datagrams[DatagramRead(step.index, position)] = tuple(messages[known:])
+                else:
+                    self.contents.add_frame(transmission.stream, end, tuple(messages[known:]))
             if stream := self._streams.get((step.node, transmission.receiver, transmission.stream)):
                 if results:
                     stream.was_read = True
@@ -121,7 +129,8 @@ class MessageReader:
             first = wrong.diagnostics[0]
             raise error(first.code, first.message, self._adapter.place_of(METHOD), first.hint) from None
 
-    def _call(self, sender: str, transmission: Transmission) -> Iterator[object]:
+    def _call(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int]]:
+        """Yields the results of `view_message`, each with the offset up to which it has read a stream."""
         data: Any = transmission.data
         if transmission.stream is not None:
             yield from self._read_stream(sender, transmission)
@@ -133,9 +142,9 @@ class MessageReader:
                 return
             if isinstance(data, str):
                 data = json.loads(data)
-        yield self._method(sender, transmission.receiver, data)
+        yield self._method(sender, transmission.receiver, data), 0
 
-    def _read_stream(self, sender: str, transmission: Transmission) -> Iterator[object]:
+    def _read_stream(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int]]:
         stream = self._streams.setdefault((sender, transmission.receiver, transmission.stream), WrittenStream())
         if isinstance(transmission.data, bytes):
             stream.unread += transmission.data
@@ -148,5 +157,7 @@ class MessageReader:
             except _Incomplete:
                 return
             # A call that reads nothing has no use for these bytes.
-            del stream.unread[: stream.offset or len(stream.unread)]
-            yield result
+            size = stream.offset or len(stream.unread)
+            del stream.unread[:size]
+            stream.taken += size
+            yield result, stream.taken

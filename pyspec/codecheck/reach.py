@@ -53,6 +53,7 @@ class Reach:
     real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
+    leaps: dict[str, str] = field(default_factory=dict)  # as in `Outcome`
     gaps: set[ViewGap] = field(default_factory=set)
 
     @classmethod
@@ -142,6 +143,7 @@ class Reach:
         self.called |= other.called
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
+        self.leaps = other.leaps | self.leaps
         self.gaps |= other.gaps
         self.work.add(other.work)
 

@@ -89,7 +89,9 @@ class Trial:
             run = measure_run(run)
         reach = run.reach
         if run.outcome is not None:
-            reach = replace(reach, leniencies=run.outcome.leniencies, guesses=run.outcome.guesses)
+            reach = replace(
+                reach, leniencies=run.outcome.leniencies, guesses=run.outcome.guesses, leaps=dict(run.outcome.leaps)
+            )
         return cls(
             schedule=run.schedule,
             failure=run.failure,

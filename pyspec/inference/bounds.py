@@ -221,6 +221,8 @@ class Instances:
         bounds = find_bounds(self.actions_only, flaws, named)
         unliftable = _find_unliftable(self.actions_only, flaws)
         self.lifted = (bounds.declared | bounds.guessed) - set(settings) - unliftable
+        #: The declared bounds that keep a value, because it is set or cannot be lifted.
+        self.unlifted = bounds.declared - self.lifted
         ends = [end for end in map(upper_bound, _list_types(spec)) if not isinstance(end, core.Const)]
         # The `needs` of a view may overstate a constant with which a type computes.
         self._overstated = {name for end in ends for name in constants_in(end)}

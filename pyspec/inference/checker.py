@@ -7,6 +7,7 @@ import math
 import re
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
@@ -25,14 +26,17 @@ from pyspec.inference.outcome import Outcome
 from pyspec.inference.readings import RunReadings
 from pyspec.inference.verdict import EFFORT, Budget, RunCheck
 from pyspec.inference.views import View, Views, WireMessage
-from pyspec.judge.replay import JudgeRules
+from pyspec.judge.record import JudgeRules
 from pyspec.lang import core
+from pyspec.lang.core.action_names import declared_name, find_actions
 from pyspec.lang.queries.phrases import load_vocabulary
 
 #: The kinds of property that a run of a program cannot refute.
 _OF_ALL_RUNS = (*core.LIVENESS, "refines")
 #: Where invariants are evaluated. The states in between are one guess of several, so a violation there proves nothing.
 AT_VIEWS = "the logged states"
+#: A bound that may have rejected a run is tried at so many times its value. Its values are listed, so more is slow.
+BOUND_FACTOR = 4
 _SUGGESTS_CRASH = re.compile(r"(?i:crash|restart|reboot)(?![a-z])")
 
 
@@ -47,7 +51,8 @@ class Checker:
 
     `roles` gives the names of the program's nodes for each role or sort. `settings` gives sizes and constants; bounds
     that it leaves out are lifted, and its entry `bounds` may name them.
-    `rule_out` names leniencies that no run may need.
+    `rule_out` names leniencies that no run may need. With `then`, each event is one step, and only the actions that
+    it names may follow in the same event.
 
     Raises SpecError for a wrong specification, role or setting.
     """
@@ -60,19 +65,22 @@ class Checker:
         model: str | None = None,
         flaws: Sequence[str] = (),
         rule_out: Collection[str] = (),
+        then: Collection[str] | None = None,
     ) -> None:
         self.spec = spec if isinstance(spec, core.Spec) else load_vocabulary(find(spec, folders=False)).spec
         self._arguments = (roles, settings, model)
         self.flaws = tuple(flaws)
+        self.then = None if then is None else tuple(sorted(then))
+        self._variants: dict[object, Checker | None] = {}
         sorts = {node: self._sort_of(role) for role, nodes in roles.items() for node in nodes}
         named = {sort: [node for node in sorts if sorts[node] == sort] for sort in sorts.values() if sort is not None}
         for sort in named.keys() & (settings or {}).keys():
             self._require_same_nodes(sort, (settings or {})[sort], named[sort])
         self._models = Models(self.spec, Instances(self.spec, {**(settings or {}), **named}, model, self.flaws), sorts)
-        self._models.rules = JudgeRules(self._models.nodes, self._list_durable(), rule_out)
+        self._models.rules = self._make_rules(rule_out)
         if not self._models.smallest.initial_states:
             raise error("E0832", f"{self.spec.name} has no initial state with these nodes and settings")
-        self._views = Views(self.spec, self._models.smallest.model.instance, self._models.nodes)
+        self._views = Views(self.spec, self._models.smallest.model.instance, self._models.nodes, then is not None)
         self._showable = {
             node: {var.name for var, keyed in self._views.variables(node).values() if keyed} for node in sorts
         }
@@ -84,6 +92,29 @@ class Checker:
         if not lists_them and setting != len(nodes):
             message = f"{sort}={setting!r} contradicts the nodes of that sort: {', '.join(nodes)}"
             raise error("E0838", message, hint="leave it out; with roles=, give a node outside the sort another role")
+
+    def _make_rules(self, rule_out: Collection[str]) -> JudgeRules:
+        ordinary = [action for action in self.spec.actions if action.kind != "fault" and not action.restarts]
+        following: list[core.Action] = []
+        for name in self.then or ():
+            if not (named := find_actions(ordinary, name)):
+                known = list(dict.fromkeys(map(declared_name, ordinary)))
+                close = difflib.get_close_matches(name, known, 1)
+                hint = f"did you mean {close[0]}?" if close else f"choose from: {', '.join(known)}"
+                raise error(
+                    "E0838", f"`then` names {name!r}, which is no ordinary action of {self.spec.name}", hint=hint
+                )
+            following += named
+        network = self._models.smallest.network
+        handled = {action.message for action in ordinary} - {action.message for action in ordinary if action.step}
+        return JudgeRules(
+            self._models.nodes,
+            self._list_durable(),
+            rule_out,
+            then=None if self.then is None else frozenset(action.name for action in following),
+            then_handles={action.message for action in following if action.message},
+            awaited={name for name in network.carriers if name not in network.tracked or name not in handled},
+        )
 
     def _list_durable(self) -> set[str]:
         """Return the variables of which the specification says that only its own restarts may lose them."""
@@ -256,7 +287,25 @@ class Checker:
         """
         self._models.trim()
         budget = Budget(effort, tries, goals, deadline, judged)
-        return RunReadings(self._models, self._showable, observations, budget).decide()
+        outcome = RunReadings(self._models, self._showable, observations, budget).decide()
+        if outcome.verdict == "rejected" and (raised := self._raise_bounds(observations, outcome.index, given=False)):
+            line = f"no verdict: a bound of the model forbids this step, and {raised} allows it; set it high enough"
+            return replace(outcome, verdict="unknown", reason=(*outcome.reason, line))
+        return outcome
+
+    def _raise_bounds(self, observations: Sequence[Observation], index: int | None, *, given: bool) -> str | None:
+        """Return, as "NAME=8", greater values of unlifted bounds that explain a run: of those that are set, or not."""
+        constants: Mapping[str, Any] = self._models.smallest.model.instance.constants
+        settings = self._arguments[1] or {}
+        names = [name for name in sorted(self.instances.unlifted & constants.keys()) if (name in settings) == given]
+        greater = {name: BOUND_FACTOR * max(1, constants[name]) for name in names}
+        attempts = [{name: value} for name, value in greater.items()]
+        if len(attempts) > 1:
+            attempts.append(greater)
+        for changes in attempts:
+            if self._explains(observations, index, changes):
+                return ", ".join(f"{name}={value}" for name, value in changes.items())
+        return None
 
     def examine(self, observations: Sequence[Observation], outcome: Outcome, losses: Collection[int]) -> Exposure:
         """Return what finds the flaws that the run which was just accepted would have exposed."""
@@ -274,11 +323,12 @@ class Checker:
     def explaining_settings(
         self, observations: Sequence[Observation], index: int, seconds: float = math.inf
     ) -> list[str]:
-        """Return, as "NAME=True", each change of one Boolean constant with which a rejected run is explained."""
+        """Return, as "NAME=True", each change of a Boolean constant or a bound that explains a rejected run."""
         constants = self._models.smallest.model.instance.constants
         flaws = {flaw.name for flaw in self.spec.flaws}
         flipped = {name: not value for name, value in constants.items() if type(value) is bool and name not in flaws}
-        return [
+        raised = self._raise_bounds(observations, index, given=True)
+        return ([raised] if raised else []) + [
             f"{name}={flipped[name]}"
             for name in _take_for(seconds, flipped)
             if self._explains(observations, index, {name: flipped[name]})
@@ -292,15 +342,17 @@ class Checker:
         flaws: tuple[str, ...] = (),
     ) -> bool:
         roles, settings, model = self._arguments
-        try:
-            other = Checker(
-                self.spec,
-                roles,
-                {**(settings or {}), **changes},
-                model,
-                (*self.flaws, *flaws),
-                self._models.rules.ruled_out,
-            )
-        except SpecError:
+        key = (*changes.items(), *flaws)
+        if key not in self._variants:
+            settings = {**(settings or {}), **changes}
+            ruled_out = self._models.rules.ruled_out
+            try:
+                self._variants[key] = Checker(
+                    self.spec, roles, settings, model, (*self.flaws, *flaws), ruled_out, self.then
+                )
+            except SpecError:
+                self._variants[key] = None
+        if (other := self._variants[key]) is None:
             return False
+        other._models.trim()
         return RunCheck(other._models, other._showable, observations, Budget(tries=TRIES // 8)).follow(index)[0] is None

@@ -58,6 +58,7 @@ class Diagnosis:
         self._free = free
         self._position = position
         self._target = target
+        self.tries_actions = True  # if not, the event was the arrival of the given messages and nothing else
 
     def lines(self, messages: Sequence[Rec], crash: bool) -> list[str]:
         """Return the explanation. `messages` are those that the node has probably received, the likeliest first."""
@@ -110,7 +111,9 @@ class Diagnosis:
         names = ", ".join(rule.action.name for rules in handlers for rule in rules if wrong <= rule.writes)
         line = f"{names} can write these variables, but not so with any message that could have been sent by then"
         return (
-            [line, "  the bug may be in the sender: did it send before it changed or saved its state?"] if names else []
+            [line, "  the bug may be in the sender: did it send before it changed or saved its state?"]
+            if names and self.tries_actions
+            else []
         )
 
     def _differences(self, position: Position | Move, ours: str, theirs: str) -> list[str]:
@@ -135,7 +138,7 @@ class Diagnosis:
             for rule in stepper.handlers[position.actor].get(message._name, ())
             for start, args in stepper.network.deliveries(rule.action, state, message, me)
         ]
-        for actor in (position.actor, ""):
+        for actor in (position.actor, "") if self.tries_actions else ():
             for rule in stepper.changing[actor]:
                 starts += [(rule, state, args, None) for args in islice(stepper.arguments(rule, state, actor), 500)]
         for rule, start, args, received in starts:
@@ -182,7 +185,11 @@ class Diagnosis:
 
         before = target.distances(position.own, position.shared)
         wrong = {shown.variable for shown, distance in zip(target.view, before, strict=True) if distance}
-        attempts = [candidate for candidate in self._attempts(messages) if candidate[0].rule.writes & wrong]
+        attempts = [
+            candidate
+            for candidate in self._attempts(messages)
+            if candidate[0].rule.writes & wrong or not self.tries_actions
+        ]
         if not attempts:
             return ["no action that the node can take here writes these variables"]
         move, state = min(attempts, key=lambda candidate: (candidate[0].rule.action.name in reported, rank(candidate)))

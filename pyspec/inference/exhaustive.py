@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from pyspec.inference.events import EventTickets
 from pyspec.inference.headroom import measure
 from pyspec.inference.observations import Change, NodeStatus
 from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper, Values
@@ -64,12 +65,13 @@ class _State(NamedTuple):
     must_crash: bool = False
     detours: int = 0
     used: int = 0  # the program's copies of repeatable messages (`Deliveries.use_copy`)
+    spent: int = 0  # as in `EventTickets`, if those are strict
 
     def covers(self, other: _State) -> bool:
         """Return whether everything that can follow another state with the same variables can follow this one."""
         # More messages sent and fewer gone take no step away, because actions cannot read tracked messages.
         lacks = other.sent & ~self.sent or self.gone & ~other.gone or self.used & ~other.used
-        return self.detours <= other.detours and not lacks
+        return self.detours <= other.detours and not lacks and not self.spent & ~other.spent
 
 
 @dataclass
@@ -91,14 +93,16 @@ class Exhaustive:
         stepper: Stepper,
         clocks: Callable[[], list[dict[str, int]]] | None,
         deliveries: Deliveries,
+        tickets: EventTickets,
         hidden: set[str],
         relaxed: bool,
         tokens: Tokens,
     ) -> None:
         self._stepper = stepper
         self._deliveries = deliveries
+        self._tickets = tickets
         #: For each actor, the messages that were examined during this change, and those of them that may change it.
-        self._arrived: dict[str, tuple[int, int]] = {}
+        self._arrived: dict[tuple[str, bool], tuple[int, int]] = {}
         self._barred: frozenset[str] = frozenset()
         self._wrong_message: WrongMessage | None = None
         self._relaxed = relaxed
@@ -188,17 +192,26 @@ class Exhaustive:
             self._settle_others(change)
         if change.status == "up":
             self._set_status(node, "up")
-        has_news = bool(change.messages or (self._deliveries and change.received))
+        # With new tickets, a node may change its view, send, and change it back.
+        has_news = bool(change.messages or (self._deliveries and change.received) or self._tickets.is_strict)
         if changed or has_news or self._settled.get(node) != self._inputs(node):
             if not self._advance(node, self._targets.of(change), change):
                 return False
             self._settled[node] = self._inputs(node) if not self._coupled else None
+        if self._tickets.is_strict and not change.unseen and not change.crash:
+            self._forget_tickets(node)
         self._views[node] = change.view
         self._unseen = self._unseen | {node} if change.unseen else self._unseen - {node}
         if change.status == "down":
             self._set_status(node, "down")
         self._count_at[change.index] = len(self._tokens.messages)
         return True
+
+    def _forget_tickets(self, node: str) -> None:
+        table: dict[object, list[_State]] = {}
+        for state in self._groups[self._group(node)]:
+            self._add(table, state._replace(spent=self._tickets.forget(self._index, state.spent)))
+        self._groups[self._group(node)] = [state for states in table.values() for state in states]
 
     def _past(self, clock: dict[str, int], node: str) -> int:
         """Return the messages that can have reached a node: its own, and those from its causal past."""
@@ -306,15 +319,16 @@ class Exhaustive:
             self._wrong_message = WrongMessage.among(message, tracked, pool)
         return kept
 
-    def _select_arrived(self, actor: str, messages: int) -> int:
-        """Return those of some messages by which an actor may change its state."""
+    def _select_arrived(self, actor: str, messages: int, to_answer: bool = False) -> int:
+        """Return those of some messages by which an actor may change its state, or which it may answer."""
         if not self._deliveries:
             return messages
-        examined, arrived = self._arrived.get(actor, (0, 0))
+        examined, arrived = self._arrived.get((actor, to_answer), (0, 0))
+        is_usable = self._deliveries.may_answer if to_answer else self._deliveries.may_change
         for number in members(messages & ~examined):
-            if self._deliveries.may_change(actor, self._tokens.messages[number], self._index):
+            if is_usable(actor, self._tokens.messages[number], self._index):
                 arrived |= 1 << number
-        self._arrived[actor] = (examined | messages, arrived)
+        self._arrived[actor, to_answer] = (examined | messages, arrived)
         return messages & arrived
 
     # ----------------------------------------------------------------------------------------------- closure
@@ -331,7 +345,11 @@ class Exhaustive:
             detours = min(state.detours, old.detours)
             # The merged state covers both. It may allow more than either, which is safe for rejecting.
             state = state._replace(
-                sent=state.sent | old.sent, gone=state.gone & old.gone, used=state.used & old.used, detours=detours
+                sent=state.sent | old.sent,
+                gone=state.gone & old.gone,
+                used=state.used & old.used,
+                spent=state.spent & old.spent,
+                detours=detours,
             )
         alike[:] = [state, *[other for other in alike if not state.covers(other)]]
         return state
@@ -392,7 +410,7 @@ class Exhaustive:
                 position = self._position(state, actor)
                 available = self._available(state, actor)
                 if self._deliveries.answers_only_arrivals:
-                    available = self._select_arrived(actor, available)
+                    available = self._select_arrived(actor, available, to_answer=True)
                 edges = self._tokens.edges(position, available)
                 # Sending at once loses nothing: the larger state covers this one, and nobody has to receive the
                 # message.
@@ -453,7 +471,7 @@ class Exhaustive:
                     continue
                 elif distance(after) < far:
                     yield after
-                elif received:
+                elif received or (after.spent != state.spent and self._bounded):  # tickets run out
                     yield after._replace(detours=0)
                 elif self._bounded and not target.is_detour(old, new, self._span):
                     yield after
@@ -478,6 +496,10 @@ class Exhaustive:
                 at = self._actors[target.node]
                 if target.shows_change((state.owns[at], state.shared), (after.owns[at], after.shared)):
                     continue
+            if self._needs_ticket(target, state, actor, move.own, move.shared):
+                if (spent := self._tickets.pay(self._index, move, state.spent)) is None:
+                    continue
+                after = after._replace(spent=spent)
             if not self._only_loses(target, state, after):
                 yield after, move.rule.action.kind == "handler"
         if self._restarted is not None:
@@ -486,12 +508,34 @@ class Exhaustive:
                     moves = self._tokens.restarts(position, rule, self._restarted)
                     yield from ((self._apply_all(state, actor, [move]), False) for move in moves)
         for effect, messages in list(edges.handled.items()):
-            if messages & available:
-                for number, gone, used in self._choose(state, actor, self._select_arrived(actor, messages & available)):
+            if not messages & available:
+                continue
+            arrived = self._select_arrived(actor, messages & available)
+            needs_ticket = arrived and self._needs_ticket(target, state, actor, *effect[:2])
+            for spent, usable in (
+                self._group_by_ticket(state, arrived) if needs_ticket else {state.spent: arrived}
+            ).items():
+                for number, gone, used in self._choose(state, actor, usable):
                     trail = _Trail(state.trail, self._index, position, None, effect, number)
                     after = self._apply(state, actor, effect, gone, trail)
                     if not self._only_loses(target, state, after):
-                        yield after._replace(used=used), True
+                        yield after._replace(used=used, spent=spent), True
+
+    def _needs_ticket(self, target: Target, state: _State, actor: str, own: Values, shared: Values) -> bool:
+        if not self._tickets.is_strict or self._change is None:
+            return False
+        before = state.owns[self._actors[target.node]]
+        return target.differs((before, state.shared), (own if actor == target.node else before, shared))
+
+    def _group_by_ticket(self, state: _State, messages: int) -> dict[int, int]:
+        """Return those of some messages that have a ticket, by what is spent afterwards."""
+        groups: dict[int, int] = {}
+        for number in members(messages):
+            message = self._tokens.messages[number]
+            spent = self._tickets.pay_handler(self._index, message._name, message, state.spent)
+            if spent is not None:
+                groups[spent] = groups.get(spent, 0) | 1 << number
+        return groups
 
     def _choose(self, state: _State, actor: str, usable: int) -> list[tuple[int, int, int]]:
         """Return the messages worth receiving among some with one effect, each with what is then gone and used."""
@@ -523,7 +567,9 @@ class Exhaustive:
         owns = (*state.owns[:at], own, *state.owns[at + 1 :])
         sent = self._tokens.posted(messages, actor, state.sent) if messages else state.sent
         kept = None if self._relaxed else trail
-        return _State(owns, shared, sent, state.gone | gone, kept, state.must_crash, state.detours, state.used)
+        return _State(
+            owns, shared, sent, state.gone | gone, kept, state.must_crash, state.detours, state.used, state.spent
+        )
 
     def _build_witness(self, trail: Any) -> Witness:
         """Return the steps of a trail. Of the steps that only send, it keeps those whose messages are needed."""

@@ -101,7 +101,13 @@ class Exposure:
             views[node] = observation.view or views.get(node, ())
             if observation.view or index in self._losses:
                 messages = [message for cause in observation.causes or () for message in self._list_sent(cause, node)]
+                if observation.arrived is not None:
+                    messages = [message for message in messages if self._is_among(message, observation.arrived)]
                 yield _Occasion(index, before, stepper.position(node, owns[node], shared), views[node], messages)
+
+    def _is_among(self, message: Rec, arrived: Sequence[WireMessage | None]) -> bool:
+        is_compared = message._name in self._examples
+        return not is_compared or any(matches(message, shown.pattern) for shown in arrived if shown)
 
     def _list_sent(self, index: int, receiver: str) -> Iterator[Rec]:
         """Yield what an observation is known to have sent. A step that only sends was a guess, unless it was shown."""
@@ -168,7 +174,7 @@ class Exposure:
                         seen.add((actor, occasion.before, message))
                         wrong = flawed.receive(flawed.adopt(before), message)
                         for shown in self._show_new(occasion, before, self._stepper.receive(before, message), wrong):
-                            yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),))
+                            yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),))
                 yield from self._end_with_taken_action(flawed, changed, occasion, before)
                 if (actor, occasion.after) not in seen:
                     seen.add((actor, occasion.after))
@@ -194,7 +200,7 @@ class Exposure:
                     other for rule in rules for other in flawed.again(flawed.adopt(before), move._replace(rule=rule))
                 ]
                 for shown in self._show_new(occasion, before, right, wrong):
-                    yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),), len(wrong) == 1)
+                    yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),), len(wrong) == 1)
 
     def _end_with_crash(self, flawed: Stepper, occasion: _Occasion) -> Iterator[FlawedEnding]:
         before = occasion.before
@@ -250,6 +256,10 @@ class Exposure:
             if message._name in self._examples and self._stepper.network.receiver(message) != node
         )
         return Observation(node, shown, sent=bool(messages), messages=messages)
+
+
+def _in_place_of(observation: Observation, flawed: Observation) -> Observation:
+    return flawed._replace(causes=observation.causes, arrived=observation.arrived, events=observation.events)
 
 
 def _mask(value: Any, example: Pattern) -> Pattern:

@@ -17,29 +17,54 @@ from pyspec.lang.core.walk import descendants_through_calls
 from pyspec.model.data.domains import cardinality
 
 #: A variable, and what is open in it: only the items of a sequence whose length is shown, or more.
-ViewGap = tuple[str, Literal["items", "value"]]
+#: "keys" says in addition that a dict in it lacks some.
+ViewGap = tuple[str, Literal["items", "value", "keys"]]
 
 
 def find_gaps(variable: str, pattern: Pattern, of: ty.Type) -> Iterator[ViewGap]:
     """Yield what a pattern leaves open in a value of an instance's type."""
     if not _is_whole(pattern, of):
         yield variable, "items" if isinstance(of, ty.Seq) and pattern is not ... else "value"
+        if any(_lacks_keys(*part) for part in _list_parts(pattern, of)):
+            yield variable, "keys"
 
 
 def _is_whole(pattern: Pattern, of: ty.Type) -> bool:
     """Whether only one value fits. A dict whose keys are numbers is a `Partial` even if it has them all."""
+    return not any(part is ... or _lacks_keys(part, kind) for part, kind in _list_parts(pattern, of))
+
+
+def _lacks_keys(pattern: Pattern, of: ty.Type) -> bool:
+    if not isinstance(pattern, Partial) or not isinstance(of, ty.Map):
+        return False
+    return not pattern.is_closed and len(pattern.parts) != cardinality(of.key)
+
+
+def _list_parts(pattern: Pattern, of: ty.Type) -> Iterator[tuple[Pattern, ty.Type]]:
+    """Yield a pattern and those within it that are not exact, each with its type."""
+    yield pattern, of
     if not isinstance(pattern, Partial):
-        return is_exact(pattern)
+        return
+    inner: list[tuple[Pattern, ty.Type]]
     if isinstance(of, ty.Option):
-        return _is_whole(pattern, of.item)
-    if isinstance(of, ty.Union):
-        return _is_whole(pattern, next(case for case in of.cases if case.name == pattern.name))
-    if isinstance(of, ty.Map):
-        has_all_keys = len(pattern.parts) == cardinality(of.key)
-        return has_all_keys and all(_is_whole(part, of.value) for _, part in pattern.parts)
-    if isinstance(of, ty.Seq):
-        return all(_is_whole(part, of.item) for part in pattern.parts)
-    return all(map(_is_whole, pattern.parts, type_parts(of)))
+        inner = [(pattern, of.item)]
+    elif isinstance(of, ty.Union):
+        inner = [(pattern, case) for case in of.cases if case.name == pattern.name]
+    elif isinstance(of, ty.Map):
+        inner = [(part, of.value) for _, part in pattern.parts]
+    elif isinstance(of, ty.Seq):
+        inner = [(part, of.item) for part in pattern.parts]
+    else:
+        inner = list(zip(pattern.parts, type_parts(of)))
+    for part, kind in inner:
+        if not is_exact(part):
+            yield from _list_parts(part, kind)
+
+
+def describe_missing_keys(gaps: Collection[ViewGap]) -> str | None:
+    """Return a warning that names the maps whose keys some view has left out, if there are any."""
+    names = ", ".join(sorted(name.rpartition(".")[2] for name, gap in gaps if gap == "keys"))
+    return f"keys are missing from {names} and may have any value, so a lost entry goes unnoticed" if names else None
 
 
 def list_open_properties(spec: core.Spec, gaps: Collection[ViewGap]) -> dict[str, str]:

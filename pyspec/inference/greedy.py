@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from pyspec.inference.arguments import Hints
+from pyspec.inference.events import EventTickets
 from pyspec.inference.last_steps import CutStep, list_endings
 from pyspec.inference.mail import MessageHistory, SentMessage, Taken
 from pyspec.inference.observations import Change
@@ -28,6 +29,7 @@ from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, St
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
 from pyspec.inference.views import View
 from pyspec.inference.wire import Deliveries, WrongMessage
+from pyspec.lang import core
 
 #: The most steps that are tried for one change.
 TRIES = 8000
@@ -43,6 +45,8 @@ BEAM = 4
 MOST_WASTED = 32
 #: The most messages that are tried for a delivery that changed no view.
 EAGER_TRIES = 12
+#: Without `then`, the most tries for an explanation that needs no extra step, where the first one found has some.
+FRUGAL_TRIES = 300
 
 #: The steps with which some observations begin, by their index. See last_steps.py.
 Endings = Mapping[int, tuple[Taken, ...]]
@@ -65,6 +69,7 @@ class _Path(NamedTuple):
     used: int  # as in `MessageHistory`
     #: Whether it has reached the view without sending all that the program sent.
     owes: bool = False
+    spent: int = 0  # as in `EventTickets`, if the search is strict
 
     @property
     def arrived(self) -> bool:
@@ -86,12 +91,20 @@ class Greedy:
         stepper: Stepper,
         clocks: Callable[[], list[dict[str, int]]] | None,
         deliveries: Deliveries,
+        tickets: EventTickets,
         hidden: set[str],
         tries: int,
         eager: bool,
         endings: Endings,
     ) -> None:
         self._stepper = stepper
+        self._tickets = tickets
+        self._spent = 0
+        self._is_strict = tickets.is_strict
+        #: The steps of the latest change that had no ticket, and the actions that earlier ones could not do without.
+        self.unpaid: list[core.Action] = []
+        self._unavoidable: set[str] = set()
+        self._viewer: Target | None = None
         self._hidden = hidden
         self._tries = tries
         self._eager = eager
@@ -137,10 +150,13 @@ class Greedy:
         for actor in self.owns:
             self.messages.record(-1, (), self.position(actor), ())
         for change in changes:
+            self.unpaid = []
             if change.index <= until:
                 self._adopt(change, given.get(change.index, []))
-            elif not self._explain(change):
+            elif not self._explain(change) or (self._is_strict and self.unpaid):
                 return change
+            if not change.unseen and not change.crash:
+                self._spent = self._tickets.forget(change.index, self._spent)
         return None
 
     def revise(self, failed: Change) -> Endings | None:
@@ -150,7 +166,11 @@ class Greedy:
             if index not in self._cut_steps:
                 continue
             self.messages.begin(target.numbers(self.owns[failed.node], self.shared))
-            endings = list_endings(self._stepper, self.messages, self._cut_steps[index])
+            cut = self._cut_steps[index]
+            endings = list_endings(self._stepper, self.messages, cut)
+            if self._is_strict:
+                known = len(cut.taken)
+                endings = [end for end in endings if not self._pay(cut.change, cut.position, end[known:], cut.spent)[1]]
             self.messages.supposed = {index: [ending[-1][1] for ending in endings]}
             number = self.messages.find_supposed(self._search(failed, target) or ())
             self.messages.supposed = {}
@@ -221,10 +241,10 @@ class Greedy:
         if change.sent and (change.crash or change.unseen):
             self._take(change, ending)
             causes = self.messages.list_recent(node)
-            self._cut_steps[change.index] = CutStep(change, self.position(node), causes, ending)
+            self._cut_steps[change.index] = CutStep(change, self.position(node), causes, ending, self._spent)
         elif change.sent and len(waiting) > 1:
             # The view may not show which of the deliveries was answered.
-            self._cut_steps[change.index] = CutStep(change, self.position(node), waiting, ())
+            self._cut_steps[change.index] = CutStep(change, self.position(node), waiting, (), self._spent)
             self._take(change, ending)
         outgoing = Outgoing(self._stepper, self.messages, change)
         if not self._is_shown(change) or change.crash or self._owes(outgoing, node, (), Depth.LIKELY):
@@ -265,6 +285,8 @@ class Greedy:
     def _follow_processes(self, change: Change) -> None:
         if self._follower and not change.crash:
             while taken := self._follower.find_next(change, self.position(change.node)):
+                if not self._may_take(change, taken):
+                    return
                 self._take(change, taken)
 
     def _is_shown(self, change: Change) -> bool:
@@ -305,7 +327,8 @@ class Greedy:
         """Return the fewest steps that send the messages of a change whose view is not known."""
         cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
         endings = list_endings(self._stepper, self.messages, cut)
-        return next((ending for ending in endings if not self._owes(self._outgoing, change.node, ending)), None)
+        allowed = (ending for ending in endings if self._may_take(change, ending))
+        return next((ending for ending in allowed if not self._owes(self._outgoing, change.node, ending)), None)
 
     def _list_waiting(self, change: Change) -> tuple[int, ...]:
         """Return the deliveries that a change may answer, and note those that a later one may answer.
@@ -320,7 +343,23 @@ class Greedy:
         del self._waiting[change.node]
         return tuple(sorted({*latest.values(), *change.received}))
 
+    def _pay(
+        self, change: Change, start: Position, taken: Sequence[Taken], spent: int
+    ) -> tuple[int, list[core.Action]]:
+        if self._viewer is None or self._viewer.view is not change.view:
+            self._viewer = Target(self._stepper, change.node, change.view)
+        return self._tickets.pay_all(change.index, self._viewer, start, taken, spent)
+
+    def _list_unpaid(self, change: Change, taken: Sequence[Taken]) -> set[str]:
+        return {action.name for action in self._pay(change, self.position(change.node), taken, self._spent)[1]}
+
+    def _may_take(self, change: Change, taken: Sequence[Taken]) -> bool:
+        return not self._is_strict or not self._list_unpaid(change, taken)
+
     def _take(self, change: Change, taken: Sequence[Taken]) -> None:
+        if taken:
+            self._spent, unpaid = self._pay(change, self.position(change.node), taken, self._spent)
+            self.unpaid += unpaid
         for actor, move, sent in taken:
             # Steps have even places. The odd place before each is for the steps that `consume` inserts.
             time = (change.index, 2 * len(self._steps) + 2)
@@ -363,21 +402,40 @@ class Greedy:
                     return
 
     def _search(self, change: Change, target: Target) -> Sequence[Taken] | None:
-        """Return steps to the target, if it finds any."""
+        """Return steps to the target, if it finds any. It prefers those that the events stand for."""
+        self._viewer = target
+        taken = self._search_within(change, target, self._tries)
+        if self._is_strict or not taken or (unpaid := self._list_unpaid(change, taken)) <= self._unavoidable:
+            return taken
+        self._is_strict = True
+        frugal = self._search_within(change, target, min(self._tries, FRUGAL_TRIES))
+        self._is_strict = False
+        if frugal is None:
+            self._unavoidable |= unpaid
+        return taken if frugal is None else frugal
+
+    def _search_within(self, change: Change, target: Target, most: int) -> Sequence[Taken] | None:
         # A program that recovers more than the specification requires need not take its `crash`.
         # Both are tried briefly first, so that the wrong one does not use up the budget.
         crashes = (True, False) if change.crash else (False,)
-        share = self._tries // len(crashes)
+        share = most // len(crashes)
         searches = [(self._best_first, share), (self._level_by_level, share)]
         if change.crash:
             restart = self._find_restart(self.position(change.node), target) if self._tries else None
             if restart and not self._owes(self._outgoing, change.node, restart):
                 return restart
-            searches[:0] = [(self._best_first, self._tries // 16), (self._end_and_restart, share)]
+            searches[:0] = [(self._best_first, most // 16), (self._end_and_restart, share)]
         own = self.owns[change.node]
         for (search, tries), crash in itertools.product(searches, crashes):
             start = _Path(
-                self.owns, self.shared, crash, target.distances(own, self.shared, crash), 0, (), self.messages.used
+                self.owns,
+                self.shared,
+                crash,
+                target.distances(own, self.shared, crash),
+                0,
+                (),
+                self.messages.used,
+                spent=self._spent,
             )
             if start.arrived and not self._owes(self._outgoing, change.node, ()):
                 return ()
@@ -406,6 +464,8 @@ class Greedy:
             return None
         cut = CutStep(change, self.position(change.node), self.messages.list_recent(change.node), ())
         for ending in list_endings(self._stepper, self.messages, cut)[: tries // SLICE]:
+            if not self._may_take(change, ending):
+                continue
             last = ending[-1][1]
             restart = self._find_restart(self._stepper.position(change.node, last.own, last.shared), target)
             if restart and not self._owes(self._outgoing, change.node, [*ending, *restart]):
@@ -526,6 +586,12 @@ class Greedy:
         key = (must_crash, shared, *owns.values(), *(self._outgoing.mark_sent(taken) if self._outgoing else ()))
         if key in seen:
             return None
+        spent = path.spent
+        if self._is_strict:
+            spent, unpaid = self._pay(change, self._position_after(path, target.node), option, spent)
+            key = (*key, spent.bit_count())  # a later path to the same state may have more tickets left
+            if unpaid or key in seen:
+                return None
         seen.add(key)
         if target.is_past(owns[target.node], shared, must_crash):
             return None
@@ -539,7 +605,7 @@ class Greedy:
         elif distances == path.distances and must_crash == path.must_crash:
             wasted += AGING
         owes = not must_crash and not any(distances) and self._owes(self._outgoing, target.node, taken)
-        return _Path(owns, shared, must_crash, distances, wasted, taken, used, owes)
+        return _Path(owns, shared, must_crash, distances, wasted, taken, used, owes, spent)
 
     def _likely_steps(self, path: _Path, target: Target, change: Change) -> Iterator[Sequence[Taken] | None]:
         """Yield the node's own actions that can help, and the messages that it has just received."""

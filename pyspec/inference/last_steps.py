@@ -35,6 +35,7 @@ class CutStep(NamedTuple):
     position: Position
     causes: tuple[int, ...]
     taken: tuple[Taken, ...]
+    spent: int = 0  # as in `EventTickets`
 
 
 def list_endings(stepper: Stepper, messages: MessageHistory, cut: CutStep) -> list[tuple[Taken, ...]]:

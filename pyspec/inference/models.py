@@ -12,7 +12,7 @@ from pyspec.inference.diagnosis import unguarded
 from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties
 from pyspec.inference.stepper import Stepper
 from pyspec.inference.targets import Witness
-from pyspec.judge.replay import JudgeRules
+from pyspec.judge.record import JudgeRules
 from pyspec.judge.steps import ReferenceSteps, keep_behaviour
 from pyspec.lang import core
 from pyspec.lang.core.walk import descendants_through_calls

@@ -33,6 +33,30 @@ class Observation(NamedTuple):
     answered: bool = False  #: a call of a client returned in this step
     between_steps: bool = False  #: of a crash: it is known to have cut no step short
     wrote: bool = False  #: it changed a file
+    #: The messages that it read, with None for one that is not compared. By default, all that its causes sent to it.
+    arrived: tuple[WireMessage | None, ...] | None = None
+    events: int | None = None  #: how many other events it holds, such as a timer or a call
+
+    def with_input(self, arrived: tuple[WireMessage | None, ...], events: int) -> Observation:
+        """Return it with the last two fields set. `_replace` takes several times as long."""
+        return tuple.__new__(Observation, (*self[:-2], arrived, events))
+
+    def count_events(self) -> int:
+        """Return `events`; by default one, unless it received something or is a crash between two steps."""
+        if self.events is not None:
+            return self.events
+        return 0 if self.causes or (self.kind == "crash" and self.between_steps) else 1
+
+
+def list_arrived(observations: Sequence[Observation], observation: Observation) -> Sequence[WireMessage | None]:
+    """Return `arrived` of an observation of a run, or its default."""
+    if observation.arrived is not None:
+        return observation.arrived
+    arrived: list[WireMessage | None] = []
+    for cause in observation.causes or ():
+        sent = observations[cause].messages + observations[cause].begun
+        arrived += [message for message in sent if message.receiver == observation.node] or [None]
+    return arrived
 
 
 @dataclass(slots=True)

@@ -35,6 +35,8 @@ class Outcome:
     undone: frozenset[int] = frozenset()
     leniencies: LeniencyTally = field(default_factory=LeniencyTally, repr=False, compare=False)
     guesses: GuessReport = field(default_factory=GuessReport, repr=False, compare=False)
+    #: The step properties that hold for each step, but not from some view to the next; with the steps between those.
+    leaps: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
 
     @property
     def actions(self) -> list[tuple[int, str]]:

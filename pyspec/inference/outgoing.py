@@ -167,7 +167,9 @@ class Outgoing:
     def _list_requests(self, actor: str, now: int, depth: Depth) -> Iterator[SentMessage]:
         history = self._history
         if depth == Depth.PRESENT:
-            return history.list_delivered(actor, history.list_causes(actor, now))
+            # Some messages of a cause may have been lost, so those that arrived go first.
+            requests = history.list_delivered(actor, history.list_causes(actor, now))
+            return iter(sorted(requests, key=lambda sent: not history.deliveries.may_change(actor, sent.message, now)))
         if depth == Depth.LIKELY:
             return islice(history.likely(actor), MOST_TRIED)
         return history.every(actor, now)

@@ -22,6 +22,7 @@ class Partial:
     kind: Literal["seq", "record", "map"]
     parts: tuple[Any, ...]
     name: str = ""
+    is_closed: bool = False  # of a map: all other keys have the value `none`
 
 
 def is_exact(pattern: Pattern) -> bool:
@@ -61,7 +62,11 @@ def _partial(value: Any, pattern: Partial) -> int:
     if pattern.kind == "seq":
         return _sequences(value, pattern.parts)
     if pattern.kind == "map":
-        return sum([distance(value[key], item) if key in value else 1 for key, item in pattern.parts])
+        apart = sum([distance(value[key], item) if key in value else 1 for key, item in pattern.parts])
+        if pattern.is_closed:
+            listed = dict(pattern.parts)
+            apart += len([key for key, item in value.items() if item is not None and key not in listed])
+        return apart
     return sum(map(distance, value._values, pattern.parts)) if value._name == pattern.name else 1
 
 
@@ -69,6 +74,21 @@ def _sequences(value: tuple[Any, ...] | Long, items: tuple[Any, ...]) -> int:
     # A wrong item counts twice, so that removing it is progress.
     wrong = len([apart for apart in map(distance, value, items) if apart])
     return abs(len(value) - len(items)) + 2 * wrong
+
+
+def differs(old: Any, new: Any, pattern: Pattern) -> bool:
+    """Return whether two values differ in a part that a pattern shows."""
+    if old is new or pattern is ... or old == new:
+        return False
+    if type(pattern) is not Partial or old is None or new is None:
+        return True
+    if pattern.kind == "seq":
+        return len(old) != len(new) or any(map(differs, old, new, pattern.parts))
+    if pattern.kind == "record":
+        return {old._name, new._name} != {pattern.name} or any(map(differs, old._values, new._values, pattern.parts))
+    listed = dict(pattern.parts)
+    keys = old.keys() if pattern.is_closed else listed
+    return any(key in old and differs(old[key], new[key], listed.get(key)) for key in keys)
 
 
 def size(pattern: Pattern) -> int:

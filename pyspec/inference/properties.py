@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from pyspec.inference.access import Analysis
 from pyspec.inference.cases import CASE, InvariantCases, split_into_cases
+from pyspec.inference.diagnosis import describe
 from pyspec.inference.flat import flat_model
 from pyspec.inference.observations import Change
 from pyspec.inference.rewrite import for_inference
@@ -31,6 +32,7 @@ from pyspec.model.traces.explain import because
 
 _PREFIX = "property."
 _NEXT = "next."
+_MOST_QUOTED = 4  # steps in an example
 
 
 def with_properties(spec: core.Spec) -> core.Spec:
@@ -95,6 +97,7 @@ class Replay:
 
     goals: set[str] = field(default_factory=set)
     violations: list[Violation] = field(default_factory=list)
+    leaps: list[tuple[Predicate, str]] = field(default_factory=list)  # as in `Outcome`
 
 
 class TooSmall(Exception):
@@ -232,7 +235,19 @@ class Monitor:
                 between_views = not changes or sum(changing) > 1
                 results.violations[-1] = results.violations[-1]._replace(between_views=between_views)
                 return True
+        if sum(changing) > 1 and all(known is not predicate for known, _ in results.leaps):
+            self._check_leap(predicate, [row for row, changes in zip(taken, changing, strict=True) if changes], results)
         return False
+
+    def _check_leap(self, predicate: Predicate, taken: list[tuple[Step, Any, Any, set[str]]], results: Replay) -> None:
+        """Record a step property that is false across all the steps of an observation."""
+        first, last = taken[0][1], taken[-1][2]
+        following = [getattr(last, self._model.attributes[name]) for name in predicate.following]
+        with suppress(EvaluationError):
+            if predicate.holds(first, *following):
+                return
+        calls = ", then ".join(describe(step.move) for step, *_ in taken[:_MOST_QUOTED])
+        results.leaps.append((predicate, calls + (" and more" if len(taken) > _MOST_QUOTED else "")))
 
     def _decide(self, predicate: Predicate, state: Any, observation: int, results: Replay, after: Any = None) -> bool:
         """Record a goal that is reached or a property that is violated, and return whether there is one."""

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from pyspec.inference.arguments import numbers_in
 from pyspec.inference.headroom import measure
 from pyspec.inference.observations import Change, NodeStatus
-from pyspec.inference.patterns import distance, exceeds, size
+from pyspec.inference.patterns import differs, distance, exceeds, size
 from pyspec.inference.stepper import Move, Position, Stepper, Values
 from pyspec.inference.views import Shown
 
@@ -111,6 +111,11 @@ class Target:
         return any(shown.exact and old != new for shown, old, new in values) or (
             self.distances(*before) != self.distances(*after)
         )
+
+    def differs(self, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
+        """Return whether the node's own view would tell two states apart."""
+        own = self._patterns[: len(self._patterns) - self._fixed]
+        return any(map(differs, self.values(*before), self.values(*after), own))
 
     def only_loses(self, change: Change, before: tuple[Values, Values], after: tuple[Values, Values]) -> bool:
         """Return whether a step changes what a crash has lost, and nothing that is new after the restart."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import chain
 
 from pyspec.inference.arguments import Hints
+from pyspec.inference.events import find_message
 from pyspec.inference.outgoing import aim_at
 from pyspec.inference.stepper import Move, Position, Rule, Stepper, Values
 from pyspec.inference.views import WireMessage
@@ -55,9 +56,9 @@ class Edges:
 class Tokens:
     """Numbers messages in the order in which they can first be sent."""
 
-    def __init__(self, stepper: Stepper, effort: int, deadline: float, barred: frozenset[str]) -> None:
-        """`barred` names the actions that some changes cannot take, and so cannot stand in for others."""
-        self._barred = barred
+    def __init__(self, stepper: Stepper, effort: int, deadline: float, apart: frozenset[str]) -> None:
+        """`apart` names the actions that some changes cannot take, and so cannot stand in for others."""
+        self._apart = apart
         #: If there are any, the search takes the program's messages as sent, and can reject only a view or `doubted`.
         self.needless: dict[Rule, NeedlessSend] = {}
         self.doubted: WireMessage | None = None
@@ -179,7 +180,7 @@ class Tokens:
     def _own_edges(self, position: Position) -> Edges:
         stepper = self._stepper
         sends = 0
-        own: dict[tuple[Effect, bool], Move] = {}
+        own: dict[tuple[Effect, object], Move] = {}
         for rule in stepper.changing[position.actor]:
             self.spend(stepper.cost(position, rule))
             for move in stepper.moves(position, rule):
@@ -187,7 +188,8 @@ class Tokens:
                 if move.own is position.own and move.shared is position.shared:
                     sends |= self._all_of(move.sent, position.actor)
                 else:
-                    own.setdefault(((move.own, move.shared, move.sent), rule.action.name in self._barred), move)
+                    kind = (rule, find_message(move)) if rule.action.name in self._apart else None
+                    own.setdefault(((move.own, move.shared, move.sent), kind), move)
         for rule, moves in zip(stepper.sending[position.actor], stepper.sends(position), strict=True):
             if (needless := self.needless.get(rule)) and self._observation > needless.since:
                 to_itself = Hints(fixed=((needless.receiver, stepper.nodes[position.actor]),))

@@ -8,20 +8,24 @@ an invariant.
 from __future__ import annotations
 
 import functools
+import json
 import math
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
 
-from pyspec.inference.bounds import MOST_ENUMERATED
-from pyspec.inference.diagnosis import MESSAGES, Diagnosis
+from pyspec.base.words import plural
+from pyspec.inference.bounds import MOST_ENUMERATED, UNLIMITED
+from pyspec.inference.diagnosis import MESSAGES, Diagnosis, describe
+from pyspec.inference.events import EventTickets
 from pyspec.inference.exhaustive import Exhaustive, Stuck
 from pyspec.inference.greedy import TRIES, Greedy
 from pyspec.inference.headroom import measure
 from pyspec.inference.models import Models
-from pyspec.inference.observations import Change, Observation, changes, clocks
+from pyspec.inference.observations import Change, Observation, changes, clocks, list_arrived
 from pyspec.inference.outcome import Outcome
+from pyspec.inference.patterns import is_exact, text
 from pyspec.inference.properties import TooSmall
 from pyspec.inference.proposal import propose
 from pyspec.inference.rollback import mark_losses, rolled_back
@@ -29,9 +33,14 @@ from pyspec.inference.stepper import Rule
 from pyspec.inference.targets import Target, Witness
 from pyspec.inference.tokens import Tokens
 from pyspec.inference.views import Shown, View, WireMessage
-from pyspec.inference.wire import Deliveries, NeedlessSend
+from pyspec.inference.wire import Deliveries, NeedlessSend, matches
 from pyspec.judge.record import Objection
 from pyspec.judge.replay import judge_run
+from pyspec.lang.core import types as ty
+from pyspec.lang.core.action_names import declared_name
+from pyspec.model.data.domains import member
+from pyspec.model.data.values import Rec
+from pyspec.model.persistent.values import plain
 
 #: The most evaluations of steps in each exhaustive search of a run: several seconds.
 EFFORT = 600_000
@@ -39,6 +48,7 @@ EFFORT = 600_000
 EFFORT_OF_A_TRY = 4
 #: When the fast search has failed so often in one run, the exhaustive one takes all of it.
 REPAIRS = 4
+MOST_QUOTED = 6  # steps in a line of a report
 
 
 @dataclass(frozen=True)
@@ -85,13 +95,14 @@ class RunCheck:
             if not change.view or change.view is last.get(change.node):
                 continue
             last[change.node] = change.view
-            exact = {shown.variable for shown in change.view if shown.exact}
+            exact = {shown.variable for shown in change.view if shown.exact or not shown.has_gaps}
             whole[change.node] = whole.get(change.node, exact) & exact
             for shown in change.view:
                 for name, size in shown.needs:
                     self._needs[name] = max(size, self._needs.get(name, 0))
         stepper = self._stepper = models.stepper(self._needs)
-        self._deliveries = Deliveries(stepper, observations, models.rules.ruled_out)
+        self._deliveries = Deliveries(stepper, observations, models.rules)
+        self._tickets = EventTickets(models.rules, observations)
         inferred = stepper.network.variables | {var.name for var in models.spec.vars if var.kind == "up"}
         #: The variables that some view leaves out, or shows only in part.
         self._hidden = set(stepper.model.attributes).difference(inferred, *whole.values())
@@ -117,7 +128,14 @@ class RunCheck:
     ) -> tuple[Change | None, Greedy]:
         """Run the fast search, and again with other endings of undecided steps for as long as that gets further."""
         start = functools.partial(
-            Greedy, self._stepper, self._clocks, self._deliveries, self._hidden, self._budget.tries, eager
+            Greedy,
+            self._stepper,
+            self._clocks,
+            self._deliveries,
+            self._tickets,
+            self._hidden,
+            self._budget.tries,
+            eager,
         )
         greedy = start({})
         failed = greedy.follow(part, *prefix or ())
@@ -259,12 +277,37 @@ class RunCheck:
         needless: dict[Rule, NeedlessSend] | None = None,
         doubted: WireMessage | None = None,
     ) -> Witness | Stuck | None:
-        barred = frozenset(name for change in self.changes for name in change.barred)
-        tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline, barred)
+        apart = frozenset(name for change in self.changes for name in change.barred)
+        if self._tickets.is_strict:  # steps with one effect may need different tickets
+            apart = frozenset(rule.action.name for rule in self._stepper.rules)
+        tokens = Tokens(self._stepper, self._budget.effort, self._budget.deadline, apart)
         tokens.needless = needless or {}
         tokens.doubted = doubted
-        search = Exhaustive(self._stepper, self._clocks, self._deliveries, self._hidden, relaxed, tokens)
-        return search.follow(self.changes, until)
+        search = Exhaustive(self._stepper, self._clocks, self._deliveries, self._tickets, self._hidden, relaxed, tokens)
+        result = search.follow(self.changes, until)
+        is_overflow = isinstance(result, Stuck) and result.gave_up is not None and result.gave_up == tokens.overflow
+        if isinstance(result, Stuck) and is_overflow and self._stays_within_types(result.change):
+            result.gave_up = None
+        return result
+
+    def _stays_within_types(self, change: Change) -> bool:
+        """Return whether the program is seen to need no more room than the specification has.
+
+        A step that overflows is then only a wrong guess of the search, and no reason to withhold a rejection.
+        """
+        stepper = self._stepper
+        instance = stepper.model.instance
+        bounds = self._models.instances.bounds | self._models.instances.unlifted
+        if self._hidden & stepper.written or any(instance.constants.get(name) != UNLIMITED for name in bounds):
+            return False
+        types = {var.name: var.type for var in instance.spec.vars}
+        parts: list[tuple[object, ty.Type]] = []
+        for shown in change.view:
+            of = types[shown.variable]
+            parts.append((shown.pattern, of.value if shown.key is not None and isinstance(of, ty.Map) else of))
+        for message in change.messages:
+            parts += [(message.fields[name], of) for name, of in stepper.network.carriers[message.name].type.fields]
+        return all(is_exact(pattern) and member(plain(pattern), of) for pattern, of in parts)
 
     # ------------------------------------------------------------------------------------------------ reasons
 
@@ -279,6 +322,8 @@ class RunCheck:
             lines = wrong.describe()
         else:
             lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
+        if self._tickets.is_strict and self._budget.effort:
+            lines = [*self._describe_expected(change), *lines, *self._describe_extra_steps(change)]
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
         gave_up = self._find_exceeded_bound(change) or stuck.gave_up
         for bound, size in self._find_small_bounds(change).items():
@@ -301,6 +346,47 @@ class RunCheck:
             differing=tuple(shown.name for shown in change.view if shown not in last),
         )
 
+    def _list_fresh(self, change: Change) -> list[WireMessage]:
+        return list(filter(None, list_arrived(self._observations, self._observations[change.index])))
+
+    def _describe_expected(self, change: Change) -> list[str]:
+        observation = self._observations[change.index]
+        if change.crash or change.unseen:
+            return []
+        expected = [f"on_{message.name}({text(message.pattern)})" for message in self._list_fresh(change)]
+        unnamed = list_arrived(self._observations, observation).count(None)
+        if steps := unnamed + observation.count_events():
+            may_handle = self._stepper.handlers[change.node] and (unnamed or observation.causes is None)
+            expected.append(plural(steps, "step" if may_handle else "action"))
+        return [f"expected in this event: {', '.join(expected)}"] if expected else []
+
+    def _describe_extra_steps(self, change: Change) -> list[str]:
+        """Return lines on the steps that would explain a change if `then` allowed them."""
+        rules = self._models.rules
+        tickets = EventTickets(rules, self._observations)
+        tickets.is_strict = False
+        deliveries = Deliveries(self._stepper, self._observations, replace(rules, then=None))
+        is_eager = bool(self._models.spec.processes)
+        greedy = Greedy(self._stepper, self._clocks, deliveries, tickets, self._hidden, TRIES // 8, is_eager, {})
+        if greedy.follow([other for other in self.changes if other.index <= change.index]) is not None:
+            return []
+        moves = [step.move for step in greedy.witness().steps if step.observation == change.index]
+        unasked = [
+            move.rule.action
+            for move in moves
+            if move.received is not None and not self._deliveries.may_answer(change.node, move.received, change.index)
+        ]
+        if not greedy.unpaid and not unasked:
+            return []
+        listed = [action for action in self._models.spec.actions if action.name in tickets.then]
+        names = json.dumps(sorted(set(map(declared_name, (*listed, *greedy.unpaid, *unasked)))))
+        calls = [describe(move) for move in moves if move.rule.writes or move.received is not None]
+        more = " and more" if len(calls) > MOST_QUOTED else ""
+        return [
+            f"it would take {', then '.join(calls[:MOST_QUOTED])}{more}",
+            f"  if the program really does that in this event, say then={names}",
+        ]
+
     def _diagnose(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
         change = stuck.change
         stepper = self._stepper
@@ -317,7 +403,15 @@ class RunCheck:
         diagnosis = Diagnosis(stepper, self._models.unguarded(stepper), position, target)
         likely = [sent.message for sent in sent_messages]
         arrived = [message for message in likely if self._deliveries.may_change(change.node, message, change.index)]
-        lines = diagnosis.lines(arrived, change.crash)
+        fresh = self._list_fresh(change)
+        arrived.sort(key=lambda message: not any(matches(message, shown.pattern) for shown in fresh))
+        if self._tickets.is_strict and fresh:
+            known = [*(shown.pattern for shown in fresh if isinstance(shown.pattern, Rec)), *arrived]
+            expected = [message for message in known if any(matches(message, shown.pattern) for shown in fresh)]
+            diagnosis.tries_actions = self._tickets.allows_action(change.index)
+            lines = diagnosis.lines(expected, change.crash)
+        else:
+            lines = diagnosis.lines(arrived, change.crash)
         if any(message._name in stepper.network.single for message in arrived):
             lines.append("in this network no message may take effect twice, or out of order if it is fifo")
         lines += diagnosis.describe_undelivered([message for message in likely if message not in arrived])
@@ -383,6 +477,9 @@ class RunCheck:
         reason = (f"the invariant {name} is false", *violation.lines, "not all steps that led there could be inferred")
         return replace(undecided, verdict="violated", index=violation.observation, reason=reason, invariant=name)
 
+    def _list_shown(self) -> set[str]:
+        return {shown.variable for change in self.changes for shown in change.view}
+
     def _check_properties(self, witness: Witness, failed: Change | None) -> Outcome:
         """Return the verdict on the part of the run that the specification explains: all before `failed`."""
         start_shown_at = self._find_shown_start(witness, failed)
@@ -396,6 +493,8 @@ class RunCheck:
         )
         stepper = self._stepper
         shown = set(stepper.model.attributes) - self._hidden - stepper.network.variables
+        leaps = {predicate.name: steps for predicate, steps in replay.leaps if predicate.reads <= self._list_shown()}
+        outcome = replace(outcome, leaps=leaps)
         for predicate, observation, lines, between_views in replay.violations:
             # The views fix the variables that they show. Others are those of one explanation, perhaps not the
             # program's.

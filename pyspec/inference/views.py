@@ -35,6 +35,7 @@ class Shown:
     pattern: Pattern
     exact: bool
     needs: tuple[tuple[str, int], ...]
+    has_gaps: bool = True  # unless it is `exact`: whether several values fit
 
 
 #: An immutable copy of what a node showed.
@@ -56,14 +57,16 @@ class _Mismatch(Exception):
 
 
 class Views:
-    """Reads the views of the nodes of one instance."""
+    """Reads the views of the nodes of one instance. With `closes_maps`, a missing key of a map to an option is none."""
 
-    def __init__(self, spec: core.Spec, instance: Instance, nodes: Mapping[str, Atom | None]) -> None:
+    def __init__(
+        self, spec: core.Spec, instance: Instance, nodes: Mapping[str, Atom | None], closes_maps: bool = False
+    ) -> None:
         self._spec = spec
         self._nodes = nodes
         self._keys = {node: _keys_named(node, instance) for node, atom in nodes.items() if atom is None}
         self._kept = {var.name for var in instance.spec.vars}
-        self._decoder = _Decoder(instance)
+        self._decoder = _Decoder(instance, closes_maps)
         self._last: dict[str, dict[str, tuple[object, Shown]]] = {node: {} for node in nodes}
         #: The variables that any view has shown, and those of them that one has shown with unknown parts.
         self.shown: set[str] = set()
@@ -158,13 +161,15 @@ class Views:
             hint = f"a node shows only its own entry of the map: the value for {node}" if is_whole_map else None
             raise error("E0837", f"`{name}` in the view of {node}: {problem}", var.span, hint) from None
         key = (self._nodes[node] or self._keys[node][var.name]) if keyed else None
+        gaps: list[ViewGap] = []
         if not (exact := is_exact(pattern)):
             self.partly_shown.add(var.name)
             sized = self._sized_types[var.name]
             if keyed and isinstance(sized, ty.Map):
                 sized = sized.value
-            self.gaps.update(find_gaps(var.name, pattern, sized))
-        return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()))
+            gaps += find_gaps(var.name, pattern, sized)
+            self.gaps.update(gaps)
+        return Shown(name, var.name, key, pattern, exact, tuple(self._decoder.needs.items()), bool(gaps))
 
     def _variable(self, node: str, name: str) -> tuple[core.Var, bool]:
         variables = self.variables(node)
@@ -221,7 +226,8 @@ def _copy_value(value: Any) -> object:
 class _Decoder:
     """Turns Python values into patterns, and records in `needs` how large the bounds of their types must be."""
 
-    def __init__(self, instance: Instance) -> None:
+    def __init__(self, instance: Instance, closes_maps: bool) -> None:
+        self._closes_maps = closes_maps
         self.needs: dict[str, int] = {}
         self._types = instance.spec.types
         self._atoms: dict[str, dict[str, Atom]] = {}
@@ -260,11 +266,14 @@ class _Decoder:
         self._need(of, value)
         return int(value)
 
-    def _name(self, value: object, of: ty.Sort | ty.Enum) -> Pattern:
-        atoms = self._atoms.get(of.name)
-        if atoms is None:
+    def _list_atoms(self, of: ty.Sort | ty.Enum) -> dict[str, Atom]:
+        if of.name not in self._atoms:
             listed = values_of(self._types.get(of.name, of))
-            atoms = self._atoms[of.name] = {atom.name: atom for atom in listed if isinstance(atom, Atom)}
+            self._atoms[of.name] = {atom.name: atom for atom in listed if isinstance(atom, Atom)}
+        return self._atoms[of.name]
+
+    def _name(self, value: object, of: ty.Sort | ty.Enum) -> Pattern:
+        atoms = self._atoms.get(of.name) or self._list_atoms(of)
         if type(value) is str and value in atoms:
             return atoms[value]
         words = (value.name, str(value.value)) if isinstance(value, enum.Enum) else (str(value),)
@@ -329,10 +338,13 @@ class _Decoder:
         if not isinstance(value, Mapping):
             raise _Mismatch(f"{_brief(value)} is not a dict")
         pairs = {self._key(key, of.key): self.decode(item, of.value) for key, item in value.items()}
-        keys = self._atoms.get(of.key.name, {}) if isinstance(of.key, ty.Sort | ty.Enum) else {}
+        keys = self._list_atoms(of.key) if isinstance(of.key, ty.Sort | ty.Enum) else {}
+        is_closed = self._closes_maps and isinstance(of.value, ty.Option)
+        if is_closed:
+            pairs = {**dict.fromkeys(keys.values()), **pairs}
         if keys and len(pairs) == len(keys) and all(map(is_exact, pairs.values())):
             return Cells({key: pairs[key] for key in keys.values()})
-        return Partial("map", tuple(pairs.items()))
+        return Partial("map", tuple(pairs.items()), is_closed=is_closed)
 
     def _key(self, key: object, of: ty.Type) -> Pattern:
         if isinstance(of, ty.Range) and isinstance(key, str) and key.isdecimal() and len(key) < 19:

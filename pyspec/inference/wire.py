@@ -5,19 +5,21 @@ has sent by then. Once a type of message has been seen, only one that reached a 
 specification could send any number of copies into a bag or channel, it has sent those that the program did.
 
 An answer that changes nothing may still be to any message that could have been sent. Real programs answer with more
-than they were asked, as when a follower acknowledges all that it has committed.
+than they were asked, as when a follower acknowledges all that it has committed. With `then`, only the handlers
+that it lists may do so.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
-from pyspec.inference.observations import Observation
+from pyspec.inference.observations import Observation, list_arrived
 from pyspec.inference.patterns import distance, is_exact, text
 from pyspec.inference.stepper import ENVIRONMENT, Rule, Stepper, Values
 from pyspec.inference.views import WireMessage
+from pyspec.judge.record import JudgeRules
 from pyspec.model.data.values import Rec
 
 
@@ -31,9 +33,10 @@ class NeedlessSend(NamedTuple):
 class Deliveries:
     """Which of the compared messages have reached each node, and when."""
 
-    def __init__(self, stepper: Stepper, observations: Sequence[Observation], ruled_out: Collection[str]) -> None:
-        shows_all = "late_sends" in ruled_out
-        self.answers_only_arrivals = "unasked_answers" in ruled_out
+    def __init__(self, stepper: Stepper, observations: Sequence[Observation], rules: JudgeRules) -> None:
+        shows_all = "late_sends" in rules.ruled_out
+        self.answers_only_arrivals = "unasked_answers" in rules.ruled_out or rules.then is not None
+        self._unasked = () if "unasked_answers" in rules.ruled_out else rules.then_handles
         #: For each receiver and channel, or type in a bag: the observation, pattern and bit of each copy, in order.
         self._copies: dict[tuple[str, ...], list[tuple[int, Any, int]]] = defaultdict(list)
         self._copy_count = 0
@@ -48,18 +51,16 @@ class Deliveries:
             return
         for index, observation in enumerate(observations):
             for message in observation.messages:
-                self._first_seen.setdefault(message.name, index)
+                self._first_seen.setdefault(message.name, index if rules.then is None else -1)
             for message in observation.messages + observation.begun:
                 if message.name in stepper.network.single:
                     self._note_copy(observation.node, message, index)
-            # A cause names only the sender's step, so all that it sent to this node counts. That allows more runs.
             for cause in observation.causes or ():
                 sending = observations[cause]
                 if observation.node in sending.unread:
                     self._unread.setdefault((observation.node, sending.node), index)
-                for message in sending.messages + sending.begun:
-                    if message.receiver == observation.node:
-                        self._note(message, index)
+            for message in filter(None, list_arrived(observations, observation)):
+                self._note(message, index)
 
     def __bool__(self) -> bool:
         return bool(self._first_seen)
@@ -124,7 +125,7 @@ class Deliveries:
 
     def may_answer(self, actor: str, message: Rec, now: int) -> bool:
         """Return whether an actor may answer a message without changing its state."""
-        return not self.answers_only_arrivals or self.may_change(actor, message, now)
+        return not self.answers_only_arrivals or message._name in self._unasked or self.may_change(actor, message, now)
 
     def use_copy(self, actor: str, message: Rec, now: int, used: int) -> int | None:
         """Return the copies that are used up once a repeatable message has changed an actor; None if none is left.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,7 +12,13 @@ from pyspec.model.data.values import Rec, Value
 from pyspec.model.persistent.values import plain
 
 Leniency = Literal[
-    "late_sends", "unasked_answers", "undone_steps", "steps_at_crash", "skipped_messages", "repeated_messages"
+    "late_sends",
+    "unasked_answers",
+    "undone_steps",
+    "steps_at_crash",
+    "skipped_messages",
+    "repeated_messages",
+    "late_handling",
 ]
 #: What a pass assumes if it needs a leniency.
 LENIENCIES: Final[Mapping[Leniency, str]] = {
@@ -21,11 +28,27 @@ LENIENCIES: Final[Mapping[Leniency, str]] = {
     "steps_at_crash": "a node may take ordinary steps, unseen, as it crashes or restarts",
     "skipped_messages": "a node may pass over a message of a channel that loses none",
     "repeated_messages": "a node may handle a message that has left the network",
+    "late_handling": "a node may keep a message, and handle it along with a later event",
 }
 #: A variable, and the node if it has a value for each.
 Cell = tuple[str, Value]
 #: An `Observation` of the inference, of which only fields are read.
 Recorded = Any
+
+
+@dataclass(frozen=True)
+class JudgeRules:
+    """`nodes` has the element for each node of the program, if it has one. Only a crash or a `restart action` explains
+    that one of the `durable` variables was lost."""
+
+    nodes: Mapping[str, Value]
+    durable: Collection[str] = ()
+    ruled_out: Collection[str] = ()
+    #: The actions that may follow in an event, and the messages of the handlers among them. With None, any step may.
+    then: frozenset[str] | None = None
+    then_handles: Collection[str] = ()
+    #: The types of message whose arrival may stand for an action: guards read them, or a process receives them.
+    awaited: Collection[str] = ()
 
 
 class ProposedStep(NamedTuple):
@@ -56,19 +79,35 @@ class LeniencyTally:
 
     counts: Counter[Leniency] = field(default_factory=Counter)
     examples: dict[Leniency, str] = field(default_factory=dict)
+    #: The same for the steps that no event stands for, by the name that `then` would need.
+    extra_steps: Counter[str] = field(default_factory=Counter)
+    extra_examples: dict[str, str] = field(default_factory=dict)
+    unasked: set[str] = field(default_factory=set)  # the handlers of `unasked_answers`, which `then` would need too
 
     def add(self, other: LeniencyTally) -> None:
         """Counts another run."""
         self.counts += other.counts
         self.examples = other.examples | self.examples
+        self.extra_steps += other.extra_steps
+        self.extra_examples = other.extra_examples | self.extra_examples
+        self.unasked |= other.unasked
 
     def describe(self) -> list[str]:
         """The lines for `assumed`."""
-        return [
+        lines = [
             f"{meaning} ({name}: {self.counts[name]:,}; as when {self.examples[name]})"
             for name, meaning in LENIENCIES.items()
             if self.counts[name]
         ]
+        if extra := self.extra_steps.most_common():
+            counts = ", ".join(f"{name} {times:,}" for name, times in extra)
+            rarest, _ = extra[-1]  # a program's habits are frequent, and its bugs rare
+            allowing = json.dumps(sorted({*self.extra_steps, *self.unasked}))
+            lines.append(
+                f"an event may stand for extra steps that nobody saw ({counts}; as when "
+                f"{self.extra_examples[rarest]}); if the program takes them, say then={allowing}, and if not, then=[]"
+            )
+        return lines
 
 
 class Objection(Exception):
@@ -80,6 +119,16 @@ class Objection(Exception):
         self.index = 0
 
 
+def read_arrivals(run: Sequence[Recorded], seen: Recorded) -> Sequence[Any]:
+    """The messages that an observation has read; if that is not recorded, all that its causes sent to the node."""
+    if seen.arrived is not None:
+        return tuple(seen.arrived)
+    arrivals: list[Any] = []
+    for sending in (run[cause] for cause in seen.causes or ()):
+        arrivals += [shown for shown in (*sending.messages, *sending.begun) if shown.receiver == seen.node] or [None]
+    return arrivals
+
+
 def fits(value: Any, pattern: Any) -> bool:
     """Whether a value is what a program showed, in which `...` stands for any value."""
     if pattern is ... or value == pattern:
@@ -89,6 +138,10 @@ def fits(value: Any, pattern: Any) -> bool:
     if value is None:
         return False
     if pattern.kind == "map":
+        if pattern.is_closed:
+            listed = {plain(key) for key, _ in pattern.parts}
+            if any(item is not None and key not in listed for key, item in value.items()):
+                return False
         return all(plain(key) in value and fits(value[plain(key)], part) for key, part in pattern.parts)
     if pattern.kind == "record":
         return value._name == pattern.name and all(map(fits, value._values, pattern.parts))

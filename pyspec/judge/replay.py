@@ -3,24 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from pyspec.judge.events import ChangingStep, EventAudit, describe_event
 from pyspec.judge.record import Cell, Leniency, LeniencyTally, Objection, Proposal, ProposedStep, Recorded, fits
+from pyspec.judge.record import JudgeRules as JudgeRules
 from pyspec.judge.steps import ReferenceSteps, Variables, read_cell
 from pyspec.judge.traffic import Traffic
-from pyspec.model.data.values import Rec, Value, show
-
-
-@dataclass(frozen=True)
-class JudgeRules:
-    """`nodes` has the element for each node of the program, if it has one. Only a crash or a `restart action` explains
-    that one of the `durable` variables was lost."""
-
-    nodes: Mapping[str, Value]
-    durable: Collection[str] = ()
-    ruled_out: Collection[str] = ()
+from pyspec.lang.core.action_names import declared_name
+from pyspec.model.data.values import Rec, show
 
 
 def judge_run(steps: ReferenceSteps, rules: JudgeRules, run: Sequence[Recorded], proposal: Proposal) -> LeniencyTally:
@@ -50,6 +43,7 @@ class _Trial:
         self.steps, self.rules, self.run, self.proposal = steps, rules, run, proposal
         self.names = {element: node for node, element in rules.nodes.items() if element is not None}
         self.traffic = Traffic(steps, run, self.names, self.allow, "late_sends" in rules.ruled_out)
+        self.events = EventAudit(rules, run, self.allow)
         self.tally = LeniencyTally()
         self.stable = {var.name for var in steps.spec.vars if var.stable}
         self.state: Variables = {}
@@ -99,6 +93,7 @@ class _Trial:
             self.outages[node].watched &= not seen.causes
             self.outages[node].is_idle &= not (seen.sent or seen.wrote)
         self.traffic.begin(seen)
+        self.events.begin(seen)
         states = [self.state]
         for step in due:
             self.take(step, seen)
@@ -107,8 +102,16 @@ class _Trial:
         self.state = states[-1]
         if seen.view is None or seen.kind == "crash":
             self.current.pop(node, None)
-        elif not is_undone:
+            return
+        if not is_undone:
             self.check_view(node, seen.view)
+        for action, steps in self.events.settle(node, seen.view):
+            name = declared_name(action)
+            if self.rules.then is not None:
+                raise Objection(f"{describe_event(node, steps)}, and {name} is not in `then`")
+            self.tally.extra_steps[name] += 1
+            if name not in self.tally.extra_examples:
+                self.tally.extra_examples[name] = describe_event(node, steps)
 
     def check_view(self, node: str, view: Any) -> None:
         if self.current.get(node) is not view:
@@ -160,8 +163,13 @@ class _Trial:
             if received:
                 self.traffic.check_effect(received, receiver)
             self.check_changes(step.action, is_restart, before, changed, seen)
+            self.events.note_step(seen.node, ChangingStep(action, step.args, received, before, after))
         elif received and seen.messages and not self.traffic.has_arrived(received, receiver):
-            self.allow("unasked_answers", f"{receiver} answered {received}, which had not arrived")
+            example = f"{receiver} answered {received}, which had not arrived"
+            if self.rules.then is not None and received._name not in self.rules.then_handles:
+                raise Objection(example)
+            self.allow("unasked_answers", example)
+            self.tally.unasked.add(declared_name(action))
         self.traffic.note_step(before, after, call)
 
     def choose(self, step: ProposedStep, before: Variables, results: list[Variables]) -> Variables:

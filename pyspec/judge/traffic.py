@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
-from pyspec.judge.record import Leniency, Objection, Recorded, fits
+from pyspec.judge.record import Leniency, Objection, Recorded, fits, read_arrivals
 from pyspec.judge.steps import Call, ReferenceSteps, Variables, address
 from pyspec.model.data.values import Bag, Rec, Value
 
@@ -51,9 +51,8 @@ class Traffic:
         for sending in (self._run[cause] for cause in seen.causes or ()):
             if seen.node in sending.unread:
                 self._unread.add((seen.node, sending.node))
-            for message in (*sending.messages, *sending.begun):
-                if message.receiver == seen.node:
-                    self._arrived[seen.node, message.name][message.pattern] = None
+        for message in filter(None, read_arrivals(self._run, seen)):
+            self._arrived[seen.node, message.name][message.pattern] = None
 
     def offer(self, state: Variables, message: Rec) -> Variables:
         """The state in which a message that has been sent is the next to be received."""

@@ -188,6 +188,8 @@ class Threads:
     def _resume(self, fiber: Fiber) -> None:
         if self.before_resuming is not None:
             self.before_resuming(fiber)
+        if self.process.on_switch is not None and (fiber is not self.main or self.is_used):
+            self.process.begin_turn(id(fiber))
         self.current = fiber
         try:
             switch_to(fiber.greenlet)

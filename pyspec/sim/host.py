@@ -16,7 +16,7 @@ from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network, Packet
 from pyspec.sim.packages import PrivatePackages
 from pyspec.sim.process import Machine, Process
-from pyspec.sim.records import Kind, SimulationError
+from pyspec.sim.records import DatagramRead, Kind, SimulationError
 from pyspec.sim.threads import start_as_main
 
 
@@ -60,9 +60,10 @@ class Node(Process):
 
     def receive(self, packet: Packet) -> None:
         """Call `on_message`. The step's record gets a copy of its own, since the program may change the message."""
-        if self.dead:
+        if self.dead or (self.on_direct_message is None and self.host.on_message is None):
             return
         sender = packet.channel.link.source.name
+        self.network.note_read(self, DatagramRead(packet.causes[0], packet.position))
         if self.on_direct_message is not None:
             self.causes = packet.causes
             message = packet.data()
@@ -136,6 +137,7 @@ class Host:
         copier, content = _freeze(message)
         # Only the node can copy a message of one of its private packages, and it may not outlive this step.
         is_private = node.private_packages and network.transmissions is not None
+        position = network.count_sent(node)
         causes = network.note_sending(node, target, partial(_keep, copier()) if is_private else copier)
         if link.is_cut or not isinstance(target.process, Node):
             if link.is_cut:
@@ -144,10 +146,12 @@ class Host:
                 network.scheduler.add(node.machine.time, node.machine, node.change_link, (to, False))
             return False
         if network.conditions.unreliable_messages:
-            network.send_datagram(link, _receive_at_any_incarnation, copier, causes)
-            network.keep_datagram(content, Packet(link.datagrams, _receive_at_any_incarnation, copier, causes))
+            network.send_datagram(link, _receive_at_any_incarnation, copier, causes, position)
+            network.keep_datagram(
+                content, Packet(link.datagrams, _receive_at_any_incarnation, copier, causes, position)
+            )
         else:
-            network.send(Packet(link.messages, target.process.receive, copier, causes))
+            network.send(Packet(link.messages, target.process.receive, copier, causes, position))
         return True
 
     def every(self, seconds: float, function: Callable[[], object]) -> None:

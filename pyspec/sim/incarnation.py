@@ -47,6 +47,7 @@ class Run:
         self.copied_modules: dict[str, list[str]] = {}
         self.changed_variables: set[bytes] = set()
         self.stalls = Stalls()
+        self.on_switch: Callable[[str, object, object], None] | None = None
         self.unpreempted: Collection[CodeType] = ()
 
 
@@ -58,6 +59,7 @@ class Incarnation(Node):
     def __init__(self, machine: Machine, seed: str, run: Run) -> None:
         super().__init__(machine, f"{seed} {machine.name} {machine.starts}", run.network, run.machines)
         self._run = run
+        self.on_switch = run.on_switch
         self.loop = Loop(self, self._report)
         self.threads = Threads(self, run.network, run.stalls, self.loop)
         self.preemptor = Preemptor(self.threads, run.unpreempted)
@@ -115,6 +117,9 @@ class Incarnation(Node):
             if machine.rate != 1 and (self.clock_reads or kind == "timer"):
                 machine.effects["drift"] += 1
             causes, self.causes = self.causes, ()
+            self.runner = None
+            if self.reads:
+                self.network.reads[index], self.reads = self.reads, []
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
             if not self.dead:

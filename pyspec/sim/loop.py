@@ -218,6 +218,8 @@ class Loop(BaseLoop):
             for _ in range(len(ready)):
                 handle = ready.popleft()
                 if not handle._cancelled:
+                    if process.on_switch is not None:
+                        process.begin_callback(handle)
                     handle._run()
                     if process.dead:
                         return

@@ -11,7 +11,7 @@ from typing import Any
 from pyspec.sim.addresses import Directory
 from pyspec.sim.process import Machine, Process
 from pyspec.sim.program_files import calling_line
-from pyspec.sim.records import Conditions, Transmission
+from pyspec.sim.records import Conditions, DatagramRead, StreamRead, Transmission
 from pyspec.sim.scheduler import Event, Scheduler
 
 _REORDERING = 10  #: a reordered or duplicated datagram is late by up to so many times the greatest latency
@@ -48,14 +48,20 @@ class Channel:
 class Packet:
     """Something in flight. On arrival, `deliver` is called with the packet."""
 
-    __slots__ = ("causes", "channel", "data", "deliver", "has_arrived", "number", "time")
+    __slots__ = ("causes", "channel", "data", "deliver", "has_arrived", "number", "position", "time")
     number: int
     time: float
 
     def __init__(
-        self, channel: Channel, deliver: Callable[[Packet], object], data: Any, causes: tuple[int, ...]
+        self,
+        channel: Channel,
+        deliver: Callable[[Packet], object],
+        data: Any,
+        causes: tuple[int, ...],
+        position: int = 0,
     ) -> None:
         self.channel, self.deliver, self.data, self.causes = channel, deliver, data, causes
+        self.position = position  #: of a datagram, among the transmissions of its step
         self.has_arrived = False
 
 
@@ -72,6 +78,7 @@ class Network:
         self.dialed: dict[int, set[str]] = {}  #: each "node:port" that a step addressed, if transmissions are recorded
         self.notes_lines = False  #: whether a stream keeps the line that last wrote to it
         self.transmissions: dict[int, list[Transmission]] | None = None  #: by step, if they are recorded
+        self.reads: dict[int, list[DatagramRead | StreamRead]] = {}  #: likewise
 
     def note_sending(
         self, process: Process, target: Machine, data: bytes | Callable[[], object] | None, stream: object = None
@@ -84,6 +91,15 @@ class Network:
             transmission = Transmission(target.name, data, stream, process.disk.mark(), lines)
             self.transmissions.setdefault(process.step_index, []).append(transmission)
         return (process.step_index,)
+
+    def count_sent(self, process: Process) -> int:
+        """Return how many transmissions of the current step are recorded."""
+        return len(self.transmissions.get(process.step_index, ())) if self.transmissions else 0
+
+    def note_read(self, process: Process, read: DatagramRead | StreamRead) -> None:
+        """Record what a process reads in the step that is running or about to begin."""
+        if self.transmissions is not None:
+            process.reads.append(read)
 
     def note_dialing(self, process: Process, link: Link, port: int) -> None:
         """Record that the current step sends a datagram or begins a connection."""
@@ -119,7 +135,9 @@ class Network:
         packet.time, packet.number = time, next(scheduler.numbers)
         heappush(scheduler.events, (time, packet.number, link.target, _arrive, packet))
 
-    def send_datagram(self, link: Link, deliver: Callable[[Packet], None], data: Any, causes: tuple[int, ...]) -> None:
+    def send_datagram(
+        self, link: Link, deliver: Callable[[Packet], None], data: Any, causes: tuple[int, ...], position: int = 0
+    ) -> None:
         """Send a packet that may be lost, duplicated or reordered."""
         conditions, random = self.conditions, link.random
         if link.is_cut or random() < conditions.loss:
@@ -128,11 +146,14 @@ class Network:
         latest = _REORDERING * max(conditions.delay[1], 0.001)
         lateness = random() * latest if random() < conditions.reordering else 0.0
         self.send(
-            Packet(link.datagrams, partial(_deliver_late, deliver) if lateness else deliver, data, causes), lateness
+            Packet(link.datagrams, partial(_deliver_late, deliver) if lateness else deliver, data, causes, position),
+            lateness,
         )
         if random() < conditions.duplication:
             _count_datagram_fault(link, "duplication", data)
-            self.send(Packet(link.datagrams, deliver, data, causes), random() * (conditions.late_copies or latest))
+            self.send(
+                Packet(link.datagrams, deliver, data, causes, position), random() * (conditions.late_copies or latest)
+            )
 
     def keep_datagram(self, content: bytes, packet: Packet) -> None:
         """Keep a datagram for `repeat`. It must not refer to a socket, which closes when the program drops it."""

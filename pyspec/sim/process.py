@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import threading
+from asyncio import Task
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -17,7 +18,16 @@ from weakref import WeakSet
 from pyspec.base.code_owners import find_owner
 from pyspec.base.lazy import cached_property
 from pyspec.sim.disk import Disk
-from pyspec.sim.records import MODEL_VERSION, EndlessStep, Kind, Origin, SimulationError, Unsupported
+from pyspec.sim.records import (
+    MODEL_VERSION,
+    DatagramRead,
+    EndlessStep,
+    Kind,
+    Origin,
+    SimulationError,
+    StreamRead,
+    Unsupported,
+)
 from pyspec.sim.scheduler import Gate, Scheduler
 
 EPOCH = 1_700_000_000.0  #: `time.time()` at time 0
@@ -104,6 +114,9 @@ class Process:
         self.clock_reads = 0
         self.step_index = 0
         self.causes: tuple[int, ...] = ()
+        self.reads: list[DatagramRead | StreamRead] = []
+        self.on_switch: Callable[[str, object, object], None] | None = None  #: see `Simulation.watch_turns`
+        self.runner: object = None  #: with `on_switch`: a key for the thread, task or callback that has the turn
         self.sent_to: tuple[str, ...] = ()
         self.numbers = count(1)
         self.descriptors: dict[int, Any] = {}  #: open files
@@ -161,6 +174,21 @@ class Process:
     ) -> None:
         """Note an exception that the program left unhandled, now or `at` an earlier step and time."""
         raise NotImplementedError
+
+    def begin_turn(self, runner: object) -> None:
+        """Tell `on_switch` that a thread, task or callback is about to run. Its key must not keep it alive."""
+        ended, self.runner = self.runner, runner
+        if ended not in (None, self.runner) and self.on_switch is not None and not self.quiet:
+            self.quiet = True
+            try:
+                self.on_switch(self.name, ended, self.runner)
+            finally:
+                self.quiet = self.threads.observer_met_lock = False
+
+    def begin_callback(self, handle: Any) -> None:
+        """Like `begin_turn`, for a callback of an event loop. Those of one task count as the same."""
+        owner = getattr(handle._callback, "__self__", None)
+        self.begin_turn(id(owner) if isinstance(owner, Task) else object())
 
     def die(self) -> None:
         """End the process: nothing that its code does from now on has an effect."""

@@ -55,6 +55,21 @@ class Transmission(NamedTuple):
     lines: tuple[tuple[str, int], ...]  #: the innermost lines of the program, if the sender has ever written a file
 
 
+class DatagramRead(NamedTuple):
+    """A program has read a datagram or a message of `Host.send`: the transmission of a step with this position."""
+
+    step: int
+    position: int
+
+
+class StreamRead(NamedTuple):
+    """A program has read the bytes of a stream between two offsets; if there are none, its end."""
+
+    stream: object  #: as in `Transmission`
+    start: int
+    end: int
+
+
 @dataclass(frozen=True)
 class Conditions:
     """How the network treats messages. Streams are only delayed, split and coalesced."""

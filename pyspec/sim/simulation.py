@@ -32,12 +32,14 @@ from pyspec.sim.process import CURRENT, Machine, Process, locate
 from pyspec.sim.records import (
     MODEL_VERSION,
     Conditions,
+    DatagramRead,
     DiskMark,
     EndlessStep,
     ProgramError,
     SimulationError,
     SqliteUse,
     Step,
+    StreamRead,
     Transmission,
 )
 from pyspec.sim.replacing import replacing_functions
@@ -256,6 +258,18 @@ class Simulation:
     def transmissions(self) -> Mapping[int, Sequence[Transmission]]:
         """What each step has sent since `record_transmissions`, by its index."""
         return self._network.transmissions or {}
+
+    @property
+    def reads(self) -> Mapping[int, Sequence[DatagramRead | StreamRead]]:
+        """What each step has read of `transmissions`, by its index."""
+        return self._network.reads
+
+    def watch_turns(self, on_switch: Callable[[str, object, object], None]) -> None:
+        """Call an observer between two threads, tasks or callbacks of a step, with the node and a key for each.
+
+        Call it before `with`.
+        """
+        self._run.on_switch = on_switch
 
     def share_interpreter(self) -> None:
         """Let the nodes share the environment, and all packages that `load` does not name. Call it before `with`."""

@@ -18,7 +18,7 @@ from pyspec.sim.network import Link, Network, Packet
 from pyspec.sim.preemption import synchronize
 from pyspec.sim.process import Halt, Process, check_timeout
 from pyspec.sim.readers import add_buffers
-from pyspec.sim.records import Kind
+from pyspec.sim.records import DatagramRead, Kind
 from pyspec.sim.socket_options import SocketOptions, format_value
 
 FIRST_DESCRIPTOR = 1 << 24  #: far above real descriptors, so a system call on a simulated socket fails
@@ -423,11 +423,12 @@ class DatagramSocket(Socket):
             self.bind(("", 0))
         link = self._route(ip, port)
         self.network.note_dialing(self.process, link, port)
+        position = self.network.count_sent(self.process)
         causes = self.network.note_sending(self.process, link.target, data)
         datagram = (data, self._source(ip), port)
-        self.network.send_datagram(link, self._deliver, datagram, causes)
+        self.network.send_datagram(link, self._deliver, datagram, causes, position)
         self.network.keep_datagram(
-            data, Packet(link.datagrams, partial(self._hand_in, self.network, self.kind), datagram, causes)
+            data, Packet(link.datagrams, partial(self._hand_in, self.network, self.kind), datagram, causes, position)
         )
         return len(data)
 
@@ -439,6 +440,8 @@ class DatagramSocket(Socket):
             self._would_block()
         packet = self.inbox[0] if flags and flags & socket.MSG_PEEK else self.inbox.popleft()
         self.process.causes += packet.causes
+        if packet.causes and not (flags and flags & socket.MSG_PEEK):
+            self.network.note_read(self.process, DatagramRead(packet.causes[0], packet.position))
         return packet.data[0][:size], self._shown(packet.data[1])
 
     def recv(self, size: int, flags: int = 0, /) -> bytes:

@@ -16,6 +16,7 @@ from pyspec.sim.fibers import running_threads
 from pyspec.sim.network import Channel, Link, Network, Packet
 from pyspec.sim.process import Process
 from pyspec.sim.program_files import find_responsible_line
+from pyspec.sim.records import StreamRead
 from pyspec.sim.socket_handles import SocketHandle
 from pyspec.sim.sockets import Socket, make_error
 
@@ -35,6 +36,7 @@ class StreamSocket(Socket):
         self._peer: StreamSocket | None = None
         self._channel: Channel | None = None  #: for outgoing packets
         self._identity = object()  #: for records, which must not keep the socket alive
+        self._bytes_read = 0
         self._last_write: Packet | None = None
         self._connecting = self._got_end = self._sent_end = self._is_reset = False
         self._end_causes: tuple[int, ...] = ()
@@ -194,6 +196,8 @@ class StreamSocket(Socket):
         while inbox and len(data) < size:
             packet, room = inbox[0], size - len(data)
             self.process.causes += packet.causes
+            if packet.causes:
+                self._note_read(min(room, len(packet.data)))
             data += packet.data[:room]
             if len(packet.data) > room:
                 packet.data = packet.data[room:]
@@ -202,6 +206,12 @@ class StreamSocket(Socket):
             if flags and flags & socket.MSG_WAITALL and self._timeout is None and len(data) < size:
                 self._wait_until(EVENT_READ)
         return data
+
+    def _note_read(self, size: int) -> None:
+        start = self._bytes_read
+        self._bytes_read += size
+        if self._peer is not None:
+            self.network.note_read(self.process, StreamRead(self._peer._identity, start, self._bytes_read))
 
     def recvfrom(self, size: int, flags: int = 0, /) -> tuple[bytes, Any]:
         return self.recv(size, flags), None
@@ -319,6 +329,7 @@ class StreamSocket(Socket):
             self._note_break()
         if self._got_end:
             self.process.causes += self._end_causes
+            self._note_read(0)
             return b""
         self._raise_pending_error()
         if self._channel is None:

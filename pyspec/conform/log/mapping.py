@@ -30,7 +30,7 @@ ORDERS = ("file", "time", "clock", "interval", "files")
 SECTIONS: dict[str, frozenset[str] | None] = {
     "log": frozenset({
         "format", "pattern", "event", "node", "role", "only", "ignore", "order", "time", "slack", "clock", "start",
-        "end", "unmatched", "keep", "encoding", "restart",
+        "end", "unmatched", "keep", "encoding", "restart", "then",
     }),
     "model": None,
     "names": None,
@@ -91,6 +91,7 @@ class LogForm:
     looks_back: bool = False  # whether a path begins with `@previous`
     named: frozenset[str] = frozenset()  # the event names that have a rule
     restart: str | None = None  # with [state]: the event of a node's first line after a crash
+    then: tuple[str, ...] | None = None  # with [state]: each line is one step, which only these actions may follow
 
     @property
     def is_total_order(self) -> bool:
@@ -216,6 +217,8 @@ class _Reader:
         if not made.state:
             if made.log.restart is not None:
                 self.wrong("`restart` is for a mapping with [state]", "restart")
+            if made.log.then is not None:
+                self.wrong("`then` is for a mapping with [state]", "then")
             return
         for section in sorted(self.tables.keys() - {"log", "model", "names", "state"}):
             self.wrong(f"[state] infers the steps, so the mapping cannot have [{section}]", section)
@@ -318,7 +321,8 @@ class _Reader:
         return LogForm(
             form or "json", patterns, only=self._tests(table, "only"), ignore=ignore, order=order or "file",
             slack=float(slack), keep=self._whole(table, "keep", 20_000), looks_back="@previous" in self.text,
-            named=frozenset(name for rule in rules for name in rule.names), **texts,
+            named=frozenset(name for rule in rules for name in rule.names),
+            then=self._strings(table, "then") if "then" in table else None, **texts,
         )  # fmt: skip
 
     def _rules(self) -> tuple[Rule, ...]:

@@ -23,7 +23,8 @@ from pyspec.conform.verdict.result import TraceResult, TraceVerdict
 from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
-from pyspec.inference.gaps import list_open_properties
+from pyspec.inference.caveats import describe_then, list_unproven, skip_durations, warn_of_leaps
+from pyspec.inference.gaps import describe_missing_keys, list_open_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 
@@ -90,13 +91,18 @@ def validate_states(
         if declared is None and (names := ", ".join(checker.unmarked_restarts)):
             notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
         evaluated, unevaluated = checker.evaluated, checker.unevaluated
-        for name, reason in list_open_properties(spec, checker.gaps).items():
+        warnings = (*warn_of_leaps(checker, outcome.leaps), describe_missing_keys(checker.gaps))
+        notes += tuple(f"warning: {warning}" for warning in warnings if warning)
+        if declared is not None:  # the mapping allows any number of steps for a line
+            outcome.leniencies.extra_steps.clear()
+        for name, reason in (list_open_properties(spec, checker.gaps) | list_unproven(checker, outcome.leaps)).items():
             if evaluated.pop(name, None):
                 unevaluated[name] = reason
         shown = events - log.tally.blank.total()
         scope = extent.of_states(declared or spec, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
-        scope = dataclasses.replace(scope, assumed=(*scope.assumed, *outcome.leniencies.describe()))
+        assumed = (*scope.assumed, *describe_then(checker, outcome.leaps), *outcome.leniencies.describe())
+        scope = dataclasses.replace(scope, assumed=assumed, skipped=(*scope.skipped, *skip_durations(checker)))
         scope = outcome.guesses.amend(scope, "[model]")
         if not judged:
             reason = f"more than {MOST_JUDGED:,} lines: use --recheck"
@@ -148,7 +154,9 @@ class _StateLog:
         unsized = {own, *sorts} - settings.keys()
         self.guessed = frozenset(sort for sort in unsized if not self._values.is_closed(sort, None))
         self.nodes = self._values.choose_elements(own, settings.pop(own, None), map(self._word_of, self.lines))
-        self.checker = Checker(spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws)
+        self.checker = Checker(
+            spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws, then=text.log.then
+        )
 
     def _word_of(self, line: Line) -> str:
         node = self._node(line.record)

@@ -76,7 +76,7 @@ class AdapterCheck:
         """Returns the entry of `checks`."""
         found, data = self.findings.counterexample, dict(vars(self.findings))
         data["warnings"] = [diagnostics.to_json(warning) for warning in self.findings.warnings]
-        del data["scope"], data["warning_schedules"], data["spec_warnings"]
+        del data["scope"], data["warning_schedules"], data["spec_warnings"], data["infers_messages"]
         if found is not None:
             stored = {"schedule": found.schedule.to_json(), "saved": self.saved, "replay": self.replay}
             data["counterexample"] = asdict(found) | stored
@@ -120,7 +120,7 @@ class AdapterCheck:
         if possible := ", ".join(result.possibly_exposed_flaws):
             yield f"    perhaps also {possible} (if the code attempts that step, and the checker decides it)"
         yield from (f"  guard never seen false: {guard}" for guard in result.guards_never_false)
-        if (result.unexposed_flaws or result.guards_never_false) and not result.compares_messages:
+        if (result.unexposed_flaws or result.guards_never_false) and result.infers_messages:
             yield "    only known messages count here; `view_message` makes all known"
 
     def _list_claims(self) -> list[Line]:
@@ -138,7 +138,7 @@ class AdapterCheck:
     def _counterexample(self, found: Counterexample) -> Iterator[str]:
         yield from (f"  {line}" for line in found.reason[1:])
         if found.kind == "unknown":
-            yield f"  {count(self.findings.undecided)} of the runs are undecided; show more variables in `view`"
+            yield f"  {count(self.findings.undecided)} of the runs are undecided"
         for flaw in found.flaws:
             yield f"  the declared flaw {flaw} would explain it; flaws=[{flaw!r}] tolerates it"
         for setting in found.settings:
