@@ -142,7 +142,9 @@ def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object
 
 def replay(adapter: Adapter, schedule: Schedule) -> Findings:
     """Runs one schedule, once. Raises SpecError."""
-    run, totals = execute_apart(Run(adapter, schedule, Tracer())).check(), Totals()
+    planned = Run(adapter, schedule, Tracer())
+    planned.stops_at_breakpoints = True
+    run, totals = execute_apart(planned).check(), Totals()
     totals.add(Trial.of(run))
     found = counterexample(run, run.failure, len(schedule.events)) if run.failure else None
     return replace(findings(adapter, totals, (schedule.timescale,), found, is_replay=True), never_taken=())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterator
 
@@ -9,14 +10,15 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
-from pyspec.codecheck.search import Totals
-from pyspec.codecheck.tracing import list_uncalled
+from pyspec.codecheck.search import WATCHED, Totals
+from pyspec.codecheck.unrun import list_unrun
 from pyspec.inference import Checker
 from pyspec.inference.caveats import describe_then, list_unproven, skip_durations
 from pyspec.inference.gaps import list_open_properties
 
 Claim = CheckedClaim | SkippedClaim
 MOST_FILES, MOST_FUNCTIONS = 3, 12
+MOST_CHARACTERS = 50  # of a quoted line
 
 
 def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictScope:
@@ -27,7 +29,8 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool) -> VerdictS
         *_judge_work(totals, is_replay),
         *_judge_services(adapter, totals, is_replay),
         *_judge_faults(adapter, totals, is_replay),
-        *_judge_functions(totals, is_replay),
+        *_judge_lines(adapter, totals),
+        *_judge_calls(totals),
         *_judge_python(adapter, totals),
         *(SkippedClaim(f"the patch of {name}", why, excused=True) for name, why in totals.reach.missed_patches.items()),
     ]
@@ -203,11 +206,27 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
             yield SkippedClaim(name, "no run got so far")
 
 
-def _judge_functions(totals: Totals, is_replay: bool) -> Iterator[Claim]:
-    names = [name for name in dict.fromkeys(list_uncalled(totals.reach.called)) if not name.startswith("__")]
-    if names and not is_replay:
+def _judge_lines(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
+    unrun = list_unrun(adapter.cls, totals.reach.lines_run)
+    if places := [f"{os.path.basename(line.file)}:{line.line}" for line in unrun if line.is_assertion]:
+        claim = f"the {'assertion' if len(places) == 1 else 'assertions'} at {name_files(places)}"
+        yield SkippedClaim(claim, "no run got there", excused=True)
+    if not adapter.has_lines:
+        return
+    runs = "any run" if places or totals.runs <= WATCHED else "the sample of runs whose lines were traced"
+    if names := list(dict.fromkeys(line.function for line in unrun if not line.is_called)):
         claim = f"the {'function' if len(names) == 1 else 'functions'} {name_files(names, MOST_FUNCTIONS)}"
-        yield SkippedClaim(claim, "never called in the sample of runs whose lines were traced", excused=True)
+        yield SkippedClaim(claim, f"never called in {runs}", excused=True)
+    lines = [line for line in unrun if line.is_called and not line.is_assertion]
+    if quotes := [f"{os.path.basename(line.file)}:{line.line} `{line.text[:MOST_CHARACTERS]}`" for line in lines]:
+        yield SkippedClaim(name_files(quotes), f"not reached in {runs}", excused=True)
+
+
+def _judge_calls(totals: Totals) -> Iterator[Claim]:
+    waits = totals.reach.waits
+    if waits.unreturned:
+        reason = f"never returned, in up to {waits.longest_wait:.3g} s without a fault"
+        yield SkippedClaim(f"the end of {plural(waits.unreturned, 'client call')}", reason, excused=True)
 
 
 def _judge_python(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
@@ -236,6 +255,9 @@ def _judge_faults(adapter: Adapter, totals: Totals, is_replay: bool) -> Iterator
         else:
             reason = "not in this schedule" if is_replay else FAULT_ROWS[fault].no_effect
             yield SkippedClaim(fault, reason, excused)
+    if reach.separate_databases and adapter.checker is None:
+        claim = f"races between nodes on the database {name_files(sorted(reach.separate_databases))}"
+        yield SkippedClaim(claim, "none was tried: each node has its own, in `me.folder`", excused=True)
     if reach.uninterleaved:
         claim = f"races between nodes on {name_files(sorted(reach.uninterleaved))}"
         yield SkippedClaim(claim, "the record locks of `lockf` are not simulated; those of `flock` are", excused=True)

@@ -14,8 +14,10 @@ from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
+from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.arrivals import WireContents
+from pyspec.codecheck.breakpoints import handling_breakpoints
 from pyspec.codecheck.event_counts import EventCounter
 from pyspec.codecheck.exceptions import (
     describe,
@@ -25,6 +27,8 @@ from pyspec.codecheck.exceptions import (
 )
 from pyspec.codecheck.logged import noting_logged_exceptions
 from pyspec.codecheck.messages import MessageReader
+from pyspec.codecheck.mocks import MockCarrier
+from pyspec.codecheck.open_calls import OpenCalls
 from pyspec.codecheck.record import INSTANT, Failure, RunRecord, Signature
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.services import LONGEST_AWAITED_LEASE, RunningServices
@@ -33,6 +37,7 @@ from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
 from pyspec.codecheck.unhandled import LOGGED, ExceptionJudge  # noqa: F401 - earlier releases had LOGGED here
+from pyspec.codecheck.unrun import LineWatch
 from pyspec.codecheck.views import View, copied, direction
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference import Observation
@@ -56,9 +61,15 @@ LONG_WAIT = 5  # in time scales
 class Run(RunRecord):
     """Runs a schedule in this process, and fills in its record."""
 
-    def __init__(self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None) -> None:
+    def __init__(
+        self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None, line_watch: LineWatch | None = None
+    ) -> None:
         super().__init__(adapter, schedule, settles=adapter.has("finish"))
         self.tracer = tracer
+        self.line_watch = line_watch
+        self.stops_at_breakpoints = False
+        self.open_calls = OpenCalls()
+        self.mocks = MockCarrier(adapter.cls)
         self.transcript.may_reuse = not adapter.isolation.forks  # a fork would leave its idle processes behind
         self.takes_ready_copies = True  # of libraries, which were imported ahead
         self.work = WorkDone()
@@ -75,7 +86,7 @@ class Run(RunRecord):
             schedule.seed,
             self._observe,
             conditions=conditions,
-            step_seconds=STEP_SECONDS if tracer is None else STEP_SECONDS * TRACING_SLOWDOWN,
+            step_seconds=STEP_SECONDS * TRACING_SLOWDOWN if tracer or line_watch else STEP_SECONDS,
             version=schedule.form,
             unpreempted=adapter.own_code,
             sqlite_rollback="sqlite_rollback" in adapter.faults,
@@ -83,6 +94,7 @@ class Run(RunRecord):
         if not adapter.isolate:
             self.sim.share_interpreter()
         self.sim.record_transmissions()
+        self.sim.watch_copies(self.mocks.carry)
         if tracer is not None and adapter.services:
             self.sim.record_sending_lines()
         self.services = RunningServices(adapter, self.sim)
@@ -116,11 +128,21 @@ class Run(RunRecord):
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
-        with self._noting_variables(self.changed_variables):
+        journal = self.adapter.isolation.journal
+        if journal is not None:
+            journal.begin(self.schedule)
+        with (
+            self._noting_variables(self.changed_variables),
+            handling_breakpoints(stops=self.stops_at_breakpoints and journal is None),
+            self._watching_lines(),
+        ):
             if not self.adapter.services:
                 return self._execute(attach)
             with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
                 return self._execute(attach)
+
+    def _watching_lines(self) -> AbstractContextManager[None]:
+        return nullcontext() if self.line_watch is None else self.line_watch.watching()
 
     def _noting_variables(self, changed: set[str]) -> AbstractContextManager[None]:
         is_watched = self.tracer is not None and self.adapter.isolation.forks
@@ -160,7 +182,9 @@ class Run(RunRecord):
                 self.services.add_unanswered()
         except SimulationError as wrong:
             place = Span(wrong.file, wrong.line or 0, 1) if wrong.file else self.adapter.place
-            raise error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place) from None
+            problem = error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place)
+            events = tuple(event for _, event in self.applied)
+            raise AbortedRun(problem.diagnostics, replace(self.schedule, events=events)) from None
         finally:
             if self.adapter.has("close"):
                 with self._noting_variables(self.collecting_variables):
@@ -203,10 +227,11 @@ class Run(RunRecord):
         if self._ended:
             return
         self.applied.append((len(self.steps), event))
+        self._note_event(event)
         sim, action, arguments = self.sim, event.action, event.arguments
         if action == "client":
             if self.adapter.has("client"):
-                sim.call(arguments[0], partial(self._client, arguments[1]))
+                sim.call(arguments[0], partial(self._client, *arguments))
         elif action in ("kill", "power_loss"):
             if arguments[1] is None:
                 self._killed_idle.add(arguments[0])
@@ -222,6 +247,11 @@ class Run(RunRecord):
             sim.conditions = replace(sim.conditions, **{action: arguments[0]})
         else:
             getattr(sim, action)(*arguments)
+
+    def _note_event(self, event: Event) -> None:
+        self.open_calls.note_event(event)
+        if self.adapter.isolation.journal is not None:
+            self.adapter.isolation.journal.note(event)
 
     def _allow_late_stalls(self) -> None:
         """A view may now show half of an action, so only exceptions, deadlocks and assertions are judged."""
@@ -269,6 +299,7 @@ class Run(RunRecord):
                 self.sim.drift(node, 1.0)
         self.sim.conditions = Conditions(_latencies(self.schedule.latency), stall=0.0)
         began = self.sim.now
+        self.open_calls.end_faults(began)
         settled = began + SETTLING * self.schedule.timescale
         # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
         lease = self.services.end_faults()
@@ -288,7 +319,7 @@ class Run(RunRecord):
                 self._read_held_errors()
             if self.failure is not None or not self.settles:
                 return
-            with self._noting_variables(self.collecting_variables):
+            with self._noting_variables(self.collecting_variables), self._watching_lines():
                 self._assert("finish", self._instance.finish)
             if self.failure is None or self._is_released_form:
                 return
@@ -334,13 +365,14 @@ class Run(RunRecord):
             self.adapter.isolation.ready_copies.offer(host)
         return self._instance.start(host)
 
-    def _client(self, seed: int, program: Any) -> None:
+    def _client(self, node: str, seed: int, program: Any) -> None:
         self.work.calls += 1
         index = len(self.steps)
+        self.open_calls.begin(index, node, self.sim.now)
         try:
             result = self._instance.client(program, Random(seed))
         except SystemExit:
-            self.work.end_call(index in self.sim.dialed)
+            self._end_call(index)
             raise
         except Exception as problem:  # noqa: BLE001 - the user's code
             self._client_raised(index, problem)
@@ -350,16 +382,23 @@ class Run(RunRecord):
             task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
         else:
             self._answered = len(self.steps)
-            self.work.end_call(index in self.sim.dialed)
+            self._end_call(index)
 
     async def _await_client(self, index: int, call: Awaitable[Any]) -> None:
         try:
             await call
+        except asyncio.CancelledError:
+            self.open_calls.end(index, self.sim.now)
+            raise
         except Exception as problem:  # noqa: BLE001 - the user's code
             self._client_raised(index, problem)
         else:
             self._answered = len(self.steps)
-            self.work.end_call(index in self.sim.dialed)
+            self._end_call(index)
+
+    def _end_call(self, index: int, problem: Exception | None = None) -> None:
+        self.open_calls.end(index, self.sim.now)
+        self.work.end_call(index in self.sim.dialed, problem)
 
     def _client_raised(self, index: int, problem: Exception) -> None:
         if CURRENT.process is not None and CURRENT.process.dead:
@@ -368,17 +407,18 @@ class Run(RunRecord):
             raise assertion from None
         if self._is_application:
             problem = uncover_bug(problem)
-        self.work.end_call(index in self.sim.dialed, problem)
+        self._end_call(index, problem)
         self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
         self._exceptions.judge_call(problem)
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
-            self.lines.append(self.tracer.pause())
+            self.lines.append(self.tracer.pause(self.line_watch and self.line_watch.on_call))
         if self.shared is not None and step.node in self.adapter.roles:
             self.shared.note_step(step.node, self.lines[-1])
         if self._dormant is not None and self.sim.has_threads:
             self.applied.insert(0, (0, self._dormant))
+            self._note_event(self._dormant)
             self._dormant = None
         program = self.sim.program(step.node)
         signature = None
@@ -417,6 +457,7 @@ class Run(RunRecord):
         if signature is None and (step.sent_to or step.kind in ("start", "crash")):
             signature = Signature(self.adapter.roles[node], step.kind, ())
         if step.kind == "crash":
+            self.open_calls.note_crash(node)
             self.sent_before_crash[step.index] = len(self.sim.transmissions.get(step.index, ()))
         self.steps.append(step)
         self.changes.append(change)
@@ -476,6 +517,8 @@ class Run(RunRecord):
             return None, None, None
         try:
             new = self._view(program)  # type: ignore[misc]
+        except SimulationError:
+            raise
         except Exception as problem:  # noqa: BLE001 - the user's code
             raise self.adapter.raised("view", problem) from None
         if new is None or (
@@ -526,6 +569,8 @@ class Run(RunRecord):
             else:
                 result = self.sim.call_with_clock(partial(method, programs))
         except BaseException as problem:
+            if isinstance(problem, SimulationError):
+                raise
             # `pytest.fail` raises a BaseException called Failed.
             if isinstance(problem, AssertionError) or type(problem).__name__ == "Failed":
                 reason = describe(problem, format_frames(problem))

@@ -9,7 +9,9 @@ from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
+from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.chart import describe_service_faults, message_chart
 from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
@@ -23,13 +25,16 @@ from pyspec.codecheck.search import Totals
 from pyspec.codecheck.strength import list_flaws
 from pyspec.codecheck.tracing import SourceLine
 from pyspec.codecheck.unhandled import LOGGED
+from pyspec.codecheck.unrun import UnrunLine, list_unrun
 from pyspec.inference import Observation
 from pyspec.inference.caveats import warn_of_leaps
 from pyspec.inference.gaps import describe_missing_keys
 from pyspec.sim.program_files import is_program_file
 
 MOST_LINES = 40
+MOST_ASSERTIONS = 2  # that get a warning each
 CORRUPTIONS = 12
+CORRUPTION_TRIES = 1_000  # of the checker for a step; a failing search costs all of them
 FLAW_SECONDS, SETTING_SECONDS = 6, 3  # of CPU time, to find those that would explain a rejected step
 
 
@@ -97,6 +102,8 @@ class Findings:
     possibly_exposed_flaws: tuple[str, ...] = ()
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
     spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
+    never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
+    calls_never_returned: int = field(default=0, kw_only=True)
     infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
 
 
@@ -173,10 +180,19 @@ def findings(
         message = f"the program does not survive the demotion of a Redis master: {reason}"
         warnings.append(Diagnostic("W0883", message, adapter.place, severity="warning"))
         schedules.append(totals.demoted.schedule)
+    waits = totals.reach.waits
+    if found is None and waits.is_suspicious and waits.schedule is not None:
+        message = (
+            f"{plural(waits.unreturned, 'call')} never returned; one waited {waits.longest_wait:.3g} s without a fault"
+        )
+        warnings.append(Diagnostic("W0889", message, adapter.place_of("client"), severity="warning"))
+        schedules.append(waits.schedule)
+    unrun = list_unrun(adapter.cls, totals.reach.lines_run) if found is None else []
     if found is None and (weak := _weakness(adapter, totals)):
         warnings.append(Diagnostic("W0871", weak[0], adapter.place_of("view"), weak[1], "warning"))
     if found is None:
         warnings += _warn_of_inferred(adapter, totals)
+        warnings += _warn_of_idle_test(adapter, totals, unrun)
     warnings += _warn_of_unreached_files(adapter, totals)
     for name, why in totals.reach.missed_patches.items():
         message = f"the runs do not see a fixture's change of {name}: {why}"
@@ -223,11 +239,13 @@ def findings(
         fault_counts=counts,
         compares_messages=bool(totals.reach.messages),
         infers_messages=bool(checker and checker.spec.messages and not totals.reach.messages),
+        never_ran=tuple(line for line in unrun if adapter.has_lines or line.is_assertion),
+        calls_never_returned=waits.unreturned,
         longest_pause=totals.reach.longest_pause,
     )
     if verdict != "passed" or is_replay:
         return result
-    exposed = totals.sightings.confirm_flaws(adapter, reaches_files=not totals.reach.out_of_reach)
+    exposed = totals.sightings.confirm_flaws(adapter, totals.steps, reaches_files=not totals.reach.out_of_reach)
     return replace(
         result,
         exposed_flaws=tuple(flaw for flaw in exposed if exposed[flaw]),
@@ -243,6 +261,14 @@ def _choose_code(warning: str) -> str:
     if warning.endswith(LOGGED):
         return "W0877"
     return "W0878" if warning.startswith(STUCK) else "W0872"
+
+
+def _warn_of_idle_test(adapter: Adapter, totals: Totals, unrun: list[UnrunLine]) -> Iterator[Diagnostic]:
+    for line in [line for line in unrun if line.is_assertion][:MOST_ASSERTIONS]:
+        yield Diagnostic("W0888", "this assertion never ran", Span(line.file, line.line, 1), severity="warning")
+    for package in sorted(totals.reach.bypassed_packages):
+        message = f"the test imports {package} itself, and so uses another copy of it than the nodes do"
+        yield Diagnostic("W0890", message, adapter.place, "reach it through a node, or use a mock", "warning")
 
 
 def _warn_of_inferred(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
@@ -277,7 +303,7 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
         return None
     observations = execute_apart(Run(adapter, totals.liveliest.schedule)).compared
     for corrupted in _corrupted(observations):
-        if adapter.checker.check(corrupted, effort=0, goals=False).verdict != "accepted":
+        if adapter.checker.check(corrupted, effort=0, goals=False, tries=CORRUPTION_TRIES).verdict != "accepted":
             return None
     evidence = "runs that were corrupted on purpose were all accepted"
     if adapter.checker.hidden:

@@ -18,10 +18,13 @@ import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from tempfile import TemporaryFile
 from typing import NoReturn, TypeVar
 
 from pyspec.base.processes import ChildDied, describe_exit, forking
+from pyspec.codecheck.aborts import RunJournal
 from pyspec.codecheck.fixtures.applying import AppliedFixtures
+from pyspec.codecheck.unrun import LinesRun
 from pyspec.sim.preemption import SPINNING
 from pyspec.sim.preloading import ReadyCopies
 from pyspec.sim.replacing import prepare_patches
@@ -39,6 +42,8 @@ class RunIsolation:
     fixtures: AppliedFixtures | None = None
     first_changes: frozenset[str] = frozenset()  # the variables that the probe changed; a later run may fail sooner
     began: float = math.inf  # by the real clock: files that have changed since then are those of runs
+    journal: RunJournal | None = None  # while a run is repeated whose process has died
+    lines_run: LinesRun = field(default_factory=dict)  # in the runs that this process has begun
 
     @property
     def has_own_interpreter(self) -> bool:
@@ -46,13 +51,27 @@ class RunIsolation:
         return self.forks or self.has_real_threads
 
     def call(self, work: Callable[[], T]) -> T:
-        """Returns or raises what `work` does, which may run the program once. Raises ChildDied."""
+        """Returns or raises what `work` does, which may run the program once. Raises AbortedRun or ChildDied."""
         if not self.forks:
             return work()
         # Finding a loop that spins takes over a second, so later runs must know of it.
-        result, spinning = call_in_fork(lambda: (work(), marshal.dumps(SPINNING.functions)))
+        try:
+            result, spinning = call_in_fork(lambda: (work(), marshal.dumps(SPINNING.functions)))
+        except ChildDied as death:
+            raise self._repeat_with_journal(work) or death from None
         SPINNING.functions = marshal.loads(spinning)
         return result
+
+    def _repeat_with_journal(self, work: Callable[[], object]) -> Exception | None:
+        with TemporaryFile(buffering=0) as events, TemporaryFile(buffering=0) as stack:
+            self.journal = RunJournal(events, stack)
+            try:
+                call_in_fork(work)
+            except ChildDied as death:
+                return self.journal.explain(f"the process that ran the program died ({death})")
+            finally:
+                self.journal = None
+        return None
 
 
 def call_in_fork(work: Callable[[], T]) -> T:

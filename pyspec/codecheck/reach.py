@@ -9,6 +9,8 @@ from dataclasses import dataclass, field, replace
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.exceptions import refuses_connection
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.open_calls import CallWaits
+from pyspec.codecheck.unrun import LinesRun, add_lines
 from pyspec.codecheck.work import WorkDone
 from pyspec.inference.gaps import ViewGap
 from pyspec.inference.guesses import GuessReport
@@ -49,7 +51,10 @@ class Reach:
     own_state: set[str] = field(default_factory=set)  # the packages and environment variables that nodes did not share
     missed_patches: dict[str, str] = field(default_factory=dict)  # as `missed` in `AppliedFixtures`
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
-    called: set[tuple[str, str]] = field(default_factory=set)  # the files and functions of the user's traced lines
+    lines_run: LinesRun = field(default_factory=dict)
+    waits: CallWaits = field(default_factory=CallWaits)
+    bypassed_packages: set[str] = field(default_factory=set)  # see `MockCarrier.list_bypassed`
+    separate_databases: set[str] = field(default_factory=set)  # as in `Simulation`
     real_sqlite_uses: set[SqliteUse] = field(default_factory=set)  # as in `Simulation`
     leniencies: LeniencyTally = field(default_factory=LeniencyTally)
     guesses: GuessReport = field(default_factory=GuessReport)
@@ -68,7 +73,6 @@ class Reach:
             for name, service in run.services.by_name.items()
             for reader in service.keys.asked
         }
-        traced = {(line.file, line.function) for lines in run.lines for line in lines}
         writers = run.shared.writers if run.shared else {}
         fixtures = run.adapter.isolation.fixtures
         return cls(
@@ -90,7 +94,10 @@ class Reach:
             copied_packages=sim.copied_packages,
             contested={name for name, nodes in writers.items() if len(nodes) > 1},
             shared_variables=set(writers),
-            called={(file, function) for file, function in traced if is_user_code(file)},
+            lines_run=_collect_lines(run),
+            waits=run.open_calls.summarize(run.schedule, sim.now),
+            bypassed_packages=run.mocks.list_bypassed(sim.copied_packages),
+            separate_databases=sim.separate_databases,
             changed_variables=run.changed_variables,
             collecting_variables=run.collecting_variables & run.changed_variables,
             own_state=sim.copied_packages | {f"${name}" for name in sim.changed_variables},
@@ -140,12 +147,25 @@ class Reach:
         self.own_state |= other.own_state
         self.missed_patches |= other.missed_patches
         self.real_times |= other.real_times
-        self.called |= other.called
+        add_lines(self.lines_run, other.lines_run)
+        self.waits.add(other.waits)
+        self.bypassed_packages |= other.bypassed_packages
+        self.separate_databases |= other.separate_databases
         self.leniencies.add(other.leniencies)
         self.guesses.add(other.guesses)
         self.leaps = other.leaps | self.leaps
         self.gaps |= other.gaps
         self.work.add(other.work)
+
+
+def _collect_lines(run: Run) -> LinesRun:
+    if run.line_watch is None:
+        return {}
+    lines_run = run.line_watch.lines
+    for line in {line for lines in run.lines for line in lines}:  # a tracer takes the place of the watch in the nodes
+        if line.function != "<module>" and is_user_code(line.file):
+            lines_run.setdefault(line.file, set()).add(line.line)
+    return lines_run
 
 
 def _measure_work(run: Run) -> WorkDone:

@@ -27,14 +27,16 @@ from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.shrinking import decided
 from pyspec.codecheck.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
-from pyspec.codecheck.strength import Sightings, Sought, find_sightings
+from pyspec.codecheck.strength import Sightings, Sought, find_sightings, select_sought
 from pyspec.codecheck.tracing import Tracer
+from pyspec.codecheck.unrun import LineWatch, add_lines, list_unrun
 
 #: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
 #: workers, and so many can be busy.
 LAG = 32
 PATIENCE = 24  # runs after an incidental failure; each kind of fault gets its turn in them
 TRACED = 24  # one run in so many records its lines, which takes three times as long
+WATCHED = 16  # the first runs note which lines ran; each kind of run comes twice in them
 EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
 REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
 #: Of so many runs, one has a long fault, one a single fault, and one a few. Two more have handovers if
@@ -182,7 +184,12 @@ def attempt(cls: type, plan: Plan) -> Trial:
     """Carries out a plan. Raises SpecError."""
     adapter = prepared(cls)
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
-    run = Run(adapter, plan.schedule, Tracer(without_libraries=True) if is_traced else None)
+    run = Run(
+        adapter,
+        plan.schedule,
+        Tracer(without_libraries=True) if is_traced else None,
+        _choose_watch(adapter, plan, is_traced),
+    )
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
@@ -190,12 +197,24 @@ def attempt(cls: type, plan: Plan) -> Trial:
         kind, turn = plan.single
         nemesis = kind(run, plan.seed, turn)
     finished = execute_apart(run, nemesis.attach)
+    add_lines(adapter.isolation.lines_run, finished.reach.lines_run)
     if (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed:
         determinism.require_repeatable(finished)
     trial = Trial.of(finished.check(effort=EFFORT))
     if trial.has_trouble and trial.reach.effects["demotion"]:
         return _judge_without_demotions(run, trial)
-    return replace(trial, sightings=find_sightings(finished, plan.sought))
+    return replace(trial, sightings=find_sightings(finished, select_sought(plan.sought, plan.number)))
+
+
+def _choose_watch(adapter: Adapter, plan: Plan, is_traced: bool) -> LineWatch | None:
+    """Returns a watch if the lines of a run are wanted."""
+    if not LineWatch.is_possible():
+        return None
+    known = adapter.isolation.lines_run
+    unrun = list_unrun(adapter.cls, known)
+    is_sampled = adapter.has_lines and (plan.number < WATCHED or is_traced)
+    lacks_assertion = any(line.is_assertion for line in unrun)
+    return LineWatch() if not known or lacks_assertion or (unrun and is_sampled) else None
 
 
 def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
@@ -211,6 +230,7 @@ def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
     if events == trial.schedule.events:
         return trial
     again = Trial.of(execute_apart(Run(run.adapter, replace(trial.schedule, events=events))).check(effort=EFFORT))
+    again.reach.lines_run = trial.reach.lines_run
     return again if again.has_trouble else replace(again, demoted=trial)
 
 
@@ -230,6 +250,7 @@ def search(
     """
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
+    adapter.isolation.lines_run.clear()
     suspicions = Suspicions()
     numbers = itertools.count()
     turns = itertools.count()
@@ -250,6 +271,7 @@ def search(
         trial = (result or start(plan))()
         # Deciding takes long where it fails, so it is tried less and less often.
         if trial.failure and trial.failure.kind == "unknown" and totals.undecided & (totals.undecided + 1) == 0:
+            add_lines(totals.reach.lines_run, trial.reach.lines_run)
             trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
         totals.add(trial)
         if trial.failure is None:

@@ -1,7 +1,8 @@
 """How strong a pass is: the declared flaws that its runs would have exposed, and the guards that were never false.
 
 Workers note where a flaw seems to show, which also steers the search. After a pass, a few of those runs are repeated to
-confirm it (inference/exposure.py).
+confirm it (inference/exposure.py). Each half may take about a twentieth of a search. The limits count steps and not
+time, so that a seed gives the same result everywhere.
 """
 
 from __future__ import annotations
@@ -25,7 +26,11 @@ MOST_RUNS, MOST_STEPS = 4, 2
 MOST_DOUBTS = 2  # a flaw that might have shown in so many runs is tried no further
 MOST_ENDINGS = 20  # of one run, among which the steps to try are chosen
 #: Of the checker, on a run that ends with a flawed step. A failing search costs all of it.
-EFFORT, TRIES = 10_000, 1_000
+EFFORT, TRIES = 10_000, 300
+#: The first runs look for flaws, and then one in so many. That has no factor in common with the cycle of their kinds.
+EXAMINED, EXAMINED_LATER = 8, 5
+#: Confirming may repeat one step in so many of the search, or else so many. A failing check counts as `CHECK_STEPS`.
+SHARE, LEAST_STEPS, CHECK_STEPS = 20, 1_000, 150
 Sought = str | Span  # the name of a flaw, or the place of a guard
 
 
@@ -50,6 +55,13 @@ def _has_written(run: RunRecord, index: int) -> bool:
     return index < len(run.disk_marks) and run.disk_marks[index].operations > 0
 
 
+def select_sought(sought: tuple[Sought, ...], number: int) -> tuple[Sought, ...]:
+    """Returns what the run with a number looks for. Guards cost little."""
+    if number < EXAMINED or number % EXAMINED_LATER == 0:
+        return sought
+    return tuple(guard for guard in sought if isinstance(guard, Span))
+
+
 def find_sightings(run: FinishedRun, sought: tuple[Sought, ...]) -> dict[Sought, float]:
     """Returns when a checked run first seemed to expose each of some flaws, or made each of some guards false."""
     checker = run.adapter.checker
@@ -65,7 +77,7 @@ def find_sightings(run: FinishedRun, sought: tuple[Sought, ...]) -> dict[Sought,
 
 @dataclass
 class Sightings:
-    """For each flaw and guard, the first runs that seemed to expose it or made it false."""
+    """For each flaw and guard, the first runs that seemed to expose it or made it false, up to soon after that."""
 
     schedules: dict[Sought, list[Schedule]] = field(default_factory=lambda: defaultdict(list))
 
@@ -73,7 +85,7 @@ class Sightings:
         """Notes those of a run, which up to the time `since` repeated an earlier one."""
         for sought, time in times.items():
             if time >= since and len(self.schedules[sought]) < MOST_RUNS:
-                self.schedules[sought].append(schedule)
+                self.schedules[sought].append(schedule.up_to(min(schedule.until, time + schedule.timescale)))
 
     def list_missing(self, adapter: Adapter) -> tuple[Sought, ...]:
         """Returns what further runs should look for."""
@@ -85,22 +97,32 @@ class Sightings:
         """Returns the lines of the guards that no message was seen to make false."""
         return tuple(_quote(span) for span in self.list_missing(adapter) if isinstance(span, Span))
 
-    def confirm_flaws(self, adapter: Adapter, reaches_files: bool = True) -> dict[str, bool]:
+    def confirm_flaws(self, adapter: Adapter, steps: int, reaches_files: bool = True) -> dict[str, bool]:
         """Returns the flaws with which a run would have failed (True), or might have (False).
 
-        `reaches_files` says that no run had a file which is out of the reach of faults.
+        `steps` is the length of the search. `reaches_files` says that no run had a file which is out of the reach of faults.
         """
         flaws = list_flaws(adapter)
         exposed: dict[str, bool] = {}
         results: Counter[str] = Counter()
-        for schedule in dict.fromkeys(schedule for flaw in flaws for schedule in self.schedules[flaw]):
-            unsure = [flaw for flaw in flaws if not exposed.get(flaw) and results[flaw] < MOST_DOUBTS]
-            if left := [flaw for flaw in unsure if schedule in self.schedules[flaw]]:
-                confirmed = _confirm(
-                    execute_apart(Run(adapter, schedule)).check(effort=EFFORT, goals=False), left, reaches_files
-                )
-                exposed |= confirmed
-                results.update(confirmed.keys())
+        left = max(LEAST_STEPS, steps // SHARE)
+        # Each flaw gets a turn before any gets another, and short runs go first.
+        ranked = {flaw: sorted(self.schedules[flaw], key=lambda schedule: schedule.until) for flaw in flaws}
+        turns = sorted((turn, schedule.until, flaw) for flaw in flaws for turn, schedule in enumerate(ranked[flaw]))
+        for turn, _, flaw in turns:
+            if exposed.get(flaw) or results[flaw] >= MOST_DOUBTS:
+                continue
+            if left <= 0:
+                if turn == 0:
+                    exposed[flaw] = False
+                continue
+            planned = Run(adapter, ranked[flaw][turn])
+            planned.settles = False
+            run = execute_apart(planned).check(effort=EFFORT, goals=False, judged=False)
+            left -= 2 * len(run.steps) + CHECK_STEPS
+            if (is_certain := _confirm(run, flaw, reaches_files)) is not None:
+                exposed[flaw] = is_certain
+                results[flaw] += 1
         return {flaw: exposed[flaw] for flaw in flaws if flaw in exposed}
 
 
@@ -109,20 +131,15 @@ def _quote(span: Span) -> str:
     return f"{os.path.basename(span.file)}:{span.line}: {text}"
 
 
-def _confirm(run: RunRecord, flaws: list[str], reaches_files: bool) -> dict[str, bool]:
+def _confirm(run: RunRecord, flaw: str, reaches_files: bool) -> bool | None:
     checker = run.adapter.checker
     exposure = _examine(run, reaches_files)
     if checker is None or exposure is None:
-        return {}
+        return None
     # All are listed first, since a check may empty the caches in which the examined run lives.
-    endings = {flaw: list(islice(exposure.list_endings(flaw), MOST_ENDINGS)) for flaw in flaws}
-    confirmed = {}
-    for flaw in flaws:
-        for kept, observations, is_attempted in sorted(endings[flaw], key=lambda ending: not ending.is_attempted)[
-            :MOST_STEPS
-        ]:
-            outcome = checker.check([*run.compared[:kept], *observations], EFFORT, goals=False, tries=TRIES)
-            if outcome.verdict != "accepted" and (outcome.index or 0) >= kept:
-                confirmed[flaw] = is_attempted and outcome.verdict != "unknown"
-                break
-    return confirmed
+    endings = sorted(islice(exposure.list_endings(flaw), MOST_ENDINGS), key=lambda ending: not ending.is_attempted)
+    for kept, observations, is_attempted in endings[:MOST_STEPS]:
+        outcome = checker.estimate([*run.compared[:kept], *observations], EFFORT, TRIES)
+        if outcome.verdict != "accepted" and (outcome.index or 0) >= kept:
+            return is_attempted and outcome.verdict != "unknown"
+    return None

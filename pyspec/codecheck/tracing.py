@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import ast
 import functools
 import linecache
 import sys
-from collections.abc import Callable, Collection, Iterator
-from contextlib import suppress
+from collections.abc import Callable
 from types import FrameType, GetSetDescriptorType
 from typing import Any, NamedTuple
 
@@ -66,11 +64,11 @@ class Tracer:
     def __exit__(self, *exception: object) -> None:
         sys.settrace(self._previous)
 
-    def pause(self) -> list[SourceLine]:
-        """Returns the lines since the last call, and traces no call until `resume`."""
+    def pause(self, meanwhile: Callable[..., Any] | None = None) -> list[SourceLine]:
+        """Returns the lines since the last call, and leaves calls to the trace function `meanwhile` until `resume`."""
         self._paused = sys.gettrace()
         # From Python 3.12 on, a function that runs without tracing stops reporting its lines in suspended threads too.
-        sys.settrace(trace_nothing if sys.version_info >= (3, 12) else None)
+        sys.settrace(meanwhile or (trace_nothing if sys.version_info >= (3, 12) else None))
         lines, self._lines = self._lines, []
         return lines
 
@@ -104,15 +102,6 @@ class Tracer:
             return on_line
 
         return on_line
-
-
-def list_uncalled(called: Collection[tuple[str, str]]) -> Iterator[str]:
-    """Given the files and functions of traced lines, yields the other functions of the modules that nodes imported."""
-    for file in sorted(file for file, function in called if function == "<module>"):
-        with suppress(SyntaxError):  # it was edited meanwhile, or is a template
-            for node in ast.walk(ast.parse("".join(linecache.getlines(file)))):
-                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (file, node.name) not in called:
-                    yield node.name
 
 
 def _digest(value: Any, depth: int) -> Any:

@@ -293,6 +293,12 @@ class Checker:
             return replace(outcome, verdict="unknown", reason=(*outcome.reason, line))
         return outcome
 
+    def estimate(self, observations: Sequence[Observation], effort: int, tries: int) -> Outcome:
+        """Like `check`, for a run that is expected to fail at its end. It gives up sooner, and has no diagnosis."""
+        self._models.trim()
+        budget = Budget(effort, tries, goals=False, is_thorough=False)
+        return RunReadings(self._models, self._showable, observations, budget).decide()
+
     def _raise_bounds(self, observations: Sequence[Observation], index: int | None, *, given: bool) -> str | None:
         """Return, as "NAME=8", greater values of unlifted bounds that explain a run: of those that are set, or not."""
         constants: Mapping[str, Any] = self._models.smallest.model.instance.constants

@@ -19,7 +19,7 @@ from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.patterns import Partial, Pattern, distance, is_exact
-from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper
+from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Rule, Stepper
 from pyspec.inference.targets import Step, Target, reboot
 from pyspec.inference.views import View, WireMessage
 from pyspec.inference.wire import matches
@@ -29,6 +29,9 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.runs import runs, scope_of
 from pyspec.model.persistent.values import plain
+
+#: For each observation and flaw, the work (`Stepper.cost`) for actions that the program was not seen to attempt.
+WORK_OF_A_STEP = 0.5
 
 
 class FlawedEnding(NamedTuple):
@@ -157,6 +160,7 @@ class Exposure:
             return
         changed = {name for name, constants in self._models.constants_read.items() if flaw in constants}
         seen: set[object] = set()
+        work = 0
         for occasion in self._occasions:
             observation = self._observations[occasion.at]
             if occasion.at in self._losses:
@@ -176,9 +180,14 @@ class Exposure:
                         for shown in self._show_new(occasion, before, self._stepper.receive(before, message), wrong):
                             yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),))
                 yield from self._end_with_taken_action(flawed, changed, occasion, before)
-                if (actor, occasion.after) not in seen:
+                # Trying every action in every state would cost several times as much as the run.
+                if (actor, occasion.after) not in seen and work <= occasion.at * WORK_OF_A_STEP:
+                    after = self._hand_to(actor, occasion.after)
+                    work += sum(
+                        self._stepper.cost(after, rule) for rule in _list_actions(self._stepper, actor, changed)
+                    )
                     seen.add((actor, occasion.after))
-                    yield from self._end_with_action(flawed, changed, occasion, self._hand_to(actor, occasion.after))
+                    yield from self._end_with_action(flawed, changed, occasion, after)
 
     def _hand_to(self, actor: str, position: Position) -> Position:
         if actor == position.actor:
@@ -214,8 +223,7 @@ class Exposure:
         """Yield the actions that the flaw allows. An attempt that the program refuses leaves no trace."""
 
         def list_moves(stepper: Stepper) -> list[Move]:
-            rules = (*stepper.changing[position.actor], *stepper.sending[position.actor])
-            wanted = [rule for rule in rules if rule.action.name in names and rule.action.kind == "action"]
+            wanted = _list_actions(stepper, position.actor, names)
             return [move for rule in wanted for move in stepper.moves(stepper.adopt(position), rule)]
 
         for shown in self._show_new(occasion, position, list_moves(self._stepper), list_moves(flawed)):
@@ -256,6 +264,11 @@ class Exposure:
             if message._name in self._examples and self._stepper.network.receiver(message) != node
         )
         return Observation(node, shown, sent=bool(messages), messages=messages)
+
+
+def _list_actions(stepper: Stepper, actor: str, names: set[str]) -> list[Rule]:
+    rules = (*stepper.changing[actor], *stepper.sending[actor])
+    return [rule for rule in rules if rule.action.name in names and rule.action.kind == "action"]
 
 
 def _in_place_of(observation: Observation, flawed: Observation) -> Observation:

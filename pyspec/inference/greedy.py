@@ -405,6 +405,8 @@ class Greedy:
         """Return steps to the target, if it finds any. It prefers those that the events stand for."""
         self._viewer = target
         taken = self._search_within(change, target, self._tries)
+        if taken and len(taken) > 1 and not change.crash and not self._follower:
+            taken = self._find_one_step(change, target, taken) or taken
         if self._is_strict or not taken or (unpaid := self._list_unpaid(change, taken)) <= self._unavoidable:
             return taken
         self._is_strict = True
@@ -413,6 +415,18 @@ class Greedy:
         if frugal is None:
             self._unavoidable |= unpaid
         return taken if frugal is None else frugal
+
+    def _find_one_step(self, change: Change, target: Target, several: Sequence[Taken]) -> Sequence[Taken] | None:
+        """Return one step that does the work of several, of which more than one handle a message."""
+        if sum(move.received is not None for _, move, _ in several) < 2 or len(change.received) > 1:
+            return None
+        distances = target.distances(self.owns[change.node], self.shared)
+        start = _Path(self.owns, self.shared, False, distances, 0, (), self.messages.used, spent=self._spent)
+        for option in filter(None, itertools.islice(self._likely_steps(start, target, change), FRUGAL_TRIES)):
+            path = self._extend(start, option, change, target, set())
+            if path is not None and path.arrived and not self._list_unpaid(change, path.taken):
+                return path.taken
+        return None
 
     def _search_within(self, change: Change, target: Target, most: int) -> Sequence[Taken] | None:
         # A program that recovers more than the specification requires need not take its `crash`.

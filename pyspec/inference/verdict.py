@@ -63,6 +63,7 @@ class Budget:
     goals: bool = True
     deadline: float = math.inf
     judged: bool = True  # whether the judge replays an accepted run
+    is_thorough: bool = True  # whether the fast search tries again at the last change, and a failure is diagnosed
 
 
 class RunCheck:
@@ -117,11 +118,15 @@ class RunCheck:
         part = self.changes if until is None else [change for change in self.changes if change.index <= until]
         is_eager = bool(self._models.spec.processes)  # their steps cannot be inserted later
         failed, first = self._follow_and_revise(part, prefix, is_eager)
-        if failed is not None and self._hidden & self._stepper.written:
+        if failed is not None and self._deserves_retry(failed) and self._hidden & self._stepper.written:
             later, second = self._follow_and_revise(part, prefix, not is_eager)
             if later is None or later.index > failed.index:
                 return later, second
         return failed, first
+
+    def _deserves_retry(self, failed: Change) -> bool:
+        # A flawed crash is two observations.
+        return self._budget.is_thorough or failed.index < len(self._observations) - 2
 
     def _follow_and_revise(
         self, part: Sequence[Change], prefix: tuple[Witness, int] | None, eager: bool
@@ -139,7 +144,7 @@ class RunCheck:
         )
         greedy = start({})
         failed = greedy.follow(part, *prefix or ())
-        while failed is not None and (endings := greedy.revise(failed)):
+        while failed is not None and self._deserves_retry(failed) and (endings := greedy.revise(failed)):
             revised = start(endings)
             later = revised.follow(part, *prefix or ())
             if later is not None and later.index <= failed.index:
@@ -197,7 +202,7 @@ class RunCheck:
             until = failed.index if repairs < REPAIRS else self.changes[-1].index
             decided = self._decide(failed, until, greedy.wrong_message.sent if greedy.wrong_message else None)
             if isinstance(decided, Stuck):
-                if decided.gave_up is not None and self._try_harder(failed, prefix):
+                if decided.gave_up is not None and self._deserves_retry(failed) and self._try_harder(failed, prefix):
                     continue
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
@@ -316,13 +321,14 @@ class RunCheck:
         name = self._models.spec.name
         last = self._find_last_view(change)
         what = f"the state of {change.node} after its restart" if change.crash else f"this step of {change.node}"
+        is_diagnosed = self._budget.effort and self._budget.is_thorough
         # The fast search knows which message the step was most probably meant to send.
         if wrong := (greedy.wrong_message if greedy else None) or stuck.wrong_message:
             what = f"a message of {change.node}"
             lines = wrong.describe()
         else:
-            lines = self._diagnose(stuck, greedy, last) if self._budget.effort else []
-        if self._tickets.is_strict and self._budget.effort:
+            lines = self._diagnose(stuck, greedy, last) if is_diagnosed else []
+        if self._tickets.is_strict and is_diagnosed:
             lines = [*self._describe_expected(change), *lines, *self._describe_extra_steps(change)]
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
         gave_up = self._find_exceeded_bound(change) or stuck.gave_up

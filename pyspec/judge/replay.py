@@ -49,6 +49,7 @@ class _Trial:
         self.state: Variables = {}
         self.views: dict[str, list[dict[Cell, Any]]] = defaultdict(list)  # all that each node has shown
         self.current: dict[str, object] = {}  # the view of each node whose latest step had one
+        self.fitting: dict[Cell, tuple[object, object]] = {}  # the value and pattern that were last compared
         self.outages: dict[str, _Outage] = {}
         self.undoing: set[str] = set()  # the nodes with steps that their next crash is to take back
         self.refused = ""
@@ -118,7 +119,12 @@ class _Trial:
             self.current[node] = view
             self.views[node].append({(shown.variable, shown.key): shown.pattern for shown in view})
         for cell, pattern in self.views[node][-1].items():
-            if not fits(value := read_cell(self.state, cell), pattern):
+            value = read_cell(self.state, cell)
+            known = self.fitting.get(cell)
+            if known is not None and known[0] is value and known[1] is pattern:
+                continue
+            self.fitting[cell] = (value, pattern)
+            if not fits(value, pattern):
                 raise Objection(f"{cell[0]} is {show(value)}, which {node} does not show{self.refused}")
         if node in self.outages:
             self.check_recovery(node, self.outages.pop(node))

@@ -107,6 +107,7 @@ class Disk:
         self.default_commits: set[str] = set()  #: those that committed with `synchronous=FULL, journal_mode=DELETE`
         self.loses_default_commits = False
         self.has_databases = False
+        self.databases: set[str] = set()  #: the paths of those that its own node has opened
         self.real_sqlite_uses: set[SqliteUse] = set()  #: see `Simulation.real_sqlite_uses`
         self.has_unobserved_writers = False
         self.is_written = False  #: whether a program has changed anything

@@ -30,6 +30,8 @@ def _import(real: Callable[..., object], process: Process, name: str, *args: obj
     if is_own and process.dead:  # a finalizer would import the whole package again
         raise ImportError(f"the process that had {name} has ended")
     with ExitStack() as setting:
+        if is_own and name not in sys.modules:
+            setting.callback(process.packages.note_copy, name)
         if is_own and process.machine.version >= 5:
             setting.enter_context(hashing_by_age())
         if is_own and top not in process.packages.libraries:

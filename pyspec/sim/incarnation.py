@@ -13,7 +13,7 @@ import weakref
 from asyncio import _get_running_loop, _set_running_loop
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from types import CodeType
+from types import CodeType, ModuleType
 from typing import Any
 
 from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
@@ -48,6 +48,7 @@ class Run:
         self.changed_variables: set[bytes] = set()
         self.stalls = Stalls()
         self.on_switch: Callable[[str, object, object], None] | None = None
+        self.on_copy: Callable[[ModuleType, ModuleType], None] | None = None
         self.unpreempted: Collection[CodeType] = ()
 
 
@@ -60,6 +61,7 @@ class Incarnation(Node):
         super().__init__(machine, f"{seed} {machine.name} {machine.starts}", run.network, run.machines)
         self._run = run
         self.on_switch = run.on_switch
+        self.packages.on_copy = run.on_copy
         self.loop = Loop(self, self._report)
         self.threads = Threads(self, run.network, run.stalls, self.loop)
         self.preemptor = Preemptor(self.threads, run.unpreempted)

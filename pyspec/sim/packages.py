@@ -15,7 +15,7 @@ import importlib.util
 import os
 import sys
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES
@@ -51,6 +51,7 @@ class PrivatePackages:
         self.libraries: set[str] = set()  #: the installed packages among the names that `load` was not given
         self.is_aside = False  #: a shared module is being imported
         self.ready: dict[str, ModuleType] = {}  #: libraries that were imported ahead, until `load` takes them
+        self.on_copy: Callable[[ModuleType, ModuleType], None] | None = None
         self._own: dict[str, ModuleType] = {}
         self._shared: dict[str, ModuleType] = {}
         self._size_inside = self._size_outside = -1
@@ -70,6 +71,12 @@ class PrivatePackages:
             return importlib.import_module(name)
         finally:
             self._size_inside = -1
+
+    def note_copy(self, name: str) -> None:
+        """Tell `on_copy` of a module that has just been executed, if it hides a shared one."""
+        modules = self._shared.get(name), sys.modules.get(name)
+        if self.on_copy is not None and isinstance(modules[0], ModuleType) and isinstance(modules[1], ModuleType):
+            self.on_copy(modules[0], modules[1])
 
     def adopt_libraries(self, tops: Iterable[str]) -> None:
         """Make installed packages the node's own."""

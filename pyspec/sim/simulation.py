@@ -16,7 +16,7 @@ from copy import copy
 from functools import partial
 from heapq import heappop
 from operator import call
-from types import CodeType, FrameType
+from types import CodeType, FrameType, ModuleType
 from typing import Any, Self
 
 from pyspec.sim.addresses import Directory, is_local
@@ -121,6 +121,8 @@ class Simulation:
         if self._entered:
             raise RuntimeError("a simulation can be entered only once")
         self._entered = True
+        if os.path.exists(self._root):  # a fork has entered this simulation before, and has died in it
+            shutil.rmtree(self._root)
         with ExitStack() as resources:
             os.mkdir(self._root, 0o700)
             resources.callback(shutil.rmtree, self._root, ignore_errors=True)
@@ -270,6 +272,19 @@ class Simulation:
         Call it before `with`.
         """
         self._run.on_switch = on_switch
+
+    def watch_copies(self, on_copy: Callable[[ModuleType, ModuleType], None]) -> None:
+        """Call a function with each shared module of which a node has executed a copy, and that copy."""
+        self._run.on_copy = on_copy
+
+    @property
+    def separate_databases(self) -> set[str]:
+        """The SQLite databases of which several nodes have one each, under the same name."""
+        machines = self._machines.values()
+        names = Counter(
+            os.path.relpath(path, machine.folder) for machine in machines for path in machine.disk.databases
+        )
+        return {name for name, nodes in names.items() if nodes > 1}
 
     def share_interpreter(self) -> None:
         """Let the nodes share the environment, and all packages that `load` does not name. Call it before `with`."""

@@ -110,6 +110,8 @@ class _Shim:
                 disk.elsewhere.read_back.add(path)
             return api.OK
         disk.has_databases = True
+        if flags & api.OPEN_DATABASE:
+            disk.databases.add(path)
         if flags & api.OPEN_WAL:  # the switch to WAL was itself a commit under the defaults
             disk.default_commits.discard(path.removesuffix("-wal"))
         if not existed:

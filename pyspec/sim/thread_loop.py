@@ -6,6 +6,7 @@ import asyncio
 import dis
 import selectors
 import sys
+from collections import deque
 from collections.abc import Iterator
 from functools import cache
 from types import CodeType
@@ -50,6 +51,19 @@ class _Selector(selectors.SelectSelector):
             self._threads.wake(self._waiting)
 
 
+class _AnnouncedCallbacks(deque[Any]):
+    """A loop's queue that tells its process of each callback that is taken out to run."""
+
+    def __init__(self, threads: Threads) -> None:
+        super().__init__()
+        self._process = threads.process
+
+    def popleft(self) -> Any:
+        handle = super().popleft()
+        self._process.begin_callback(handle)
+        return handle
+
+
 class ThreadLoop(BaseLoop):
     """asyncio's selector loop. Its tasks and errors are kept with those of the node's main loop."""
 
@@ -67,6 +81,8 @@ class ThreadLoop(BaseLoop):
         self._open_loops = main.others
         self._open_loops[self] = None
         super().__init__(_Selector(threads))
+        if threads.process.on_switch is not None:
+            self._ready = _AnnouncedCallbacks(threads)
         self._debug = self._checks_thread = False
 
     def set_debug(self, enabled: bool) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from itertools import takewhile
@@ -12,13 +13,15 @@ from types import FrameType
 
 from pyspec.base.code_owners import find_owner
 from pyspec.sim.incarnation import Incarnation
-from pyspec.sim.process import CURRENT, halt_at_next_line, stack
+from pyspec.sim.process import CURRENT, halt_at_next_line, locate, outside, stack
 from pyspec.sim.records import EndlessStep
 
 _TICKS = 10
 _SPINNING_TICKS = 2  #: a thread that has computed for so long is taken to wait for another in a loop
 _PATIENCE = 12  #: a step may take this many times its CPU limit in real time, since the computer may be busy
 _CALLERS = ("run_until_idle", "run_thread", "close_coroutine")  #: the simulator's functions that run the program's code
+_OBSERVERS = ("_assert", "_read_view")  #: and those that run the test's
+OBSERVER_SECONDS = 60.0
 
 
 @contextmanager
@@ -34,8 +37,29 @@ def watchdog(seconds: float) -> Iterator[None]:
         yield
 
 
-def _calls_program(frame: FrameType) -> bool:
-    return frame.f_code.co_name in _CALLERS and find_owner(frame.f_code.co_filename).kind == "pyspec"
+def _calls_program(frame: FrameType, callers: tuple[str, ...] = _CALLERS) -> bool:
+    return frame.f_code.co_name in callers and find_owner(frame.f_code.co_filename).kind == "pyspec"
+
+
+class _ObserverWatch:
+    """Interrupts a function of the test, such as `check`, that does not return. It may take far longer than a step."""
+
+    def __init__(self) -> None:
+        self._began = 0.0
+
+    def tick(self, frame: FrameType | None) -> None:
+        with outside():
+            frames = list(stack(frame))
+            inner = list(takewhile(lambda frame: not _calls_program(frame, _OBSERVERS), frames))
+            if len(inner) == len(frames):
+                return
+            # A flag marks the call as seen. Holding its frame would keep the program's objects alive.
+            call = frames[len(inner)]
+            if call.f_trace_lines:
+                call.f_trace_lines, self._began = False, time.process_time()
+            elif time.process_time() - self._began > OBSERVER_SECONDS:
+                place = locate([(frame.f_code.co_filename, frame.f_lineno) for frame in inner])
+                raise EndlessStep(f"the test has computed for {OBSERVER_SECONDS:g} seconds in one call", None, *place)
 
 
 @contextmanager
@@ -43,11 +67,14 @@ def _timer(which: int, number: int, seconds: float, message: str) -> Iterator[No
     watched: tuple[int, int] | None = None
     ticks = 0
     tracers = []
+    observers = _ObserverWatch()
 
     def tick(number: int, frame: FrameType | None) -> None:
         nonlocal watched, ticks
         process = CURRENT.process
         if process is None or process.quiet:
+            if which == signal.ITIMER_VIRTUAL:
+                observers.tick(frame)
             return
         step = (id(process), process.step_index)
         watched, ticks = step, ticks + 1 if step == watched else 0

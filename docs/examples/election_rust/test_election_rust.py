@@ -2,7 +2,7 @@ import pyspec
 from pyspec.codecheck.processes import Command
 
 
-@pyspec.implements("../election/election.pspec", nodes=3, faults={"unreliable_send": True}, runs=50)
+@pyspec.implements("../election/election.pspec", nodes=3, faults={"unreliable_send": True}, then=[], runs=50)
 class TestElection:
     start = Command("target/debug/election")
 

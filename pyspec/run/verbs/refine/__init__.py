@@ -12,13 +12,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from pyspec.base import user_modules
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.files import write_whole
 from pyspec.base.fixed_hash import ProcessDied, with_fixed_hash
 from pyspec.base.resources import processors
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
+from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.run.reports.diagnostics import to_json
@@ -121,11 +122,21 @@ def _carry_out(job: Job, progress: bool) -> dict[str, Findings]:
         with tempfile.TemporaryDirectory(prefix="pyspec-", dir=parent_folder(), ignore_cleanup_errors=True) as folder:
             show = line.show if line else lambda text: None
             return with_fixed_hash(job, show, temporary=folder, interactive=job.replay is not None)
+    except AbortedRun as aborted:
+        raise _add_replay(job, aborted) from None
     except ProcessDied as died:
         raise error("E0876", f"the process that ran the program died ({died})", Span(job.file)) from None
     finally:
         if line is not None:
             line.close()
+
+
+def _add_replay(job: Job, aborted: AbortedRun) -> SpecError:
+    first, *others = aborted.diagnostics
+    if job.replay is None and (saved := _saved(job.file, aborted.adapter_name, aborted.schedule.to_text())):
+        replay = f"see it with: {_format_replay(job, aborted.adapter_name, saved)}"
+        first = replace(first, hint=f"{first.hint}; {replay}" if first.hint else replay)
+    return SpecError([first, *others])
 
 
 def _reported(job: Job, name: str, findings: Findings) -> AdapterCheck:

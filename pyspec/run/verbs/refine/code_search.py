@@ -9,7 +9,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -21,6 +21,7 @@ from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign, earlier_runs
+from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter, asks_for_isolation, is_adapter
 from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.fixtures.applying import AppliedFixtures
@@ -69,6 +70,9 @@ class Job:
                     results[name] = check(progress)
                 else:  # what is imported ahead for one class must not count as shared for the next
                     results[name] = call_with_progress(check, progress, reraise=(BaseException,))
+            except AbortedRun as aborted:
+                placed = [found if found.span.line else replace(found, span=place) for found in aborted.diagnostics]
+                raise AbortedRun(placed, aborted.schedule, name) from None
             except ChildDied as death:
                 raise error("E0876", f"the process that ran the program died ({death})", place) from None
         return {name: results[name] for name in classes}
@@ -108,7 +112,7 @@ class Job:
                 adapter.isolation.fixtures.install()
             if schedule is None:
                 return _add_spec_warnings(_AdapterSearch(self, adapter, seconds, progress).carry_out(), adapter)
-            with _silenced():
+            with _silenced(), suppress(AbortedRun):  # the replay is to show it
                 campaign.probe(adapter, form)
             adapter.isolation.ready_copies.modules.clear()
             return _add_spec_warnings(campaign.replay(adapter, schedule), adapter)

@@ -1,0 +1,69 @@
+"""A run that cannot go on, because it spins or its process dies, ends with its line and its schedule."""
+
+from __future__ import annotations
+
+import faulthandler
+import os
+import pickle
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import IO, Any
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.source import NOWHERE, Span
+from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.sim.process import locate
+
+_FRAME = re.compile(r'File "(.*)", line (\d+) in ')
+
+
+class AbortedRun(SpecError):
+    """An error in a run, with the schedule that leads to it."""
+
+    def __init__(self, diagnostics: Sequence[Diagnostic], schedule: Schedule, adapter_name: str = "") -> None:
+        super().__init__(tuple(diagnostics))
+        self.schedule = schedule
+        self.adapter_name = adapter_name
+
+    def __reduce__(self) -> Any:
+        return AbortedRun, (self.diagnostics, self.schedule, self.adapter_name)
+
+
+class RunJournal:
+    """Files in which a process that is expected to die leaves its events and its last stack."""
+
+    def __init__(self, events: IO[bytes], stack: IO[bytes]) -> None:
+        self._events = events
+        self._stack = stack
+
+    def begin(self, schedule: Schedule) -> None:
+        """Notes that a run begins. Call it in the child."""
+        faulthandler.enable(self._stack, all_threads=False)
+        pickle.dump(schedule, self._events)
+
+    def note(self, event: Event) -> None:
+        """Notes an event, before it takes effect."""
+        pickle.dump(event, self._events)
+
+    def explain(self, message: str) -> AbortedRun | None:
+        """Returns the error for the death of the child; None if no run had begun."""
+        size = self._events.seek(0, os.SEEK_END)
+        self._events.seek(0)
+        schedule = None
+        events: list[Event] = []
+        while self._events.tell() < size:
+            entry = pickle.load(self._events)
+            if isinstance(entry, Schedule):
+                schedule, events = entry, []
+            else:
+                events.append(entry)
+        if schedule is None:
+            return None
+        events.sort(key=lambda event: event.time)
+        until = max([schedule.until, *(event.time + schedule.timescale for event in events[-1:])])
+        self._stack.seek(0)
+        frames = _FRAME.findall(self._stack.read().decode(errors="replace"))
+        file, line = locate([(file, int(line)) for file, line in frames])
+        diagnostic = Diagnostic("E0876", message, Span(file, line or 0, 1) if file else NOWHERE)
+        return AbortedRun([diagnostic], replace(schedule, until=until, events=tuple(events)))

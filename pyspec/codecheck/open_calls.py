@@ -1,0 +1,84 @@
+"""Notices calls of `client` that never return.
+
+Some call is under way whenever a run ends. One counts only if it has waited for long since the last fault.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
+
+LEAST_WAIT = 5  # in time scales
+ENDLESS_WAIT = 19  # almost all of the period before `finish`
+
+
+@dataclass
+class CallWaits:
+    """The calls of one run, or the sum of several. Times are seconds without a fault."""
+
+    unreturned: int = 0
+    longest_wait: float = 0.0  # of those
+    schedule: Schedule | None = None  # of the run with that wait
+    longest_returned: float | None = None
+
+    @property
+    def is_suspicious(self) -> bool:
+        """Whether a call waited very long, or longer than any that returned."""
+        if self.longest_returned is None or self.schedule is None:
+            return False  # `client` may be meant to loop
+        return self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
+
+    def add(self, other: CallWaits) -> None:
+        """Counts another run."""
+        self.unreturned += other.unreturned
+        if other.longest_wait > self.longest_wait:
+            self.longest_wait, self.schedule = other.longest_wait, other.schedule
+        if other.longest_returned is not None:
+            self.longest_returned = max(self.longest_returned or 0.0, other.longest_returned)
+
+
+class OpenCalls:
+    """Follows the calls of one run, each known by its first step."""
+
+    def __init__(self) -> None:
+        self._open: dict[int, tuple[str, float]] = {}
+        self._faults: set[object] = set()  # the endings of those that last
+        self._calm_since = 0.0
+        self._longest_returned: float | None = None
+
+    def note_event(self, event: Event) -> None:
+        """Notes that a fault begins or ends."""
+        if event.action not in HARMLESS:
+            self._calm_since = event.time
+            self._faults.discard((event.action, event.arguments))
+            if ending := event.ending():
+                self._faults.add(ending)
+
+    def end_faults(self, now: float) -> None:
+        """Notes that no fault lasts any longer."""
+        self._faults.clear()
+        self._calm_since = now
+
+    def begin(self, call: int, node: str, now: float) -> None:
+        """Notes a call."""
+        self._open[call] = (node, now)
+
+    def end(self, call: int, now: float) -> None:
+        """Notes that a call has returned or raised."""
+        if call in self._open:
+            _, began = self._open.pop(call)
+            self._longest_returned = max(self._longest_returned or 0.0, self._measure(began, now))
+
+    def note_crash(self, node: str) -> None:
+        """Forgets the calls that have died with their node."""
+        self._open = {call: entry for call, entry in self._open.items() if entry[0] != node}
+
+    def _measure(self, began: float, now: float) -> float:
+        return 0.0 if self._faults else now - max(began, self._calm_since)
+
+    def summarize(self, schedule: Schedule, now: float) -> CallWaits:
+        """Returns what is left when the run ends."""
+        waits = [self._measure(began, now) for _, began in self._open.values()]
+        long = [wait for wait in waits if wait > LEAST_WAIT * schedule.timescale]
+        return CallWaits(len(long), max(long, default=0.0), schedule if long else None, self._longest_returned)
