@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pdb  # noqa: T100 - this is the debugger
+import pdb
 import sys
 from types import FrameType
 from typing import Any
@@ -63,4 +63,4 @@ class ReplayDebugger(pdb.Pdb):
         self._is_tracing, self._has_quit = False, True
         return True
 
-    do_q = do_exit = do_EOF = do_quit  # noqa: N815 - the names are those of pdb
+    do_q = do_exit = do_EOF = do_quit

@@ -178,6 +178,7 @@ class Run(RunRecord):
                 self._advance(self.schedule.until)
                 self._finish()
                 self._note_long_waits()
+                self.open_calls.conclude(self.sim.now, self.schedule.timescale)
                 self._note_ended_workers()
                 self.services.add_unanswered()
         except SimulationError as wrong:
@@ -378,6 +379,7 @@ class Run(RunRecord):
             self._client_raised(index, problem)
             return
         if inspect.iscoroutine(result):
+            self.open_calls.follow(index, result)
             task = asyncio.ensure_future(self._await_client(index, result))
             task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
         else:
@@ -413,7 +415,7 @@ class Run(RunRecord):
 
     def _observe(self, step: Step) -> None:
         if self.tracer is not None:
-            self.lines.append(self.tracer.pause(self.line_watch and self.line_watch.on_call))
+            self.lines.append(self.tracer.pause(self.line_watch.on_call if self.line_watch else None))
         if self.shared is not None and step.node in self.adapter.roles:
             self.shared.note_step(step.node, self.lines[-1])
         if self._dormant is not None and self.sim.has_threads:

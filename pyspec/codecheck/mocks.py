@@ -1,6 +1,6 @@
 """Carries a test's mocks into the copies of its modules that `me.load` makes.
 
-A patch outside a node changes the module that an ordinary import gives, which no node runs. So each new copy is compared
+A patch outside a node changes the module that an ordinary import gives, which no node runs. Each new copy is compared
 with that module. A value is a patch if `mock.patch` has set it, if it is a mock or is defined by the test, or if it is
 a plain value in an attribute that the test assigns. Any other use of that module by the test gets a warning.
 """
@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterator
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from pyspec.base.lazy import cached_property
 from pyspec.codecheck.fixtures.places import SCALARS, Absence, read_members, write_member
 from pyspec.codecheck.unrun import list_methods
 from pyspec.sim.process import outside
@@ -70,7 +71,7 @@ class MockCarrier:
             return differs and any(name in _list_assigned(file) for file in files)
         return self._is_fake(value)
 
-    @functools.cached_property
+    @cached_property
     def _methods(self) -> list[CodeType]:
         return list_methods(self._cls)
 

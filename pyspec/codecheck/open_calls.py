@@ -5,9 +5,16 @@ Some call is under way whenever a run ends. One counts only if it has waited for
 
 from __future__ import annotations
 
+import weakref
 from dataclasses import dataclass
+from typing import Any
 
+from greenlet import getcurrent
+
+from pyspec.base.source import Span
 from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
+from pyspec.sim.preemption import SPINNING
+from pyspec.sim.process import awaiting_frames, locate, stack
 
 LEAST_WAIT = 5  # in time scales
 ENDLESS_WAIT = 19  # almost all of the period before `finish`
@@ -20,19 +27,22 @@ class CallWaits:
     unreturned: int = 0
     longest_wait: float = 0.0  # of those
     schedule: Schedule | None = None  # of the run with that wait
+    place: Span | None = None  # the line at which that call was
+    spins: bool = False  # whether it computed all the time
     longest_returned: float | None = None
 
     @property
     def is_suspicious(self) -> bool:
         """Whether a call waited very long, or longer than any that returned."""
         if self.longest_returned is None or self.schedule is None:
-            return False  # `client` may be meant to loop
-        return self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
+            return self.spins  # otherwise `client` may be meant to loop
+        return self.spins or self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
 
     def add(self, other: CallWaits) -> None:
         """Counts another run."""
         self.unreturned += other.unreturned
-        if other.longest_wait > self.longest_wait:
+        if (other.spins, other.longest_wait) > (self.spins, self.longest_wait):
+            self.place, self.spins = other.place, other.spins
             self.longest_wait, self.schedule = other.longest_wait, other.schedule
         if other.longest_returned is not None:
             self.longest_returned = max(self.longest_returned or 0.0, other.longest_returned)
@@ -43,9 +53,10 @@ class OpenCalls:
 
     def __init__(self) -> None:
         self._open: dict[int, tuple[str, float]] = {}
+        self._runners: dict[int, weakref.ref[Any]] = {}  # the greenlet or coroutine of each
+        self.waits = CallWaits()
         self._faults: set[object] = set()  # the endings of those that last
         self._calm_since = 0.0
-        self._longest_returned: float | None = None
 
     def note_event(self, event: Event) -> None:
         """Notes that a fault begins or ends."""
@@ -63,12 +74,17 @@ class OpenCalls:
     def begin(self, call: int, node: str, now: float) -> None:
         """Notes a call."""
         self._open[call] = (node, now)
+        self.follow(call, getcurrent())
+
+    def follow(self, call: int, runner: object) -> None:
+        """Notes the greenlet or coroutine in which a call goes on."""
+        self._runners[call] = weakref.ref(runner)
 
     def end(self, call: int, now: float) -> None:
         """Notes that a call has returned or raised."""
         if call in self._open:
             _, began = self._open.pop(call)
-            self._longest_returned = max(self._longest_returned or 0.0, self._measure(began, now))
+            self.waits.longest_returned = max(self.waits.longest_returned or 0.0, self._measure(began, now))
 
     def note_crash(self, node: str) -> None:
         """Forgets the calls that have died with their node."""
@@ -77,8 +93,13 @@ class OpenCalls:
     def _measure(self, began: float, now: float) -> float:
         return 0.0 if self._faults else now - max(began, self._calm_since)
 
-    def summarize(self, schedule: Schedule, now: float) -> CallWaits:
-        """Returns what is left when the run ends."""
-        waits = [self._measure(began, now) for _, began in self._open.values()]
-        long = [wait for wait in waits if wait > LEAST_WAIT * schedule.timescale]
-        return CallWaits(len(long), max(long, default=0.0), schedule if long else None, self._longest_returned)
+    def conclude(self, now: float, timescale: float) -> None:
+        """Fills in `waits`, while the nodes still run."""
+        for call, (_, began) in self._open.items():
+            if (wait := self._measure(began, now)) > LEAST_WAIT * timescale:
+                runner = self._runners[call]()
+                frames = [*stack(getattr(runner, "gr_frame", None)), *reversed(list(awaiting_frames(runner)))]
+                file, line = locate([(frame.f_code.co_filename, frame.f_lineno) for frame in frames])
+                place = Span(file, line, 1) if file and line else None
+                spins = any(frame.f_code in SPINNING.functions for frame in frames)
+                self.waits.add(CallWaits(1, wait, place=place, spins=spins))

@@ -95,7 +95,7 @@ class Reach:
             contested={name for name, nodes in writers.items() if len(nodes) > 1},
             shared_variables=set(writers),
             lines_run=_collect_lines(run),
-            waits=run.open_calls.summarize(run.schedule, sim.now),
+            waits=replace(run.open_calls.waits, schedule=run.schedule),
             bypassed_packages=run.mocks.list_bypassed(sim.copied_packages),
             separate_databases=sim.separate_databases,
             changed_variables=run.changed_variables,
@@ -163,8 +163,8 @@ def _collect_lines(run: Run) -> LinesRun:
         return {}
     lines_run = run.line_watch.lines
     for line in {line for lines in run.lines for line in lines}:  # a tracer takes the place of the watch in the nodes
-        if line.function != "<module>" and is_user_code(line.file):
-            lines_run.setdefault(line.file, set()).add(line.line)
+        if is_user_code(line.file):
+            lines_run.setdefault(line.file, set()).add((line.function, line.line))
     return lines_run
 
 

@@ -28,7 +28,7 @@ MOST_ENDINGS = 20  # of one run, among which the steps to try are chosen
 #: Of the checker, on a run that ends with a flawed step. A failing search costs all of it.
 EFFORT, TRIES = 10_000, 300
 #: The first runs look for flaws, and then one in so many. That has no factor in common with the cycle of their kinds.
-EXAMINED, EXAMINED_LATER = 8, 5
+EXAMINED, EXAMINED_LATER = 8, 9
 #: Confirming may repeat one step in so many of the search, or else so many. A failing check counts as `CHECK_STEPS`.
 SHARE, LEAST_STEPS, CHECK_STEPS = 20, 1_000, 150
 Sought = str | Span  # the name of a flaw, or the place of a guard
@@ -100,7 +100,7 @@ class Sightings:
     def confirm_flaws(self, adapter: Adapter, steps: int, reaches_files: bool = True) -> dict[str, bool]:
         """Returns the flaws with which a run would have failed (True), or might have (False).
 
-        `steps` is the length of the search. `reaches_files` says that no run had a file which is out of the reach of faults.
+        `steps` is the length of the search. `reaches_files` says that no run had a file out of the reach of faults.
         """
         flaws = list_flaws(adapter)
         exposed: dict[str, bool] = {}

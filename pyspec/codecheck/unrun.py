@@ -10,8 +10,9 @@ import ast
 import functools
 import inspect
 import linecache
+import re
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from types import CodeType, FrameType
@@ -21,8 +22,9 @@ from pyspec.base.user_modules import is_user_code
 from pyspec.sim.cleanup import trace_nothing
 from pyspec.sim.process import outside
 
-#: For each of the user's files, the lines that have run.
-LinesRun = dict[str, set[int]]
+#: For each of the user's files, the lines that have run. Each has its function's name, since functions nest.
+LinesRun = dict[str, set[tuple[str, int]]]
+_IMPORTS_PYTEST = re.compile(r"^(import|from) pytest\b", re.MULTILINE)
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
@@ -38,7 +40,7 @@ class UnrunLine:
     is_called: bool = True  # whether its function ran at all
 
 
-def add_lines(total: LinesRun, more: Mapping[str, set[int]]) -> None:
+def add_lines(total: LinesRun, more: LinesRun) -> None:
     """Adds the lines of another run."""
     for file, lines in more.items():
         total.setdefault(file, set()).update(lines)
@@ -49,7 +51,8 @@ class LineWatch:
 
     def __init__(self) -> None:
         self.lines: LinesRun = {}
-        self._tracers: dict[object, Callable[..., Any] | None] = {}
+        self._is_watched: dict[object, bool] = {None: False}
+        self._tracers: dict[tuple[str, str], Callable[..., Any]] = {}
 
     @staticmethod
     def is_possible() -> bool:
@@ -71,22 +74,24 @@ class LineWatch:
         # Reading `f_code` runs the audit hooks, so other modules are told by their globals.
         file = frame.f_globals.get("__file__")
         try:
-            tracer = self._tracers[file]
+            if not self._is_watched[file]:
+                return None
         except KeyError:
             with outside():
-                tracer = self._tracers[file] = self._make_tracer(file) if file and is_user_code(str(file)) else None
-        if tracer is None:
-            return None
-        # Generated code, such as that of a dataclass, has a module's globals. And `def f(): ...` is a line of both.
+                self._is_watched[file] = is_user_code(str(file))
+            return self.on_call(frame, event, argument)
         code = frame.f_code
-        return tracer if code.co_flags & inspect.CO_OPTIMIZED and not code.co_filename.startswith("<") else None
+        place = (code.co_filename, code.co_name)
+        if place not in self._tracers:
+            self._tracers[place] = self._make_tracer(*place)
+        return self._tracers[place]
 
-    def _make_tracer(self, file: str) -> Callable[..., Any]:
+    def _make_tracer(self, file: str, function: str) -> Callable[..., Any]:
         add = self.lines.setdefault(file, set()).add
 
         def on_line(frame: FrameType, event: str, argument: object) -> None:
             if event == "line":
-                add(frame.f_lineno)
+                add((function, frame.f_lineno))
 
         return on_line
 
@@ -98,7 +103,7 @@ def list_methods(cls: type) -> list[CodeType]:
     return [code for code in codes if is_user_code(code.co_filename)]
 
 
-def list_unrun(cls: type, lines_run: Mapping[str, set[int]]) -> list[UnrunLine]:
+def list_unrun(cls: type, lines_run: LinesRun) -> list[UnrunLine]:
     """Returns what never ran of the program and of the adapter `cls`."""
     methods = list_methods(cls)
     unrun: list[UnrunLine] = []
@@ -128,13 +133,16 @@ def _list_functions(source: str) -> list[tuple[_Function, ast.AST]]:
 @dataclass
 class _SourceScan:
     file: str
-    lines: set[int]
+    lines: set[tuple[str, int]]
     method_starts: Collection[int]  # the first lines of the adapter's methods; if there are any, this is a test file
     adapter_classes: Collection[str]
 
     def scan(self) -> Iterator[UnrunLine]:
-        functions = _list_functions("".join(linecache.getlines(self.file)))
-        entered = {function for function, _ in functions if any(map(self._has_run, function.body))}
+        source = "".join(linecache.getlines(self.file))
+        if not self.method_starts and _IMPORTS_PYTEST.search(source):  # fixtures and hooks, which are no part of a run
+            return
+        functions = _list_functions(source)
+        entered = {function for function, _ in functions if self._has_run(function, function.name)}
         used: set[ast.AST] = {*entered}
         for function, scope in functions:
             if function in entered and isinstance(scope, ast.ClassDef) and scope.name not in self.adapter_classes:
@@ -145,16 +153,19 @@ class _SourceScan:
             is_program = not self.method_starts and not isinstance(scope, _Function)
             is_expected = (is_program or scope in used) and not function.name.startswith("__")
             if function in entered or is_expected or start in self.method_starts:
-                for line in self._scan_block(function.body, function.name):
-                    yield replace(line, is_called=function in entered)
+                lines = list(self._scan_block(function.body, function.name))
+                if is_program and function not in entered and not lines:
+                    lines = [self._quote(function, function.name, is_assertion=False)]
+                yield from (replace(line, is_called=function in entered) for line in lines)
 
-    def _has_run(self, statement: ast.stmt) -> bool:
-        return not self.lines.isdisjoint(range(statement.lineno, (statement.end_lineno or statement.lineno) + 1))
+    def _has_run(self, statement: ast.stmt, function: str) -> bool:
+        last = statement.end_lineno or statement.lineno
+        return any((function, line) in self.lines for line in range(statement.lineno, last + 1))
 
     def _scan_block(self, block: list[ast.stmt], function: str) -> Iterator[UnrunLine]:
         is_first = True
         for statement in filter(_does_something, block):
-            if self._has_run(statement):
+            if self._has_run(statement, function):
                 for inner in _list_blocks(statement):
                     yield from self._scan_block(inner, function)
                 continue

@@ -288,7 +288,8 @@ class Checker:
         self._models.trim()
         budget = Budget(effort, tries, goals, deadline, judged)
         outcome = RunReadings(self._models, self._showable, observations, budget).decide()
-        if outcome.verdict == "rejected" and (raised := self._raise_bounds(observations, outcome.index, given=False)):
+        is_stuck = outcome.verdict == "rejected" or (outcome.verdict == "unknown" and effort >= EFFORT)
+        if is_stuck and (raised := self._raise_bounds(observations, outcome.index, given=False)):
             line = f"no verdict: a bound of the model forbids this step, and {raised} allows it; set it high enough"
             return replace(outcome, verdict="unknown", reason=(*outcome.reason, line))
         return outcome

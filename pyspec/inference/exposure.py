@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from pyspec.base.source import Span
+from pyspec.inference.arguments import Hints
 from pyspec.inference.bounds import Instances
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
@@ -31,7 +32,7 @@ from pyspec.model.instances.runs import runs, scope_of
 from pyspec.model.persistent.values import plain
 
 #: For each observation and flaw, the work (`Stepper.cost`) for actions that the program was not seen to attempt.
-WORK_OF_A_STEP = 0.5
+WORK_OF_A_STEP = 0.25
 
 
 class FlawedEnding(NamedTuple):
@@ -203,11 +204,12 @@ class Exposure:
             name = move.rule.action.name
             if actor != before.actor or name not in names or move.received is not None:
                 continue
-            if (move.rule.writes or observation.messages) and (right := self._stepper.again(before, move)):
+            same = Hints(fixed=tuple(enumerate(move.args)))
+            if (move.rule.writes or observation.messages) and (
+                right := list(self._stepper.each_move(before, move.rule, same))
+            ):
                 rules = [rule for rule in flawed.rules if rule.action.name == name]
-                wrong = [
-                    other for rule in rules for other in flawed.again(flawed.adopt(before), move._replace(rule=rule))
-                ]
+                wrong = [other for rule in rules for other in flawed.each_move(flawed.adopt(before), rule, same)]
                 for shown in self._show_new(occasion, before, right, wrong):
                     yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),), len(wrong) == 1)
 

@@ -23,10 +23,17 @@ class Unique:
 
 @pyspec.implements(nodes=2, services=CACHE, faults=[])
 class FastApi(Unique):
-    def start(self, me):
+    async def start(self, me):
         import httpx
 
-        return httpx.AsyncClient(transport=httpx.ASGITransport(me.load("fastapi_app").app), base_url="http://app")
+        app = me.load("fastapi_app").app
+        me.lifespan = app.router.lifespan_context(app)  # httpx does not run it
+        state = await me.lifespan.__aenter__() or {}
+
+        async def serve(scope, receive, send):
+            await app({**scope, "state": dict(state)}, receive, send)
+
+        return httpx.AsyncClient(transport=httpx.ASGITransport(serve), base_url="http://app")
 
     async def client(self, web, random):
         self.results.append((await web.post("/ticket", params={"repaired": REPAIRED})).json()["number"])
@@ -37,9 +44,10 @@ class Django(Unique):
     finish = None
 
     def start(self, me):
-        me.load("django_site").set_up(me.folder)
+        me.load("django_site").set_up(vars(self).setdefault("folder", me.folder))
         shop = me.load("django_app")
-        shop.migrate()
+        if me.folder == self.folder:
+            shop.migrate()
         return shop
 
     def client(self, shop, random):

@@ -1,13 +1,19 @@
 """Tickets. A lock of one process does not protect a counter of all."""
 
 import threading
+from contextlib import asynccontextmanager
 
 import redis
-from fastapi import FastAPI
+from fastapi import FastAPI, Request
 from pydantic import BaseModel
 
-app = FastAPI()
-cache = redis.Redis("cache")
+
+@asynccontextmanager
+async def lifespan(app):
+    yield {"cache": redis.Redis("cache")}
+
+
+app = FastAPI(lifespan=lifespan)
 lock = threading.Lock()
 
 
@@ -16,7 +22,8 @@ class Ticket(BaseModel):
 
 
 @app.post("/ticket")
-def issue(repaired: bool) -> Ticket:
+def issue(repaired: bool, request: Request) -> Ticket:
+    cache = request.state.cache
     if repaired:
         return Ticket(number=cache.incr("tickets"))
     with lock:

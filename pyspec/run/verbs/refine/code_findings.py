@@ -119,7 +119,7 @@ class AdapterCheck:
             line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
             yield line + (f"; not {', '.join(result.unexposed_flaws)}" if result.unexposed_flaws else "")
         if possible := ", ".join(result.possibly_exposed_flaws):
-            yield f"    perhaps also {possible} (not confirmed: the code must attempt that step, and the checker decide it)"
+            yield f"    perhaps also {possible} (if the code attempts that step; not confirmed)"
         yield from (f"  guard never seen false: {guard}" for guard in result.guards_never_false)
         if (result.unexposed_flaws or result.guards_never_false) and result.infers_messages:
             yield "    only known messages count here; `view_message` makes all known"

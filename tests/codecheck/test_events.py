@@ -1,0 +1,93 @@
+"""One event is one step: with `then`, and what a pass says without it."""
+
+import pytest
+
+import pyspec
+from pyspec.codecheck import shrinking
+from pyspec.codecheck.arrivals import WireContents
+from pyspec.sim.records import StreamRead
+from tests.codecheck.conftest import checked, error_of
+from tests.codecheck.event_programs import PROGRAMS, ROOMS, Feed, Rooms, Seats, TallyOverTcp
+
+
+@pytest.fixture
+def adapt(tmp_path, monkeypatch):
+    monkeypatch.setattr(shrinking._Shrinker, "shrink", lambda self: [])
+
+    def make(program, faulty=True, spec=None, **options):
+        (tmp_path / "mine.pspec").write_text(spec or program.spec)
+        options = {"timescale": 1, "steps": 150, **program.options, **options}
+        return pyspec.implements(tmp_path / "mine.pspec", **options)(type("Mine", (program,), {"faulty": faulty}))
+
+    return make
+
+
+@pytest.mark.parametrize("runs", [6, pytest.param(200, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_a_correct_program_passes(adapt, program, runs):
+    result = checked(adapt(program, faulty=False, then=[]), runs)
+    assert (result.verdict, result.warnings) == ("passed", ())
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_a_faulty_program_is_rejected(adapt, program):
+    assert checked(adapt(program, then=[]), 20).counterexample.kind == "rejected"
+
+
+def test_a_rejection_has_the_expected_step_and_what_differs(adapt):
+    reason = "\n".join(checked(adapt(Feed, then=[])).counterexample.reason)
+    assert "expected in this event: on_Event(Event(n=" in reason and "== consumer1.applied + 1 is false" in reason
+    reason = "\n".join(checked(adapt(Rooms, then=[])).counterexample.reason)
+    assert "holder == none is false" in reason and 'say then=["book"]' in reason
+
+
+@pytest.mark.parametrize(
+    ("program", "then", "verdict"),
+    [(Rooms, "book", "passed"), (Rooms, "leave", "failed"), (TallyOverTcp, "on_Add", "passed")],
+)
+def test_then_names_what_follows_or_repeats(adapt, program, then, verdict):
+    assert checked(adapt(program, then=[then]), 2).verdict == verdict
+
+
+def test_a_lost_message_explains_nothing_even_without_then(adapt):
+    assert checked(adapt(Feed)).verdict == "failed"
+
+
+def test_without_then_nothing_is_invented_in_silence(adapt):
+    result = checked(adapt(Rooms, faults=[]))
+    (assumed,) = result.scope.assumed
+    assert result.verdict == "passed" and "leave(n1), then book(n1" in assumed and 'then=["book"]' in assumed
+    assert "never_taken_over" in {claim.claim for claim in result.scope.skipped} - {
+        c.claim for c in result.scope.checked
+    }
+    assert "W0886" in [warning.code for warning in result.warnings]
+    assert not any("more variables" in warning.hint for warning in result.warnings)
+    assert not checked(adapt(Rooms, faulty=False, faults=[])).scope.assumed
+
+
+def test_without_then_missing_keys_get_a_warning(adapt):
+    (warning,) = [warning for warning in checked(adapt(Seats)).warnings if warning.code == "W0887"]
+    assert "missing from taken" in warning.message
+
+
+def test_a_constant_called_then_is_still_set(adapt):
+    spec = ROOMS.replace("enum", "const then: int = 0\nenum").replace("when holder", "when then == 1 and holder")
+    assert [checked(adapt(Rooms, False, spec, then=value), 1).verdict for value in (1, 0)] == ["passed", "failed"]
+
+
+@pytest.mark.parametrize(("then", "text"), [(["bok"], "did you mean book?"), (3, "then=[] allows none")])
+def test_a_wrong_then_is_an_error(adapt, then, text):
+    assert error_of(adapt(Rooms, then=then)).hint == text
+
+
+def test_a_pass_says_that_durations_are_not_compared(adapt):
+    result = checked(adapt(Rooms, False, ROOMS.replace("    action leave", "    timer stay: 2\n    action leave")), 1)
+    assert "durations" in [claim.claim for claim in result.scope.skipped]
+
+
+def test_a_read_may_bring_several_messages_or_part_of_one():
+    contents = WireContents()
+    for end, messages in ((4, ("a",)), (8, ("b",)), (12, ()), (16, ("c",))):
+        contents.add_frame("stream", end, messages)
+    reads = [StreamRead("stream", *ends) for ends in ((0, 6), (6, 8), (8, 12), (12, 16))]
+    assert [contents.identify([read]).arrived for read in reads] == [("a", "b"), (), (None,), ("c",)]
