@@ -176,7 +176,9 @@ class Run(RunRecord):
                 if attach is not None:
                     attach()
                 self._advance(self.schedule.until)
+                self._refuse_spinning()
                 self._finish()
+                self._refuse_spinning()
                 self._note_long_waits()
                 self.open_calls.conclude(self.sim.now, self.schedule.timescale)
                 self._note_ended_workers()
@@ -272,6 +274,11 @@ class Run(RunRecord):
     def _read_held_errors(self) -> None:
         self.sim.report_held_errors()
         self._exceptions.read_errors()
+
+    def _refuse_spinning(self) -> None:
+        if self.failure is None:
+            is_exhausted = len(self.steps) >= IDLE_STEPS * self._step_limit
+            self.open_calls.refuse_spinning(self.sim.now, self.schedule.timescale, is_exhausted=is_exhausted)
 
     def _note_long_waits(self) -> None:
         limit = self.sim.now - LONG_WAIT * self.schedule.timescale

@@ -182,9 +182,8 @@ def findings(
         schedules.append(totals.demoted.schedule)
     waits = totals.reach.waits
     if found is None and waits.is_suspicious and waits.schedule is not None:
-        verb = "spun for" if waits.spins else "waited"
         message = (
-            f"{plural(waits.unreturned, 'call')} never returned; one {verb} {waits.longest_wait:.3g} s without a fault"
+            f"{plural(waits.unreturned, 'call')} never returned; one waited {waits.longest_wait:.3g} s without a fault"
         )
         warnings.append(Diagnostic("W0889", message, waits.place or adapter.place_of("client"), severity="warning"))
         schedules.append(waits.schedule)

@@ -7,14 +7,16 @@ from __future__ import annotations
 
 import weakref
 from dataclasses import dataclass
+from types import FrameType
 from typing import Any
 
 from greenlet import getcurrent
 
 from pyspec.base.source import Span
 from pyspec.codecheck.schedule import HARMLESS, Event, Schedule
-from pyspec.sim.preemption import SPINNING
+from pyspec.sim.preemption import is_in_busy_loop
 from pyspec.sim.process import awaiting_frames, locate, stack
+from pyspec.sim.records import EndlessStep
 
 LEAST_WAIT = 5  # in time scales
 ENDLESS_WAIT = 19  # almost all of the period before `finish`
@@ -28,21 +30,20 @@ class CallWaits:
     longest_wait: float = 0.0  # of those
     schedule: Schedule | None = None  # of the run with that wait
     place: Span | None = None  # the line at which that call was
-    spins: bool = False  # whether it computed all the time
     longest_returned: float | None = None
 
     @property
     def is_suspicious(self) -> bool:
         """Whether a call waited very long, or longer than any that returned."""
         if self.longest_returned is None or self.schedule is None:
-            return self.spins  # otherwise `client` may be meant to loop
-        return self.spins or self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
+            return False  # `client` may be meant to loop
+        return self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
 
     def add(self, other: CallWaits) -> None:
         """Counts another run."""
         self.unreturned += other.unreturned
-        if (other.spins, other.longest_wait) > (self.spins, self.longest_wait):
-            self.place, self.spins = other.place, other.spins
+        if other.longest_wait > self.longest_wait:
+            self.place = other.place
             self.longest_wait, self.schedule = other.longest_wait, other.schedule
         if other.longest_returned is not None:
             self.longest_returned = max(self.longest_returned or 0.0, other.longest_returned)
@@ -97,9 +98,24 @@ class OpenCalls:
         """Fills in `waits`, while the nodes still run."""
         for call, (_, began) in self._open.items():
             if (wait := self._measure(began, now)) > LEAST_WAIT * timescale:
-                runner = self._runners[call]()
-                frames = [*stack(getattr(runner, "gr_frame", None)), *reversed(list(awaiting_frames(runner)))]
-                file, line = locate([(frame.f_code.co_filename, frame.f_lineno) for frame in frames])
-                place = Span(file, line, 1) if file and line else None
-                spins = any(frame.f_code in SPINNING.functions for frame in frames)
-                self.waits.add(CallWaits(1, wait, place=place, spins=spins))
+                file, line = _locate(self._list_frames(call))
+                self.waits.add(CallWaits(1, wait, place=Span(file, line, 1) if file and line else None))
+
+    def refuse_spinning(self, now: float, timescale: float, *, is_exhausted: bool) -> None:
+        """Raises EndlessStep for a call that has been in a busy loop for long, or until the run's steps were used up.
+
+        The simulator lets such a loop sleep now and then, since it may wait for another thread.
+        """
+        for call, (node, began) in self._open.items():
+            if self._measure(began, now) > LEAST_WAIT * timescale or (is_exhausted and now - began > timescale):
+                frames = self._list_frames(call)
+                if is_in_busy_loop(frames):
+                    raise EndlessStep("spins in a call that does not return", node, *_locate(frames))
+
+    def _list_frames(self, call: int) -> list[FrameType]:
+        runner = self._runners[call]()
+        return [*stack(getattr(runner, "gr_frame", None)), *reversed(list(awaiting_frames(runner)))]
+
+
+def _locate(frames: list[FrameType]) -> tuple[str | None, int | None]:
+    return locate([(frame.f_code.co_filename, frame.f_lineno) for frame in frames])

@@ -152,6 +152,8 @@ class Incarnation(Node):
         try:
             if (share or SPINNING.functions) and (threads.is_used or not self.started):
                 self.preemptor.start(share)
+            elif SPINNING.functions:  # a call may spin in a program without threads
+                self.preemptor.start(0.0)
             if self.direct_call is not None:
                 self._call_directly(self.direct_call)
             threads.run_until_idle()

@@ -33,6 +33,11 @@ def _spins(frame: FrameType) -> bool:
     return bool(SPINNING.functions) and frame.f_code in SPINNING.functions
 
 
+def is_in_busy_loop(frames: Iterable[FrameType]) -> bool:
+    """Return whether a suspended thread was put to sleep for spinning, and waits for nothing."""
+    return any(frame.f_code is Preemptor._count_line.__code__ for frame in frames)
+
+
 def synchronize(threads: Threads, caller: FrameType | None) -> None:
     """Let the scheduler choose a thread, if it is the program that synchronizes and not, say, `logging`."""
     while caller is not None:

@@ -16,6 +16,7 @@ from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.search import prepared
 from pyspec.sim import watchdog
+from pyspec.sim.preemption import SPINNING
 from tests.codecheck.conftest import checked, line_of, plain
 
 SHOP = """
@@ -147,16 +148,17 @@ def test_a_pass_says_that_each_node_has_its_own_database(is_shared):
     assert ("races between nodes on the database shop.db" in claims) != is_shared
 
 
-@pytest.mark.parametrize("method", ["start", "check", "view"])
+@pytest.mark.parametrize("method", ["start", "client", "check", "view"])
 def test_a_run_that_spins_has_a_line_and_a_schedule(monkeypatch, method):
     monkeypatch.setattr(execution, "STEP_SECONDS", 0.1)
+    monkeypatch.setattr(SPINNING, "functions", SPINNING.functions)
     monkeypatch.setattr(watchdog, "OBSERVER_SECONDS", 0.1)
 
     def spin(self, *arguments):
         while self: pass  # fmt: skip  # noqa: E701 - so that it has one line
 
     adapter = prepared(plain({method: spin}))
-    schedule = Schedule(0, 1.0, 1.0, (Event(0.5, "client", ("n1", 0)),))
+    schedule = Schedule(0, 1.0, 6.0, (Event(0.5, "client", ("n1", 0)),))
     for _ in range(2):
         with pytest.raises(AbortedRun) as raised:
             execution.Run(adapter, schedule).execute()
