@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -113,3 +114,9 @@ def number_before(word: str, text: str) -> int:
     match = re.search(rf"(\d+) {word}", text)
     assert match, text
     return int(match[1])
+
+
+def side_by_side(measure, variants):
+    """The speed of a virtual machine changes from minute to minute, so both variants run at once."""
+    with ThreadPoolExecutor() as pool:
+        return list(pool.map(measure, variants))

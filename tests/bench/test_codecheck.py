@@ -10,7 +10,6 @@ import os
 import shutil
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 
@@ -24,7 +23,7 @@ from pyspec.codecheck.schedule import FORM
 from pyspec.codecheck.search import attempt, prepared, search
 from pyspec.sim.replacing import binding_simulated_functions
 from pyspec.sim.simulation import parent_folder
-from tests.bench.peers import ROOT, measured
+from tests.bench.peers import ROOT, measured, side_by_side
 from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
@@ -38,12 +37,6 @@ EXAMPLES = {
     "ZooKeeper: the fenced leader": ("services/test_leader.py", "TestFencedLeader"),
     "MongoDB: the repaired increment": ("services/test_increment.py", "TestIncrementOnce"),
 }
-
-
-def side_by_side(measure, variants):
-    """The speed of a virtual machine changes from minute to minute, so both variants run at once."""
-    with ThreadPoolExecutor() as pool:
-        return list(pool.map(measure, variants))
 
 
 def test_checked_steps(publish, tmp_path, monkeypatch):

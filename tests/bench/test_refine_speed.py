@@ -16,13 +16,13 @@ from statistics import geometric_mean
 
 import pytest
 
-from tests.bench.peers import ROOT, measured
-from tests.bench.test_codecheck import RUNS, side_by_side
+from tests.bench.peers import ROOT, measured, side_by_side
 from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 
 BASELINE = "09614407"
+RUNS = int(os.environ.get("BENCH_RUNS", "40"))
 ADAPTERS = {
     "primary-backup": "primary_backup/test_replica.py",
     "etcd's Raft": "etcd_raft/test_etcd_raft.py",
