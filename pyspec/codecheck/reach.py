@@ -51,7 +51,8 @@ class Reach:
     own_state: set[str] = field(default_factory=set)  # the packages and environment variables that nodes did not share
     missed_patches: dict[str, str] = field(default_factory=dict)  # as `missed` in `AppliedFixtures`
     real_times: set[str] = field(default_factory=set)  # the variables that hold a time of the real clock
-    lines_run: LinesRun = field(default_factory=dict)
+    # Equal runs may differ in this: a process stops watching, and only its first run calls the hooks of imports.
+    lines_run: LinesRun = field(default_factory=dict, compare=False)
     waits: CallWaits = field(default_factory=CallWaits)
     bypassed_packages: set[str] = field(default_factory=set)  # see `MockCarrier.list_bypassed`
     separate_databases: set[str] = field(default_factory=set)  # as in `Simulation`

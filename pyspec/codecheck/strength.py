@@ -30,7 +30,7 @@ EFFORT, TRIES = 10_000, 300
 #: The first runs look for flaws, and then one in so many. That has no factor in common with the cycle of their kinds.
 EXAMINED, EXAMINED_LATER = 8, 9
 #: Confirming may repeat one step in so many of the search, or else so many. A failing check counts as `CHECK_STEPS`.
-SHARE, LEAST_STEPS, CHECK_STEPS = 20, 1_000, 150
+SHARE, LEAST_STEPS, CHECK_STEPS = 30, 1_000, 150
 Sought = str | Span  # the name of a flaw, or the place of a guard
 
 
