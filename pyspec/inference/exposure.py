@@ -14,12 +14,13 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from pyspec.base.source import Span
+from pyspec.inference.arguments import Hints
 from pyspec.inference.bounds import Instances
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Observation
 from pyspec.inference.outcome import Outcome
 from pyspec.inference.patterns import Partial, Pattern, distance, is_exact
-from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Stepper
+from pyspec.inference.stepper import ENVIRONMENT, Move, Position, Rule, Stepper
 from pyspec.inference.targets import Step, Target, reboot
 from pyspec.inference.views import View, WireMessage
 from pyspec.inference.wire import matches
@@ -29,6 +30,9 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec
 from pyspec.model.instances.runs import runs, scope_of
 from pyspec.model.persistent.values import plain
+
+#: For each observation and flaw, the work (`Stepper.cost`) for actions that the program was not seen to attempt.
+WORK_OF_A_STEP = 0.25
 
 
 class FlawedEnding(NamedTuple):
@@ -101,7 +105,13 @@ class Exposure:
             views[node] = observation.view or views.get(node, ())
             if observation.view or index in self._losses:
                 messages = [message for cause in observation.causes or () for message in self._list_sent(cause, node)]
+                if observation.arrived is not None:
+                    messages = [message for message in messages if self._is_among(message, observation.arrived)]
                 yield _Occasion(index, before, stepper.position(node, owns[node], shared), views[node], messages)
+
+    def _is_among(self, message: Rec, arrived: Sequence[WireMessage | None]) -> bool:
+        is_compared = message._name in self._examples
+        return not is_compared or any(matches(message, shown.pattern) for shown in arrived if shown)
 
     def _list_sent(self, index: int, receiver: str) -> Iterator[Rec]:
         """Yield what an observation is known to have sent. A step that only sends was a guess, unless it was shown."""
@@ -151,6 +161,7 @@ class Exposure:
             return
         changed = {name for name, constants in self._models.constants_read.items() if flaw in constants}
         seen: set[object] = set()
+        work = 0
         for occasion in self._occasions:
             observation = self._observations[occasion.at]
             if occasion.at in self._losses:
@@ -168,11 +179,16 @@ class Exposure:
                         seen.add((actor, occasion.before, message))
                         wrong = flawed.receive(flawed.adopt(before), message)
                         for shown in self._show_new(occasion, before, self._stepper.receive(before, message), wrong):
-                            yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),))
+                            yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),))
                 yield from self._end_with_taken_action(flawed, changed, occasion, before)
-                if (actor, occasion.after) not in seen:
+                # Trying every action in every state would cost several times as much as the run.
+                if (actor, occasion.after) not in seen and work <= occasion.at * WORK_OF_A_STEP:
+                    after = self._hand_to(actor, occasion.after)
+                    work += sum(
+                        self._stepper.cost(after, rule) for rule in _list_actions(self._stepper, actor, changed)
+                    )
                     seen.add((actor, occasion.after))
-                    yield from self._end_with_action(flawed, changed, occasion, self._hand_to(actor, occasion.after))
+                    yield from self._end_with_action(flawed, changed, occasion, after)
 
     def _hand_to(self, actor: str, position: Position) -> Position:
         if actor == position.actor:
@@ -188,13 +204,14 @@ class Exposure:
             name = move.rule.action.name
             if actor != before.actor or name not in names or move.received is not None:
                 continue
-            if (move.rule.writes or observation.messages) and (right := self._stepper.again(before, move)):
+            same = Hints(fixed=tuple(enumerate(move.args)))
+            if (move.rule.writes or observation.messages) and (
+                right := list(self._stepper.each_move(before, move.rule, same))
+            ):
                 rules = [rule for rule in flawed.rules if rule.action.name == name]
-                wrong = [
-                    other for rule in rules for other in flawed.again(flawed.adopt(before), move._replace(rule=rule))
-                ]
+                wrong = [other for rule in rules for other in flawed.each_move(flawed.adopt(before), rule, same)]
                 for shown in self._show_new(occasion, before, right, wrong):
-                    yield FlawedEnding(occasion.at, (shown._replace(causes=observation.causes),), len(wrong) == 1)
+                    yield FlawedEnding(occasion.at, (_in_place_of(observation, shown),), len(wrong) == 1)
 
     def _end_with_crash(self, flawed: Stepper, occasion: _Occasion) -> Iterator[FlawedEnding]:
         before = occasion.before
@@ -208,8 +225,7 @@ class Exposure:
         """Yield the actions that the flaw allows. An attempt that the program refuses leaves no trace."""
 
         def list_moves(stepper: Stepper) -> list[Move]:
-            rules = (*stepper.changing[position.actor], *stepper.sending[position.actor])
-            wanted = [rule for rule in rules if rule.action.name in names and rule.action.kind == "action"]
+            wanted = _list_actions(stepper, position.actor, names)
             return [move for rule in wanted for move in stepper.moves(stepper.adopt(position), rule)]
 
         for shown in self._show_new(occasion, position, list_moves(self._stepper), list_moves(flawed)):
@@ -250,6 +266,15 @@ class Exposure:
             if message._name in self._examples and self._stepper.network.receiver(message) != node
         )
         return Observation(node, shown, sent=bool(messages), messages=messages)
+
+
+def _list_actions(stepper: Stepper, actor: str, names: set[str]) -> list[Rule]:
+    rules = (*stepper.changing[actor], *stepper.sending[actor])
+    return [rule for rule in rules if rule.action.name in names and rule.action.kind == "action"]
+
+
+def _in_place_of(observation: Observation, flawed: Observation) -> Observation:
+    return flawed._replace(causes=observation.causes, arrived=observation.arrived, events=observation.events)
 
 
 def _mask(value: Any, example: Pattern) -> Pattern:

@@ -13,7 +13,7 @@ import weakref
 from asyncio import _get_running_loop, _set_running_loop
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from types import CodeType
+from types import CodeType, ModuleType
 from typing import Any
 
 from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
@@ -47,6 +47,8 @@ class Run:
         self.copied_modules: dict[str, list[str]] = {}
         self.changed_variables: set[bytes] = set()
         self.stalls = Stalls()
+        self.on_switch: Callable[[str, object, object], None] | None = None
+        self.on_copy: Callable[[ModuleType, ModuleType], None] | None = None
         self.unpreempted: Collection[CodeType] = ()
 
 
@@ -58,6 +60,8 @@ class Incarnation(Node):
     def __init__(self, machine: Machine, seed: str, run: Run) -> None:
         super().__init__(machine, f"{seed} {machine.name} {machine.starts}", run.network, run.machines)
         self._run = run
+        self.on_switch = run.on_switch
+        self.packages.on_copy = run.on_copy
         self.loop = Loop(self, self._report)
         self.threads = Threads(self, run.network, run.stalls, self.loop)
         self.preemptor = Preemptor(self.threads, run.unpreempted)
@@ -115,6 +119,9 @@ class Incarnation(Node):
             if machine.rate != 1 and (self.clock_reads or kind == "timer"):
                 machine.effects["drift"] += 1
             causes, self.causes = self.causes, ()
+            self.runner = None
+            if self.reads:
+                self.network.reads[index], self.reads = self.reads, []
             if len(causes) > 1:
                 causes = tuple(dict.fromkeys(causes))
             if not self.dead:
@@ -145,6 +152,8 @@ class Incarnation(Node):
         try:
             if (share or SPINNING.functions) and (threads.is_used or not self.started):
                 self.preemptor.start(share)
+            elif SPINNING.functions:  # a call may spin in a program without threads
+                self.preemptor.start(0.0)
             if self.direct_call is not None:
                 self._call_directly(self.direct_call)
             threads.run_until_idle()
