@@ -189,3 +189,9 @@ def test_only_the_model_of_the_protocol_forgets(pyspec_command):
         "new mine --from spec.pspec --bare", f"{COUNTER}{rest}model ci:\n    forget m in network.M: m.n < x\n"
     )
     assert ["forget" in Path(file).read_text() for file in ("mine.pspec", "mine_proof.pspec")] == [True, False]
+
+
+@pytest.mark.parametrize(("size", "option", "code"), [(0, "", 0), (1, "", 1), (1, "-c P=0", 1), (0, "-c P=1", 1)])
+def test_strict_allows_a_model_to_do_without_a_sort(pyspec_command, size, option, code):
+    text = f"{COUNTER}sort P\naction idle(p: P):\n    when x == 4\n    x = 0\nmodel ci: P = {size}\n"
+    assert pyspec_command(f"check spec.pspec --strict {option}", text).code == code

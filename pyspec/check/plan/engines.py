@@ -11,7 +11,8 @@ from pyspec.check.plan.liveness import settle_liveness
 from pyspec.check.plan.rounds import Attempt
 from pyspec.check.renaming import REPEATED, UnconfirmedError
 from pyspec.check.room import SearchedInstance
-from pyspec.lang.core import LIVENESS
+from pyspec.lang.core import LIVENESS, Lit
+from pyspec.lang.core.types import Sort
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, ended_at_violation, name_bounds
 
@@ -57,11 +58,23 @@ def _record_extent(instance: Instance, result: CheckResult, options: SearchOptio
     if is_cut or (ended_at_violation(result) and not options.keep_going):
         return result
     bounds = name_bounds(limited=result.limited, viewed=result.viewed)
-    unwritten = {action.name for action in instance.spec.actions if action.step and action.step.is_control}
+    excused = {action.name for action in instance.spec.actions if action.step and action.step.is_control}
+    if any(action.fired for action in result.actions):
+        excused |= _name_left_out(instance)
     return replace(
         result,
         properties=tuple(prop if prop.kind == "law" else replace(prop, within=bounds) for prop in result.properties),
-        idle_actions=tuple(
-            action.name for action in result.actions if not action.fired and action.name not in unwritten
-        ),
+        idle_actions=tuple(action.name for action in result.actions if not action.fired and action.name not in excused),
     )
+
+
+def _name_left_out(instance: Instance) -> set[str]:
+    """The actions over a sort that the model's own text makes empty. That switches them off, as a constant would."""
+    sizes = (setting for setting in instance.model.settings if setting.kind == "size")
+    zero = {size.name for size in sizes if isinstance(size.value, Lit) and size.value.value == 0}
+    return {
+        action.name
+        for action in instance.spec.actions
+        for param in action.params
+        if isinstance(param.type, Sort) and param.type.name in zero and not param.type.elements
+    }
