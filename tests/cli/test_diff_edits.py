@@ -119,6 +119,20 @@ def test_a_label_is_named_though_no_run_changed_unless_it_was_rewritten(diff):
     assert diff(LATE_BUG.replace("when shut", "at last").replace("for good", "safe")).json["machines"] == []
 
 
+def test_a_label_is_named_if_only_the_condition_of_its_state_changed(diff):
+    old = DOOR + "def is_worn() -> bool: pushes >= 2\nmachine wear(n: 0..1 where n > 0):\n"
+    old += '    worn: is_worn() and n == 1 "used twice"\n'
+    old += '    fresh: true\n    fresh -> worn by push: "the second push"\n'
+    (machine,) = diff(old.replace(">= 2", ">= 1"), old=old).json["machines"]
+    assert list_labels(machine).keys() == {"used twice", "the second push"}
+
+
+@pytest.mark.parametrize("effect", ["mode = shut", "pushes = 0"])
+def test_the_words_of_a_state_are_named_if_an_edited_action_runs_in_it(diff, effect):
+    (machine,) = diff(f"{DOOR}action pick:\n    when mode == locked\n    {effect}\n").json["machines"]
+    assert list_labels(machine) == {"for good": ["pick"]}
+
+
 def test_an_unfinished_search_claims_no_arrow(diff):
     report = diff(SLAMS, "--json --max-states 2").json
     assert not any(machine["appeared"] or machine["vanished"] for machine in report["machines"])

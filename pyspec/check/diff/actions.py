@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable
+from collections.abc import Collection, Hashable, Iterator
 from typing import Literal
 
-from pyspec.check.diff.normal_forms import NormalForms
+from pyspec.check.diff.normal_forms import Binders, NormalForms
 from pyspec.check.diff.places import align_places
 from pyspec.lang import core
 from pyspec.lang.queries.unedited import is_of_flaw_off, omit_edits
@@ -17,6 +17,7 @@ ActionChange = Literal["added", "removed", "changed"]
 class EditedActions:
     """`changes` has the edited actions by name, and `renamed` the new name of each that was only renamed.
 
+    `redefined` has each machine and state whose condition changed, which gives its arrows another meaning.
     Flaws are no part of the protocol, and neither are the values of bounds or of the `given` constants.
     """
 
@@ -27,8 +28,11 @@ class EditedActions:
         old = align_places(omit_edits(old), new)
         ignored = {*given, *(const.name for const in new.consts if const.is_bound)}
         numbers: dict[Hashable, int] = {}
-        before = _tabulate(old, NormalForms(old, models[0], new, ignored, numbers))
-        after = _tabulate(new, NormalForms(new, models[1], old, ignored, numbers))
+        old_forms = NormalForms(old, models[0], new, ignored, numbers)
+        new_forms = NormalForms(new, models[1], old, ignored, numbers)
+        before, after = _tabulate(old, old_forms), _tabulate(new, new_forms)
+        conditions = set(_list_conditions(old, old_forms)) ^ set(_list_conditions(new, new_forms))
+        self.redefined = {(machine, state) for machine, state, _ in conditions}
         gained = {form: name for name, form in after.items() if name not in before}
         self.renamed = {name: gained[form] for name, form in before.items() if name not in after and form in gained}
         self.changes: dict[str, ActionChange] = {}
@@ -57,3 +61,17 @@ def name_action(action: core.Action) -> str:
 def _tabulate(spec: core.Spec, forms: NormalForms) -> dict[str, int]:
     written = (action for action in spec.actions if not is_of_flaw_off(action.span, spec))
     return {action.name: forms.of_action(action.name) for action in written}
+
+
+def _list_conditions(spec: core.Spec, forms: NormalForms) -> Iterator[tuple[str, str, int]]:
+    for machine in spec.machines:
+        if machine.function is not None:
+            inside = forms.bind(Binders(), (name for name, _ in machine.function.params))
+            # Only the function has the conditions in terms of its parameters: `machine.lines` has other binders.
+            line = machine.function.body
+            while isinstance(line, core.IfExpr):
+                if isinstance(line.then, core.Lit):
+                    yield machine.name, machine.states[int(line.then.value)], forms.of(line.cond, inside)
+                    line = line.other
+                else:  # the `where` around the lines
+                    line = line.then

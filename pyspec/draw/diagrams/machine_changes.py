@@ -42,11 +42,13 @@ class MachineChanges:
         return arrow.before, arrow.after, actor
 
     def list_labels(self) -> Iterator[DoubtedLabel]:
-        """The labels of the arrows that an edited action takes or took, and of the states that these enter."""
+        """The labels of the arrows and states that an edited action touches, or whose conditions changed."""
         old, new = self._old.machine, self._new.machine
         changes = self._edited.changes
         arrows = [arrow for arrow in (*self._arrows, *self._old_arrows) if arrow.action.name in changes]
         arrows += (*self.appeared, *self.vanished)
+        redefined = {state for machine, state in self._edited.redefined if machine == new.name}
+        arrows += (arrow for arrow in self._arrows if redefined & {arrow.before, arrow.after})
         earlier = {words.text for words in old.words}
         for words in new.words:
             covered = [arrow for arrow in arrows if find_words(new, arrow.before, arrow.after, arrow.action) is words]
@@ -56,9 +58,17 @@ class MachineChanges:
             if actions and words.text and words.text in earlier:
                 yield DoubtedLabel(words.text, f"line {words.span.line}", actions)
         for state, text in new.meanings.items():
-            actions = [arrow.action for arrow in arrows if arrow.after == state]
+            actions = [arrow.action for arrow in arrows if state in (arrow.before, arrow.after)]
+            actions += self._list_edited_in(state)
             if actions and old.meanings.get(state) == text:
                 yield DoubtedLabel(text, f"state {state}", actions)
+
+    def _list_edited_in(self, state: str) -> Iterator[core.Action]:
+        """The edited actions that run in a state. Its words often speak of these, although they have no arrow."""
+        for observed in (self._new, self._old):
+            numbers = sorted({step.action for step in observed.steps if step.before == state})
+            actions = (observed.spec.actions[number] for number in numbers)
+            yield from (action for action in actions if action.name in self._edited.changes)
 
     def draw(self) -> Graph:
         """The new machine with the old one's lost arrows. Marks are words too, so they do not rest on colour."""
