@@ -29,7 +29,12 @@ class MapMapping(HashesMapping):
     sizes = {"Replica": 48, "Key": 4, "MAX": 99, "Packet": 1, "capacity set": 1 << 14}
     small_sizes = {"Replica": 2, "Key": 1, "MAX": 1, "Packet": 1}
     exemptions = (
-        Exemption(["strong_convergence"], "it compares all pairs of 48 replicas", every=5, runs=(*RANDOM, "live")),
+        Exemption(
+            ["strong_convergence", "increments_are_kept"],
+            "they compare all pairs of 48 replicas",
+            every=5,
+            runs=(*RANDOM, "live"),
+        ),
     )
     free = frozenset(f"{role}.{name}" for role in ("Replica", "Packet") for name in ("store", "incremented", "reset"))
     changes = ((b"HINCRBY", b"h0", b"f0", b"2"), (b"HSET", b"h0", b"f0", b"5"), (b"HDEL", b"h0", b"f0"))

@@ -21,7 +21,6 @@ OVER_WRITES = (
     "no_false_concurrency",
     "clock_soundness",
     "writes_are_kept",
-    "clocks_tell_what_was_read",
 )
 
 

@@ -72,6 +72,9 @@ HARMFUL = {
     "vector_clock": {
         "only_readers_replace": LOST_SIBLINGS,
         "writes_are_kept": LOST_SIBLINGS,
+        "writes_carry_contexts": "(r: Replica); when r.counter < MAX; r.counter += 1; "
+        "r.siblings = {Version(Dot(r, r.counter), {s: max({0} | {reach(v, s) for v in r.siblings}) for s in Replica})}",
+        "clocks_tell_what_was_read": "(c: Client, r: Replica); c.context[r] = r.counter",
         "siblings_have_concurrent_clocks": "(r, s: Replica); r.siblings += s.siblings",
         "same_writes_converge": "(r, s: Replica); r.siblings += s.siblings",
     },
@@ -102,8 +105,9 @@ HARMLESS = {
     "xdcr": "(c: Cluster); when c.updates < MAX and c.doc.rev + 1 in Revision and c.doc.cas + 1 in Time; "
     "c.updates += 1; "
     "c.doc = Doc(c.doc.rev + 1, c.doc.cas + 1, false, c, c.updates); send Mutation(c.doc) from c",
-    "vector_clock": "(r: Replica); when r.counter < MAX; r.counter += 1; "
-    "r.siblings = {Version(Dot(r, r.counter), {s: max({0} | {reach(v, s) for v in r.siblings}) for s in Replica})}",
+    "vector_clock": "(c: Client, a, b: Replica); "
+    "c.context = {s: max({0} | {reach(v, s) for v in a.siblings + b.siblings}) for s in Replica}",
+    "crdt_map": "(r, s: Replica); r.store = merge(r.store, s.store)",
     "crdt_set": "(r, s: Replica); r.store = merge(r.store, s.store)",
     "crdt_register": "(a, b: Site); when a.last == none; a.last = b.last; a.clock = max(a.clock, b.clock)",
 }
@@ -141,3 +145,22 @@ def test_a_harmful_action_fails(tmp_path, name, guarantee):
 def test_a_harmless_action_passes(tmp_path, name):
     checked = run.check(write_with_action(tmp_path, name, HARMLESS[name]), threads=1)
     assert checked.exit_code == 0, checked.text
+
+
+@pytest.mark.parametrize(
+    ("name", "edit"),
+    [
+        ("xdcr", "on_Mutation: d.origin != self becomes wins(d, doc)"),
+        ("crdt_register", "on_State: seen += {w} becomes seen += {last!}"),
+    ],
+)
+def test_converges_keeps_its_released_meaning(tmp_path, name, edit):
+    """It also says that every site learns of the writes that lose."""
+    path = tmp_path / "mine.pspec"
+    files = copy_specification("mine", str(SPECS / f"{name}.pspec"))[0]
+    files["mine.pspec"] += f"const LAZY: bool = true\n    in {edit}\n"
+    write_all((tmp_path / file, text) for file, text in files.items())
+    checks = (
+        run.check(path, only=[claim], consts={"MAX": 1}, engine="python") for claim in ("converges", "reads_converge")
+    )
+    assert [checked.exit_code for checked in checks] == [1, 0]

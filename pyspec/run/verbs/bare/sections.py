@@ -31,4 +31,4 @@ def list_within(file: ParsedText, sections: Iterable[range]) -> list[s.Decl]:
 def name_superseded(file: ParsedText) -> set[str]:
     """The earlier forms of guarantees, which a file has only so that their names keep their meaning."""
     decls = list_within(file, locate_sections(file, "superseded"))
-    return {decl.name for decl in decls if isinstance(decl, s.PropertyDecl)}
+    return {decl.name for decl in decls if isinstance(decl, s.PropertyDecl | s.LivenessDecl)}
