@@ -70,8 +70,8 @@ def _list_conditions(spec: core.Spec, forms: NormalForms) -> Iterator[tuple[str,
             # Only the function has the conditions in terms of its parameters: `machine.lines` has other binders.
             line = machine.function.body
             while isinstance(line, core.IfExpr):
-                if isinstance(line.then, core.Lit):
-                    yield machine.name, machine.states[int(line.then.value)], forms.of(line.cond, inside)
+                if isinstance(line.then, core.Lit) and isinstance(line.then.value, int):
+                    yield machine.name, machine.states[line.then.value], forms.of(line.cond, inside)
                     line = line.other
                 else:  # the `where` around the lines
                     line = line.then
