@@ -143,7 +143,8 @@ def test_a_harmful_action_fails(tmp_path, name, guarantee):
 @pytest.mark.compiler
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_harmless_action_passes(tmp_path, name):
-    checked = run.check(write_with_action(tmp_path, name, HARMLESS[name]), threads=1)
+    sizes = {"Client": 1} if name == "vector_clock" else {}  # a stale `known` multiplies the states
+    checked = run.check(write_with_action(tmp_path, name, HARMLESS[name]), consts=sizes, threads=1)
     assert checked.exit_code == 0, checked.text
 
 
