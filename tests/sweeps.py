@@ -49,6 +49,7 @@ SWEEPS = {
     "partial_order_failures": Sweep(range(18), 150),  # 0.44
     "native": Sweep(range(60), 200),  # 0.34
     "shapes": Sweep(range(80), 360),  # 0.35
+    "loops": Sweep(range(10), 100),  # 0.8
     "ranks": Sweep(range(8), 50),  # 0.47
     "walks": Sweep(range(10), 50),  # 0.45
     # the language

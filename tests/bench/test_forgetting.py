@@ -14,15 +14,19 @@ from tests.stored.releases import checkout
 pytestmark = pytest.mark.bench
 
 BEFORE_FORGETTING = "09614407"
-MODELS = (("raft", "three_terms"), ("replica_set_messages", "two_entries"), ("multi_paxos", "four_ballots"))
-MOST_STATES = 25_000_000
+#: Each with its constants, and the states after which 0.5.0 is stopped. It needs over a CPU minute for these.
+MODELS = (
+    ("raft", "two_entries", (), 40_000_000),
+    ("replica_set_messages", "two_entries", (), 80_000_000),
+    ("multi_paxos", "four_ballots", ("-c", "LAST=4"), 50_000_000),
+)
 #: `measured` accepts only the exit code 0, and a spent budget gives 3.
 ACCEPTING_BUDGET = ["/bin/sh", "-c", '"$@" || [ $? = 3 ]', "sh"]
 
 
-def measure(version, path, model):
+def measure(version, path, options):
     """The columns of one search, and its CPU seconds."""
-    words = ["check", str(path), "-m", model, "--json", "--threads", "1", "--max-states", str(MOST_STATES)]
+    words = ["check", str(path), "--json", "--threads", "1", *options]
     output, cpu, _, peak = measured(
         [*ACCEPTING_BUDGET, sys.executable, "-P", "-m", "pyspec", *words], **version.environment
     )
@@ -36,10 +40,11 @@ def test_forgetting(tmp_path, publish):
     current = Version(ROOT, tmp_path / "current")
     plain = shutil.copytree(ROOT / "specs", tmp_path / "specs")
     print(f"{'':33}{'0.5.0 states':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
-    for protocol, model in MODELS:
+    for protocol, model, consts, most_states in MODELS:
+        options = ["-m", model, *consts, "--max-states", str(most_states)]
         path = plain / f"{protocol}.pspec"
         path.write_text(re.sub(r"    (forget m in|expect \d).*", "", path.read_text()))
-        before, slow = measure(earlier, path, model)
-        after, fast = measure(current, ROOT / "specs" / path.name, model)
-        print(f"{f'{protocol} {model}':33}{before}{after}{slow / fast:8.1f}")
+        before, slow = measure(earlier, path, options)
+        after, fast = measure(current, ROOT / "specs" / path.name, options)
+        print(f"{' '.join((protocol, model, *consts[1:])):33}{before}{after}{slow / fast:8.1f}")
     publish("Forgetting")

@@ -37,6 +37,8 @@ Fate = Literal["killed", "crashed", "survived", "unreached"]
 Source = LoadedModule | RuntimeFile
 #: Ends a mutant that allocates for ever.
 MOST_BYTES = 4 << 30
+#: About a function. Hundreds of tests may pass through one, and only a few take the branch that a fault affects.
+NEARBY_LINES = 15
 
 
 class CaseProfile(NamedTuple):
@@ -99,7 +101,7 @@ class MutantRunner:
         reaching = [case for case in cases if case.path in own and statement in cases[case].executed[module.path]]
         if not reaching:
             return "unreached", "no test"
-        reaching = self._order_cases(mutant.file, {case: cases[case] for case in reaching})
+        reaching = self._order_cases(mutant, {case: cases[case] for case in reaching})
         chosen = {}
         seconds = 0.0
         for case in reaching:
@@ -115,14 +117,19 @@ class MutantRunner:
         self._kills[mutant.file, failure[1]] += 1
         return failure
 
-    def _order_cases(self, file: str, cases: dict[pytest.Item, CaseProfile]) -> list[pytest.Item]:
+    def _order_cases(self, mutant: Change, cases: dict[pytest.Item, CaseProfile]) -> list[pytest.Item]:
         """The cheapest first. Kills in the file move a case forward; others with its statements move it back."""
         alike: Counter[tuple] = Counter()
+        alike_nearby: Counter[frozenset[int]] = Counter()
         weights = {}
+        file = mutant.file
         for case, profile in sorted(cases.items(), key=lambda entry: entry[1].seconds):
             kind = case.originalname, profile.executed[ROOT / file]
             alike[kind] += 1
-            weights[case] = profile.seconds * alike[kind] ** 0.5 / (1 + 5 * self._kills[file, case.nodeid])
+            nearby = frozenset(line for line in kind[1] if abs(line - mutant.line) <= NEARBY_LINES)
+            alike_nearby[nearby] += 1
+            repeats = (alike[kind] * alike_nearby[nearby]) ** 0.5
+            weights[case] = profile.seconds * repeats / (1 + 5 * self._kills[file, case.nodeid])
         return sorted(weights, key=weights.get)
 
     @pytest.hookimpl(tryfirst=True)

@@ -1,5 +1,7 @@
 """The branches of the C generator that random specifications rarely reach, against the interpreter."""
 
+from itertools import permutations
+
 import pytest
 
 from pyspec.check import search
@@ -43,6 +45,7 @@ action go:;> when len(row) == 1;> row = row + row + [i]
 action go:;> when few != {};> n = choose any x in few: x // 3 + 1
 action go:;> when huge == -1;> n = -huge + abs(huge) + huge // huge
 var box: map[Bit, seq[Wide, 2]] = {0: [Wide(1, 2)], 1: []}; action go(k: Bit):;> when len(box[k]) > 0;> box[k] = []
+var box: map[Bit, seq[Log, 2]] = {k: [Log([k], 1)] for k in Bit}; action a(k: Bit):;> when len(box[k]) > 0;> box[k] = []
 # a guard may not move before one that can fail, nor the other way round
 action go(x: 0..2, y in few):;> when y < 0;> when row[x] == 2
 action go: ok = exists x in 0..2, y in few: y < 0 and row[x] == 2
@@ -67,6 +70,7 @@ action go: ok = huge + -i < 0
 action go: ok = huge * i < 0
 action go(x: 0..2, y in few):;> when row[y] == 2;> when x > i + 2
 action go: ok = exists x in 0..2, y in few: row[y] == 2 and x > i + 2
+var first: 0..2 in 0..2; init where row[first] == 2; action go: n = first
 # a state beyond the limit is judged too
 action go: n = 1; invariant read: row[n] == 2; invariant zero: n == 0; model ci: limit n == 0
 """
@@ -91,3 +95,14 @@ def test_fairness_does_not_wait_for_a_forged_message(needed, verdict):
         DECLARATIONS,
     )
     assert engine.check(instance, fallback=False, draft=True).verdict == verdict
+
+
+@pytest.mark.parametrize("guards", [" and ".join(order) for order in permutations(("left", "right", "not shut"))])
+def test_a_reduction_may_wait_for_any_false_guard(guards):
+    instance = make_instance(
+        "var left, right, shut: bool = false; action close: shut = true; action pull: right = true; "
+        f"action push(k: 0..2):;> when not left;> left = true; action enter:;> when {guards};> ok = true; "
+        "invariant never: not ok",
+        DECLARATIONS,
+    )
+    assert engine.check(instance, fallback=False, draft=True, partial_order=True).verdict == "violated"
