@@ -16,9 +16,9 @@ pytestmark = pytest.mark.bench
 BEFORE_FORGETTING = "09614407"
 #: Each with its constants, and the states after which 0.5.0 is stopped. It needs over a CPU minute for these.
 MODELS = (
-    ("raft", "two_entries", (), 40_000_000),
-    ("replica_set_messages", "two_entries", (), 80_000_000),
-    ("multi_paxos", "four_ballots", ("-c", "LAST=4"), 50_000_000),
+    ("raft", "two_entries", (), 30_000_000),
+    ("replica_set_messages", "two_terms", ("-c", "TERMS=3"), 90_000_000),
+    ("multi_paxos", "four_ballots", ("-c", "LAST=4"), 90_000_000),
 )
 #: `measured` accepts only the exit code 0, and a spent budget gives 3.
 ACCEPTING_BUDGET = ["/bin/sh", "-c", '"$@" || [ $? = 3 ]', "sh"]
@@ -39,12 +39,12 @@ def test_forgetting(tmp_path, publish):
     earlier = Version(checkout(BEFORE_FORGETTING, tmp_path / "release", ("pyspec", "specs")), tmp_path / "earlier")
     current = Version(ROOT, tmp_path / "current")
     plain = shutil.copytree(ROOT / "specs", tmp_path / "specs")
-    print(f"{'':33}{'0.5.0 states':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
+    print(f"{'':39}{'0.5.0 states':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
     for protocol, model, consts, most_states in MODELS:
         options = ["-m", model, *consts, "--max-states", str(most_states)]
         path = plain / f"{protocol}.pspec"
         path.write_text(re.sub(r"    (forget m in|expect \d).*", "", path.read_text()))
         before, slow = measure(earlier, path, options)
         after, fast = measure(current, ROOT / "specs" / path.name, options)
-        print(f"{' '.join((protocol, model, *consts[1:])):33}{before}{after}{slow / fast:8.1f}")
+        print(f"{' '.join((protocol, model, *consts[1:])):39}{before}{after}{slow / fast:8.1f}")
     publish("Forgetting")

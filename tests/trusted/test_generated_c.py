@@ -14,7 +14,6 @@ pytestmark = pytest.mark.compiler
 DECLARATIONS = f"""
 type Bit = 0..1
 record Log(items: seq[Bit, 2], at: 1..3)
-record Wide(one: 0..{2**40}, two: 0..{2**40})
 var i: 0..2 in 0..2
 var n: -9..9999 = 0
 var ok: bool = false
@@ -44,8 +43,6 @@ action go:;> when i < 2;> table = {i: 1, 1 - i: 2}
 action go:;> when len(row) == 1;> row = row + row + [i]
 action go:;> when few != {};> n = choose any x in few: x // 3 + 1
 action go:;> when huge == -1;> n = -huge + abs(huge) + huge // huge
-var box: map[Bit, seq[Wide, 2]] = {0: [Wide(1, 2)], 1: []}; action go(k: Bit):;> when len(box[k]) > 0;> box[k] = []
-var box: map[Bit, seq[Log, 2]] = {k: [Log([k], 1)] for k in Bit}; action a(k: Bit):;> when len(box[k]) > 0;> box[k] = []
 # a guard may not move before one that can fail, nor the other way round
 action go(x: 0..2, y in few):;> when y < 0;> when row[x] == 2
 action go: ok = exists x in 0..2, y in few: y < 0 and row[x] == 2
@@ -106,3 +103,14 @@ def test_a_reduction_may_wait_for_any_false_guard(guards):
         DECLARATIONS,
     )
     assert engine.check(instance, fallback=False, draft=True, partial_order=True).verdict == "violated"
+
+
+@pytest.mark.parametrize(("item", "value"), [("3..5", "4"), ("seq[Bit, 2]", "[1, 0]"), ("Log", "Log([1], 2)")])
+def test_the_items_of_filled_queues_are_unpacked(item, value):
+    instance = make_instance(
+        f"type Link = (Bit, Bit); var box: map[Link, seq[{item}, 2]] = {{k: [{value}] for k in Link}}; "
+        f"action take(a, b: Bit):;> when len(box[a, b]) > 0;> assert box[a, b][0] == {value};> box[a, b] = []",
+        DECLARATIONS,
+    )
+    result = engine.check(instance, fallback=False, draft=True, recheck=True)
+    assert (result.error, result.distinct) == (None, 16)
