@@ -110,7 +110,9 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     skipped += result.untimely
     skipped += result.omitted
     return VerdictScope(
-        tuple(checked), tuple(_assumptions(instance, searched)), (*skipped, *_omissions(instance, result))
+        tuple(checked),
+        (*_assumptions(instance, searched), *result.leniencies),
+        (*skipped, *_omissions(instance, result)),
     )
 
 

@@ -90,3 +90,9 @@ def test_a_call_that_times_out_may_take_effect_or_not(module, failed, effect, tm
     )
     result = run.check(path, strict=True, engine="python")
     assert result.exit_code == 0, result.text
+
+
+def test_a_run_names_the_file_of_a_line_in_a_module(tmp_path):
+    path = tmp_path / "p.pspec"
+    path.write_text("protocol p\nimport lib.queue(bool)\nprocess call: put(true)\ninvariant empty: pending == {}\n")
+    assert "queue.pspec, line " in run.check(path, engine="python").text

@@ -79,7 +79,7 @@ def test_a_name_without_its_folder_gets_a_hint() -> None:
 
 
 def test_modules_are_used() -> None:
-    designs = Path(__file__).parents[1] / "processes" / "test_modules.py"  # the services are for users' processes
-    texts = [path.read_text() for path in (*SPECS, *MODULES, designs)]
+    manual = FOLDER.parent / "docs" / "processes.md"  # the services are for users' processes, as in its examples
+    texts = [path.read_text() for path in (*SPECS, *MODULES, manual)]
     for module in MODULES:
-        assert any(f"lib.{module.stem}" in text for text in texts), f"no specification imports {module.stem}"
+        assert any(f"import lib.{module.stem}" in text for text in texts), f"no specification imports {module.stem}"

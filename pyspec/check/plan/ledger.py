@@ -81,6 +81,7 @@ FINDINGS: Mapping[str, MergeRule] = {
     "collision_probability": max,
     "untimely": unite,
     "omitted": unite,
+    "leniencies": unite,
 }
 #: These apply to a search that the check cannot pass without.
 ENDINGS: Mapping[str, MergeRule] = {

@@ -62,6 +62,10 @@ def warn_of_standstill(ledger: SearchLedger, claim: PropertyResult) -> None:
     except (EvaluationError, SpecError):
         ledger.omit(QUESTION, _UNDEFINED)
         return
+    if finder.resting:
+        ledger.state(
+            leniencies=(f"idle for ever, and not stuck: {', '.join(finder.resting)}; a `terminal` would tell",)
+        )
     if search.stopped_by == "interrupt":
         ledger.interrupt()
     elif finder.warning is not None:
@@ -81,13 +85,25 @@ class _StandstillFinder:
         self._raised = RaisedBounds(instance)
         self.warning: Diagnostic | None = None
         self.bounds: set[str] = set()
+        self.resting: list[str] = []
         self.has_finished = False
 
     def examine(self, graph: TrapGraph) -> None:
         """Looks for a trap that lacks a goal, and that no bound explains."""
         for goal in list_goals(self._instance.spec):
-            self.warning = self.warning or self._examine_goal(graph, goal)
+            if self.warning is not None:
+                break
+            if goal.is_restless:
+                self._note_rest(graph, goal)
+            else:
+                self.warning = self._examine_goal(graph, goal)
         self.has_finished = True
+
+    def _note_rest(self, graph: TrapGraph, goal: ProgressGoal) -> None:
+        name = f"process {goal.process.name}" if goal.process else "the design"
+        is_said = name in self.resting or self.bounds or (goal.process is None and self.resting)
+        if not is_said and any(graph.list_runs(goal.state, goal.unchanged)):
+            self.resting.append(name)
 
     def _examine_goal(self, graph: TrapGraph, goal: ProgressGoal) -> Diagnostic | None:
         for states in graph.list_runs(goal.state, goal.unchanged):
@@ -105,6 +121,8 @@ class _StandstillFinder:
         if goal.process is not None:
             owner = f" of {show(goal.node)}" if goal.process.role else ""
             problem = f"process `{goal.process.name}`{owner} can never leave its wait or loop"
+        elif goal.lock is not None:
+            problem = f"processes wait for `{goal.lock}`, and nobody gives it back"
         elif list_declared_terminals(self._instance.spec):
             problem = "it reaches no `terminal`, and changes nothing on which a property depends"
         else:

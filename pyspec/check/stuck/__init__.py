@@ -5,6 +5,7 @@ stays reachable from everywhere exactly if each trap has it. A step to a state b
 Hence a limit makes no trap, and a trap of a part of the graph is one of the whole.
 
 - `goals.py`: what must stay reachable, which is the rule;
+- `waits.py`: where a process waits for work, and which variables are locks;
 - `traps.py`: the traps in the interpreter's graph (in C: `native/runtime/common/cycles.c`);
 - `bounds.py`: whether only a `bound` closes a trap.
 

@@ -1,13 +1,16 @@
 """The rule for being stuck: the goals that must stay reachable, unless a terminal state does.
 
-Each process must be able to end, or else to go round a loop that has no exit or to rest at its top, as a server does.
-And the design as a whole must be able to change something that matters.
+Each process must be able to end, or else to go round a loop that has no exit or to wait there for work.
+No lock may be lost. And the design as a whole must be able to change something that matters, or have converged.
+
+Only a `terminal` can say that a rest is intended. Without one, further goals find the rests that were excused.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from pyspec.check.stuck.waits import FirstWait, list_first_waits, list_locks, list_steps
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
@@ -16,10 +19,13 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import variables_read, variables_written
 from pyspec.lang.desugar.completes import FALSE
 from pyspec.lang.desugar.fairness import FairSpec
+from pyspec.lang.desugar.processes.scheduling import may_idle
 from pyspec.lang.desugar.processes.step_tests import ChosenSteps, StepTests, connect, list_arguments, list_moves
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.instance import Instance
+
+_UNCHANGED = "the design stays"
 
 
 @dataclass(frozen=True)
@@ -30,16 +36,26 @@ class ProgressGoal:
     unchanged: str | None = None
     process: Process | None = None
     node: Value = None
+    lock: str | None = None
+    #: Whether it allows no rest. If only such a goal is missed, the design passes under an assumption.
+    is_restless: bool = False
 
 
 def list_goals(spec: c.Spec) -> list[ProgressGoal]:
-    """The goal of each process of each node, and last that of the whole design."""
-    goals = []
-    for process in spec.processes:
-        places = next(var.type for var in spec.vars if var.name == process.var)
-        for node in values_of(places.key) if isinstance(places, t.Map) else (None,):
-            goals.append(ProgressGoal(f"{process.var} of {show(node)} gets on", process=process, node=node))
-    return [*goals, ProgressGoal("the design is at rest", "the design stays")]
+    """The goal of each process of each node, of each lock and of the whole design; then those that allow no rest."""
+    goals = [goal for process in spec.processes for goal in _list_goals_of(spec, process)]
+    servers = [process for process in spec.processes if list_first_waits(spec, process)]
+    whole = ProgressGoal("the design is at rest", _UNCHANGED)
+    may_rest = [] if list_declared_terminals(spec) else [*(goal for goal in goals if goal.process in servers), whole]
+    if servers:
+        goals += [ProgressGoal(f"{lock} is not lost", lock=lock) for lock in list_locks(spec)]
+    return [*goals, whole, *(replace(goal, state=f"{goal.state} unexcused", is_restless=True) for goal in may_rest)]
+
+
+def _list_goals_of(spec: c.Spec, process: Process) -> list[ProgressGoal]:
+    places = next(var.type for var in spec.vars if var.name == process.var)
+    nodes = values_of(places.key) if isinstance(places, t.Map) else (None,)
+    return [ProgressGoal(f"{process.var} of {show(node)} gets on", process=process, node=node) for node in nodes]
 
 
 def list_declared_terminals(spec: c.Spec) -> list[c.Property]:
@@ -55,17 +71,10 @@ def with_goals(instance: Instance) -> Instance:
     spec = instance.spec
     writer = _GoalWriter(spec)
     ends = [prop.body for prop in list_declared_terminals(spec)]
-    *of_processes, whole = list_goals(spec)
-    predicates = {goal.state: connect("or", *ends, writer.gets_on(goal)) for goal in of_processes}
-    if ends:
-        predicates[whole.state] = connect("or", *ends)
-        watched = _list_claimed_variables(spec)
-    else:  # nothing says what the design is for, so any sign of life will do
-        signs = (test(goal) for goal in of_processes for test in (writer.has_ended, writer.can_go_round))
-        predicates[whole.state] = connect("or", *signs)
-        watched = {var.name for var in spec.vars if not var.control}
+    predicates = {goal.state: connect("or", *ends, writer.is_met(goal)) for goal in list_goals(spec)}
+    watched = _list_claimed_variables(spec) if ends else {var.name for var in spec.vars if not var.control}
     properties = [c.Property("always_eventually", name, spell_binders(body)) for name, body in predicates.items()]
-    properties.append(c.Property("eventually_always_steps", str(whole.unchanged), writer.tests.is_unchanged(watched)))
+    properties.append(c.Property("eventually_always_steps", _UNCHANGED, writer.tests.is_unchanged(watched)))
     actions = tuple(replace(action, fair=None) for action in spec.actions)
     spec = replace(spec, actions=actions, properties=tuple(properties), functions=tuple(writer.tests.functions))
     if isinstance(spec, FairSpec):
@@ -101,21 +110,71 @@ def _keep_rounds(block: c.Block, place: str) -> c.Block:
 
 
 class _GoalWriter:
-    """Writes the predicates about the process of a goal."""
+    """Writes the predicates of the goals."""
 
     def __init__(self, spec: c.Spec) -> None:
         self._spec = spec
         self.tests = StepTests(spec)
+        self._waits = {process: list_first_waits(spec, process) for process in spec.processes}
 
-    def gets_on(self, goal: ProgressGoal) -> c.Expr:
-        return connect(
-            "or", *self._list_excuses(goal), self.has_ended(goal), self.can_go_round(goal), self._rests(goal)
-        )
+    def is_met(self, goal: ProgressGoal) -> c.Expr:
+        if goal.lock is not None:
+            return connect("not", self._is_lost(goal.lock))
+        if goal.process is None:
+            return FALSE if list_declared_terminals(self._spec) else self._is_alive(goal)
+        rests = [] if goal.is_restless else [self._rests(goal, wait) for wait in self._waits[goal.process]]
+        return connect("or", *self._list_excuses(goal), self.has_ended(goal), self.can_go_round(goal), *rests)
+
+    def _is_alive(self, whole: ProgressGoal) -> c.Expr:
+        """Nothing says what the design is for, so any sign of life will do."""
+        goals = (goal for process in self._spec.processes for goal in _list_goals_of(self._spec, process))
+        signs = [test(goal) for goal in goals for test in (self.has_ended, self.can_go_round)]
+        if not whole.is_restless:
+            signs.append(self._has_converged())
+        return connect("or", *signs)
+
+    def _has_converged(self) -> c.Expr:
+        """Where nothing changes any more: whether someone still looks for work, or else nobody waits.
+
+        To send or receive a message again is not to look for work, and neither is a blind write such as `lock = none`.
+        """
+        spec, tests = self._spec, self.tests
+        functions = {function.name: function for function in spec.functions}
+        declared = {var.name for var in spec.vars if var.kind in ("var", "field")}
+        actions = [action for action in spec.actions if action.kind != "fault"]
+        plain = (action for action in actions if action.kind == "action" and not action.step and not action.timing)
+        silent = [action for action in plain if variables_written(action.body) <= declared]
+        looking = [action for action in silent if variables_read(action, functions) & declared]
+        supplied = (wait for waits in self._waits.values() for wait in waits if wait.suppliers)
+        looking += [action for wait in supplied for action in wait.steps if may_idle(action) and not action.message]
+        if not looking and len(silent) == len(actions):
+            looking = silent
+        return connect("or", *(tests.exists(ChosenSteps(action), tests.can_run) for action in looking))
+
+    def _is_lost(self, lock: str) -> c.Expr:
+        """Whether none of its users can move, and one could begin a round if it were free."""
+        spec, tests = self._spec, self.tests
+        users = list_locks(spec)[lock]
+        release = next(c.Assign(lock, (), var.init) for var in spec.vars if var.name == lock and var.init)
+
+        def can_move(action: c.Action, first: c.Block = ()) -> c.Expr:
+            assert action.step is not None
+            places = tests.variables[action.step.process.var]
+            before = c.Local(places.type, c.Binder("before"))
+            body = (c.Let(before.name, places), *first, *action.body, c.When(connect("ne", places, before)))
+            return tests.exists(ChosenSteps(replace(action, body=body)), tests.can_run)
+
+        moves = (can_move(action) for user in users for action in list_steps(spec, user))
+        freed = (can_move(action, (release,)) for user in users for wait in self._waits[user] for action in wait.steps)
+        return connect("and", connect("not", connect("or", *moves)), connect("or", *freed))
 
     def has_ended(self, goal: ProgressGoal) -> c.Expr:
+        return self._is_at(goal, DONE)
+
+    def _is_at(self, goal: ProgressGoal, name: str) -> c.Expr:
         place = self._read_place(goal)
-        ends = (c.Lit(place.type, value) for value in values_of(place.type) if show(value) == DONE)
-        return connect("or", *(connect("eq", place, end) for end in ends))
+        named = (c.Lit(place.type, value) for value in values_of(place.type) if show(value) == name)
+        return connect("or", *(connect("eq", place, value) for value in named))
 
     def can_go_round(self, goal: ProgressGoal) -> c.Expr:
         def test(action: c.Action) -> c.Expr:
@@ -126,17 +185,17 @@ class _GoalWriter:
         )
         return connect("or", *(self.tests.exists(steps, test) for steps in last))
 
-    def _rests(self, goal: ProgressGoal) -> c.Expr:
-        """Whether it is at the top of an endless loop, and waits or polls there."""
-        own = self._list_steps(goal)
-        tops = dict.fromkeys(move.value for steps in own for move in list_moves(steps.action) if move.begins_round)
-        rests = []
-        for top in tops:
-            assert isinstance(top, c.Lit)
-            first = (steps for steps in own if steps.action.step and steps.action.step.place.name == show(top.value))
-            moves = connect("or", *(self.tests.exists(steps, self.tests.can_change) for steps in first))
-            rests.append(connect("and", connect("eq", self._read_place(goal), top), connect("not", moves)))
-        return connect("or", *rests)
+    def _rests(self, goal: ProgressGoal, wait: FirstWait) -> c.Expr:
+        """Whether it waits or polls there. If it has asked for something, all who could answer must have ended."""
+        first = (steps for steps in self._list_steps(goal) if steps.action in wait.steps)
+        moves = connect("or", *(self.tests.exists(steps, self.tests.can_change) for steps in first))
+        conditions = [self._is_at(goal, wait.place), connect("not", moves)]
+        if wait.has_asked:
+            for process in dict.fromkeys(action.step.process if action.step else None for action in wait.suppliers):
+                if process is None:
+                    return FALSE
+                conditions += map(self.has_ended, _list_goals_of(self._spec, process))
+        return connect("and", *conditions)
 
     def _list_excuses(self, goal: ProgressGoal) -> list[c.Expr]:
         """A Byzantine node does not run its processes."""
@@ -158,5 +217,6 @@ class _GoalWriter:
 
     def _list_steps(self, goal: ProgressGoal) -> list[ChosenSteps]:
         node = self._list_node(goal)
-        own = (action for action in self._spec.actions if action.step and action.step.process is goal.process)
+        assert goal.process is not None
+        own = list_steps(self._spec, goal.process)
         return [ChosenSteps(action, list_arguments(action)[: len(node)], node) for action in own]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
+from pathlib import PurePath
 from typing import NamedTuple
 
 from pyspec.base.source import Span
@@ -55,8 +56,9 @@ def name_actor(action: core.Action, step: Step) -> str:
 
 
 def cite(process: Process, span: Span) -> str:
-    """A line of a process with its number."""
-    return f"line {span.line}: {process.quote(span)}"
+    """A line of a process with its number, and its file if it is in an imported procedure."""
+    module = "" if span.file == process.span.file else f"{PurePath(span.file).name}, "
+    return f"{module}line {span.line}: {process.quote(span)}"
 
 
 def list_run_lines(instance: Instance, action: core.Action, before: State, step: Step) -> list[str]:

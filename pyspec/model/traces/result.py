@@ -134,6 +134,7 @@ class CheckResult:
     #: What was not carried over from ticks to continuous time, besides the properties.
     untimely: tuple[SkippedClaim, ...] = field(default=(), kw_only=True)
     omitted: tuple[SkippedClaim, ...] = field(default=(), kw_only=True)  # the stages of the plan that were left out
+    leniencies: tuple[str, ...] = field(default=(), kw_only=True)  # what a stage had to assume in order to pass
     compared: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)  # the searches without shortcuts that agree
     #: The claims of refined protocols that a search of those has shown.
     checked_apart: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)

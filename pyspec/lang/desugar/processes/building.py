@@ -87,7 +87,7 @@ class FlowBuilder:
         node = self._add("do", span)
         node.body = body
         node.is_shared = self._is_shared(body)
-        node.waits = any(map(_may_wait, descendants(body)))
+        node.waits = any(map(may_wait, descendants(body)))
         node.chooses = any(isinstance(part, c.Any | c.Either) for part in descendants(body))
         self._storage.note_bindings(body)
         self._has_written |= bool(variables_written(body) - self._storage.cells.keys())
@@ -398,7 +398,8 @@ class FlowBuilder:
         return result
 
 
-def _may_wait(part: object) -> bool:
+def may_wait(part: object) -> bool:
+    """Whether a part of a block is a guard, or a choice that may find no element."""
     if not isinstance(part, c.Any):
         return isinstance(part, c.When)
     match part.domain:
