@@ -146,7 +146,8 @@ class _GoalWriter:
         silent = [action for action in plain if variables_written(action.body) <= declared]
         looking = [action for action in silent if variables_read(action, functions) & declared]
         supplied = (wait for waits in self._waits.values() for wait in waits if wait.suppliers)
-        looking += [action for wait in supplied for action in wait.steps if may_idle(action) and not action.message]
+        polls = (action for wait in supplied for action in wait.steps if wait.has_pause or may_idle(action))
+        looking += [action for action in polls if not action.message]
         if not looking and len(silent) == len(actions):
             looking = silent
         return connect("or", *(tests.exists(ChosenSteps(action), tests.can_run) for action in looking))
@@ -187,9 +188,10 @@ class _GoalWriter:
 
     def _rests(self, goal: ProgressGoal, wait: FirstWait) -> c.Expr:
         """Whether it waits or polls there. If it has asked for something, all who could answer must have ended."""
-        first = (steps for steps in self._list_steps(goal) if steps.action in wait.steps)
-        moves = connect("or", *(self.tests.exists(steps, self.tests.can_change) for steps in first))
-        conditions = [self._is_at(goal, wait.place), connect("not", moves)]
+        conditions = [self._is_at(goal, wait.place)]
+        if not wait.has_pause:
+            first = (steps for steps in self._list_steps(goal) if steps.action in wait.steps)
+            conditions += (connect("not", self.tests.exists(steps, self.tests.can_change)) for steps in first)
         if wait.has_asked:
             for process in dict.fromkeys(action.step.process if action.step else None for action in wait.suppliers):
                 if process is None:

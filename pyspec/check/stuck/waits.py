@@ -27,6 +27,8 @@ class FirstWait:
     suppliers: tuple[c.Action, ...]
     #: Whether the round has already sent or written something that others read, so that an answer may be due.
     has_asked: bool
+    #: Whether it is the test of an inner loop of several steps, none of which changes the answer.
+    has_pause: bool
 
 
 def list_steps(spec: c.Spec, process: Process) -> list[c.Action]:
@@ -35,7 +37,7 @@ def list_steps(spec: c.Spec, process: Process) -> list[c.Action]:
 
 
 def list_first_waits(spec: c.Spec, process: Process) -> list[FirstWait]:
-    """At most one for each top of an endless loop."""
+    """The places at which a process may be idle."""
     flow = _RoundFlow(list_steps(spec, process))
     functions = {function.name: function for function in spec.functions}
     foreign = (action for action in spec.actions if not action.step or action.step.process is not process)
@@ -43,7 +45,10 @@ def list_first_waits(spec: c.Spec, process: Process) -> list[FirstWait]:
     private = {process.var, *process.locals}
     waits = []
     for top in flow.tops:
-        for place in sorted(flow.reach([top], flow.waits) & flow.waits):
+        for place in sorted(flow.reach([top], flow.waits)):
+            pause = flow.list_pause(place)
+            if place not in flow.waits and not pause:
+                continue
             before = [action for name in flow.reach([top], {place}) - {place} for action in flow.steps.get(name, ())]
             if any(move.begins_round for action in before for move in list_moves(action)):
                 continue
@@ -51,9 +56,12 @@ def list_first_waits(spec: c.Spec, process: Process) -> list[FirstWait]:
             awaited = variables_read(steps, functions) - private
             suppliers = tuple(action for action in others if variables_written(action.body) & awaited)
             seen = awaited | (variables_read(tuple(others), functions) - private)
-            if place == top or suppliers:
-                has_asked = any(variables_written(action.body) & seen for action in before)
-                waits.append(FirstWait(place, steps, suppliers, has_asked))
+            is_retry = any(variables_written(action.body) & awaited for action in pause)
+            if pause and (is_retry or not awaited.isdisjoint(list_locks(spec))):
+                continue
+            if suppliers or (place == top and not pause):
+                has_asked = any(variables_written(action.body) & seen for action in (*before, *pause))
+                waits.append(FirstWait(place, steps, suppliers, has_asked, bool(pause)))
     return waits
 
 
@@ -117,6 +125,18 @@ class _RoundFlow:
             self.steps.setdefault(action.step.place.name, []).append(action)
         self.tops = sorted({_name_target(move) for action in steps for move in list_moves(action) if move.begins_round})
         self.waits = {place for place, first in self.steps.items() if any(map(_is_wait, first))}
+
+    def list_pause(self, place: str) -> list[c.Action]:
+        """The steps of the inner loop that can be left from a place, if none of them waits."""
+        following = _list_next(self.steps.get(place, ()))
+        later = self.reach(following)
+        if place not in later:
+            return []
+        loop = {name for name in later if place in self.reach([name])}
+        stays = all(_name_target(move) in loop for action in self.steps[place] for move in list_moves(action))
+        if stays or loop & self.waits:
+            return []
+        return [action for name in loop for action in self.steps[name]]
 
     def reach(self, starts: Iterable[str], stops: Container[str] = ()) -> set[str]:
         """The places that the same round can visit, up to and including the first of `stops`."""
