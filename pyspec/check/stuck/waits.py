@@ -25,7 +25,7 @@ class FirstWait:
     steps: tuple[c.Action, ...]
     #: The actions of others that write what it reads.
     suppliers: tuple[c.Action, ...]
-    #: Whether the round has already sent or written something that others read, so that an answer may be due.
+    #: Whether the round has already written something that others read, so that an answer may be due.
     has_asked: bool
     #: Whether it is the test of an inner loop of several steps, none of which changes the answer.
     has_pause: bool
@@ -43,6 +43,7 @@ def list_first_waits(spec: c.Spec, process: Process) -> list[FirstWait]:
     foreign = (action for action in spec.actions if not action.step or action.step.process is not process)
     others = [action for action in foreign if action.kind != "fault"]
     private = {process.var, *process.locals}
+    network = {message.var for message in spec.messages}
     waits = []
     for top in flow.tops:
         for place in sorted(flow.reach([top], flow.waits)):
@@ -51,6 +52,8 @@ def list_first_waits(spec: c.Spec, process: Process) -> list[FirstWait]:
                 continue
             before = [action for name in flow.reach([top], {place}) - {place} for action in flow.steps.get(name, ())]
             if any(move.begins_round for action in before for move in list_moves(action)):
+                continue
+            if any(variables_written(action.body) & network for action in before):  # a client, which is owed a reply
                 continue
             steps = tuple(flow.steps[place])
             awaited = variables_read(steps, functions) - private
