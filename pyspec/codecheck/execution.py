@@ -278,7 +278,10 @@ class Run(RunRecord):
     def _refuse_spinning(self) -> None:
         if self.failure is None:
             is_exhausted = len(self.steps) >= IDLE_STEPS * self._step_limit
-            self.open_calls.refuse_spinning(self.sim.now, self.schedule.timescale, is_exhausted=is_exhausted)
+            may_poll = self.sim.has_threads or bool(self.sim.transmissions)
+            self.open_calls.refuse_spinning(
+                self.sim.now, self.schedule.timescale, is_exhausted=is_exhausted, may_poll=may_poll
+            )
 
     def _note_long_waits(self) -> None:
         limit = self.sim.now - LONG_WAIT * self.schedule.timescale

@@ -20,6 +20,7 @@ from pyspec.sim.records import EndlessStep
 
 LEAST_WAIT = 5  # in time scales
 ENDLESS_WAIT = 19  # almost all of the period before `finish`
+MARGIN = 2  # a run's end cuts off the slowest calls most often, so a slightly longer wait means nothing
 
 
 @dataclass
@@ -31,17 +32,21 @@ class CallWaits:
     schedule: Schedule | None = None  # of the run with that wait
     place: Span | None = None  # the line at which that call was
     longest_returned: float | None = None
+    spins: bool = False  # whether one of the unreturned calls was in a busy loop
 
     @property
     def is_suspicious(self) -> bool:
-        """Whether a call waited very long, or longer than any that returned."""
+        """Whether a call spun, or waited very long, or far longer than any that returned."""
+        if self.spins:
+            return True
         if self.longest_returned is None or self.schedule is None:
             return False  # `client` may be meant to loop
-        return self.longest_wait > min(self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
+        return self.longest_wait > min(MARGIN * self.longest_returned, ENDLESS_WAIT * self.schedule.timescale)
 
     def add(self, other: CallWaits) -> None:
         """Counts another run."""
         self.unreturned += other.unreturned
+        self.spins |= other.spins
         if other.longest_wait > self.longest_wait:
             self.place = other.place
             self.longest_wait, self.schedule = other.longest_wait, other.schedule
@@ -55,6 +60,7 @@ class OpenCalls:
     def __init__(self) -> None:
         self._open: dict[int, tuple[str, float]] = {}
         self._runners: dict[int, weakref.ref[Any]] = {}  # the greenlet or coroutine of each
+        self._spinning: set[int] = set()
         self.waits = CallWaits()
         self._faults: set[object] = set()  # the endings of those that last
         self._calm_since = 0.0
@@ -97,19 +103,24 @@ class OpenCalls:
     def conclude(self, now: float, timescale: float) -> None:
         """Fills in `waits`, while the nodes still run."""
         for call, (_, began) in self._open.items():
-            if (wait := self._measure(began, now)) > LEAST_WAIT * timescale:
+            if (wait := self._measure(began, now)) > LEAST_WAIT * timescale or call in self._spinning:
+                self.waits.spins |= call in self._spinning
                 file, line = _locate(self._list_frames(call))
                 self.waits.add(CallWaits(1, wait, place=Span(file, line, 1) if file and line else None))
 
-    def refuse_spinning(self, now: float, timescale: float, *, is_exhausted: bool) -> None:
+    def refuse_spinning(self, now: float, timescale: float, *, is_exhausted: bool, may_poll: bool) -> None:
         """Raises EndlessStep for a call that has been in a busy loop for long, or until the run's steps were used up.
 
-        The simulator lets such a loop sleep now and then, since it may wait for another thread.
+        The simulator lets such a loop sleep now and then, since it may wait for another thread or a message. If there
+        are any, it `may_poll`, and only counts as a call that never returned.
         """
         for call, (node, began) in self._open.items():
             if self._measure(began, now) > LEAST_WAIT * timescale or (is_exhausted and now - began > timescale):
                 frames = self._list_frames(call)
-                if is_in_busy_loop(frames):
+                if not is_in_busy_loop(frames):
+                    continue
+                self._spinning.add(call)
+                if not may_poll:
                     raise EndlessStep("spins in a call that does not return", node, *_locate(frames))
 
     def _list_frames(self, call: int) -> list[FrameType]:

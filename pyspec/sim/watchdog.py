@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from itertools import takewhile
 from types import FrameType
+from typing import Any
 
 from pyspec.base.code_owners import find_owner
 from pyspec.sim.incarnation import Incarnation
@@ -21,7 +22,8 @@ _SPINNING_TICKS = 2  #: a thread that has computed for so long is taken to wait 
 _PATIENCE = 12  #: a step may take this many times its CPU limit in real time, since the computer may be busy
 _CALLERS = ("run_until_idle", "run_thread", "close_coroutine")  #: the simulator's functions that run the program's code
 _OBSERVERS = ("_assert", "_read_view")  #: and those that run the test's
-OBSERVER_SECONDS = 60.0
+OBSERVER_SECONDS = 60.0  #: without a change of its variables
+_BUSY_OBSERVER_SECONDS = 3600.0  #: an endless loop may also count
 
 
 @contextmanager
@@ -41,11 +43,19 @@ def _calls_program(frame: FrameType, callers: tuple[str, ...] = _CALLERS) -> boo
     return frame.f_code.co_name in callers and find_owner(frame.f_code.co_filename).kind == "pyspec"
 
 
+def _summarize(value: Any) -> object:
+    """Return something that usually changes with a value, without calling the program's code."""
+    if type(value) in (int, float, str, bytes):
+        return value
+    return id(value), len(value) if type(value) in (list, dict, set) else 0
+
+
 class _ObserverWatch:
     """Interrupts a function of the test, such as `check`, that does not return. It may take far longer than a step."""
 
     def __init__(self) -> None:
-        self._began = 0.0
+        self._began = self._progressed = 0.0
+        self._states: set[int] = set()
 
     def tick(self, frame: FrameType | None) -> None:
         with outside():
@@ -55,11 +65,21 @@ class _ObserverWatch:
                 return
             # A flag marks the call as seen. Holding its frame would keep the program's objects alive.
             call = frames[len(inner)]
+            now = time.process_time()
             if call.f_trace_lines:
-                call.f_trace_lines, self._began = False, time.process_time()
-            elif time.process_time() - self._began > OBSERVER_SECONDS:
+                call.f_trace_lines = False
+                self._began = self._progressed = now
+                self._states.clear()
+                return
+            state = hash(tuple(_summarize(value) for frame in inner for value in frame.f_locals.values()))
+            if state not in self._states:
+                self._states.add(state)
+                self._progressed = now
+            if now - self._progressed > OBSERVER_SECONDS or now - self._began > _BUSY_OBSERVER_SECONDS:
                 place = locate([(frame.f_code.co_filename, frame.f_lineno) for frame in inner])
-                raise EndlessStep(f"the test has computed for {OBSERVER_SECONDS:g} seconds in one call", None, *place)
+                raise EndlessStep(
+                    f"the test has computed for {now - self._began:.0f} seconds in one call", None, *place
+                )
 
 
 @contextmanager

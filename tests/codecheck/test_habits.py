@@ -5,6 +5,7 @@ import importlib
 import sqlite3
 import subprocess
 import sys
+import threading
 from contextlib import closing
 from unittest import mock
 
@@ -164,6 +165,32 @@ def test_a_run_that_spins_has_a_line_and_a_schedule(monkeypatch, method):
             execution.Run(adapter, schedule).execute()
         assert line_of(raised.value.diagnostics[0]).startswith("while self")
         schedule = raised.value.schedule
+
+
+def test_a_call_that_polls_for_a_thread_is_no_error(monkeypatch):
+    monkeypatch.setattr(execution, "STEP_SECONDS", 0.1)
+    monkeypatch.setattr(SPINNING, "functions", SPINNING.functions)
+
+    def client(self, me, random):
+        done = []
+        threading.Timer(10, done.append, [True]).start()
+        while not done: pass  # fmt: skip  # noqa: E701 - so that it has one line
+
+    schedule = Schedule(0, 1.0, 6.0, (Event(0.5, "client", ("n1", 0)),))
+    result = campaign.replay(prepared(plain({"client": client})), schedule)
+    (warning,) = result.warnings
+    assert warning.code == "W0889" and line_of(warning).startswith("while not done")
+
+
+def test_a_long_check_that_makes_progress_is_no_error(monkeypatch):
+    monkeypatch.setattr(execution, "STEP_SECONDS", 0.1)
+    monkeypatch.setattr(watchdog, "OBSERVER_SECONDS", 0.0)
+
+    def finish(self, nodes):
+        for number in range(5_000_000):
+            assert number >= 0
+
+    assert execution.Run(prepared(plain({"finish": finish})), Schedule(0, 1.0, 1.0, ())).execute().failure is None
 
 
 @pytest.mark.processes
