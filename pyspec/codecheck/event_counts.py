@@ -88,7 +88,7 @@ class EventCounter:
                 midway.add(node)
             else:
                 midway.discard(node)
-            observations[index] = observation.with_input(got.arrived, events)
+            observations[index] = observation.with_input(got.arrived, events, got.arriving)
 
     def _count(self, index: int, observation: Observation, got: StepInput, ends_earlier_event: bool) -> int:
         if observation.kind == "crash" and observation.between_steps:

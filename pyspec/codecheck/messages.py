@@ -31,10 +31,15 @@ class WrittenStream:
         self.taken = 0  # the bytes before `unread`
         self.is_ended = False
         self.was_read = False
+        self.awaits_end = False  # whether the latest read was for all of it, so that no byte may be missing
         self.writers: set[int] = set()  # the steps that wrote what is unread
 
     def read(self, size: int = -1) -> bytes:
         """Returns exactly so many bytes; without a size, all up to the end of the stream."""
+        self.awaits_end = size < 0
+        return self._take(size)
+
+    def _take(self, size: int) -> bytes:
         if size < 0 and self.is_ended:
             size = len(self.unread) - self.offset
         if not 0 <= size <= len(self.unread) - self.offset:
@@ -44,13 +49,14 @@ class WrittenStream:
 
     def readline(self, size: int = -1) -> bytes:
         """Returns a line with its end, or at most so many bytes of it."""
+        self.awaits_end = False
         length = self.unread.find(b"\n", self.offset) + 1 - self.offset
         if length <= 0:
             rest = len(self.unread) - self.offset
             if not rest:
                 raise _Incomplete
-            return self.read(size if size <= rest else -1)
-        return self.read(length if size < 0 else min(size, length))
+            return self._take(size if size <= rest else -1)
+        return self._take(length if size < 0 else min(size, length))
 
 
 class MessageReader:
@@ -108,7 +114,9 @@ class MessageReader:
         for index, messages in self._begun.items():
             whole = (*observations[index].messages, *self._earlier[index])
             observations[index] = observations[index]._replace(messages=whole, begun=tuple(messages))
-        for (_, receiver, _), stream in self._streams.items():
+        for (_, receiver, identity), stream in self._streams.items():
+            if stream.unread and not stream.awaits_end:
+                self.contents.truncated.add(identity)
             for index in stream.writers:
                 observations[index] = observations[index]._replace(unread=(*observations[index].unread, receiver))
 

@@ -6,8 +6,10 @@ Each event gives its node a ticket, and each step that changes what the node sho
 - Any other event is a ticket for one action, valid up to the node's next view.
 - Data that `view_message` does not name may be either, so it has two tickets that are used up together. So has a
   message that actions read or processes receive.
+- Unnamed data may also be a ping or half a request. So handling it later takes the action of that later event.
 
-The actions in `then` need no ticket. Tickets are bits, and a search keeps those that are `spent` in each state.
+The actions in `then` need no ticket, but only follow: none comes before the handler of a lone message.
+Tickets are bits, and a search keeps those that are `spent` in each state.
 Which ticket a step takes is part of the definition of the check; judge/events.py has the same rule.
 """
 
@@ -33,6 +35,8 @@ class _Interval:
 
     node: str
     begun: int  # spent by the first step
+    closed: int  # spent by an action in `then` that comes first, where the only event is a message
+    arrivals: int = 0  # how many
     actions: int = 0
     paired: int = 0  # further tickets for actions; the next higher bit of each is that of its arrival
     unnamed: int = 0  # all arrivals so far that `view_message` does not name
@@ -75,9 +79,10 @@ class EventTickets:
             if self._is_log:
                 bit = lowest.get(node, 1) if interval is None else interval.end
             if interval is None:
-                interval = _Interval(node, bit)
-                bit <<= stride
+                interval = _Interval(node, bit, bit << stride)
+                bit <<= 2 * stride
             arrived = () if self._is_log else list_arrived(observations, observation)
+            interval.arrivals += len(arrived)
             for _ in range(observation.count_events()):
                 interval.actions |= bit
                 bit <<= stride
@@ -105,7 +110,7 @@ class EventTickets:
     def forget(self, index: int, spent: int) -> int:
         """Return `spent` after a view, without the tickets that have expired: they must not tell states apart."""
         interval = self._intervals[index]
-        return spent & ~(interval.begun | interval.actions | interval.paired)
+        return spent & ~(interval.begun | interval.closed | interval.actions | interval.paired)
 
     def pay_all(
         self, index: int, target: Target, start: Position, steps: Iterable[tuple[str, Move, object]], spent: int
@@ -135,14 +140,20 @@ class EventTickets:
         ticket = _find_action_ticket(interval, spent)
         if action.name not in self.then:
             return spent | ticket | interval.begun if ticket else None
+        if spent & interval.begun:
+            return spent
+        if interval.arrivals == 1 and not interval.actions:
+            spent |= interval.closed
         # If it comes first, it is the event's one action. Otherwise any other could follow it.
-        return spent if spent & interval.begun else spent | _lowest(ticket) | interval.begun
+        return spent | _lowest(ticket) | interval.begun
 
     def pay_handler(self, index: int, name: str, message: Rec | None, spent: int) -> int | None:
         """Like `pay`, for a handler of a type of message."""
         interval = self._intervals[index]
         if self._is_log:
             ticket = _find_action_ticket(interval, spent)
+        elif spent & interval.closed:
+            ticket = 0
         else:
             ticket = self._find_handler_ticket(interval, name, message, spent)
         return spent | ticket | interval.begun if ticket or name in self._rules.then_handles else None
@@ -166,8 +177,10 @@ class EventTickets:
         if fresh := _lowest(unnamed & interval.paired << 1):
             return fresh | fresh >> 1
         # What a node tells itself, or gets from a role that the program lacks, need not cross the network.
-        own = _find_action_ticket(interval, spent) if is_local or not has_sender else 0
-        return own or _lowest(unnamed)
+        own = _find_action_ticket(interval, spent)
+        if is_local or not has_sender:
+            return own
+        return own | _lowest(unnamed) if own and unnamed else 0
 
 
 def _find_action_ticket(interval: _Interval, spent: int) -> int:

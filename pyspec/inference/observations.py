@@ -36,10 +36,14 @@ class Observation(NamedTuple):
     #: The messages that it read, with None for one that is not compared. By default, all that its causes sent to it.
     arrived: tuple[WireMessage | None, ...] | None = None
     events: int | None = None  #: how many other events it holds, such as a timer or a call
+    #: The messages of which it read a part, but not the end. They are no events yet, so a change is an extra step.
+    arriving: tuple[WireMessage, ...] = ()
 
-    def with_input(self, arrived: tuple[WireMessage | None, ...], events: int) -> Observation:
-        """Return it with the last two fields set. `_replace` takes several times as long."""
-        return tuple.__new__(Observation, (*self[:-2], arrived, events))
+    def with_input(
+        self, arrived: tuple[WireMessage | None, ...], events: int, arriving: tuple[WireMessage, ...]
+    ) -> Observation:
+        """Return it with the last three fields set. `_replace` takes several times as long."""
+        return tuple.__new__(Observation, (*self[:-3], arrived, events, arriving))
 
     def count_events(self) -> int:
         """Return `events`; by default one, unless it received something or is a crash between two steps."""

@@ -172,6 +172,8 @@ class RunCheck:
             reason = (f"the replay does not confirm the inferred steps: {objection}", "no verdict: other steps may fit")
             return Outcome("unknown", objection.index, reason, steps=steps)
         first = f"{objection}, and {objection.leniency} is ruled out"
+        if objection.unlisted:
+            first = f'{objection}; if that is meant, add "{objection.unlisted}" to `then`'
         # The judge has seen one explanation. Only if the views leave no choice of states is there no better one.
         changing = [step for step in accepted.steps if step.observation == objection.index and step.move.rule.writes]
         is_open = bool((self._hidden & self._stepper.written) - self._stepper.awaited) or len(changing) > 1
@@ -388,10 +390,13 @@ class RunCheck:
         names = json.dumps(sorted(set(map(declared_name, (*listed, *greedy.unpaid, *unasked)))))
         calls = [describe(move) for move in moves if move.rule.writes or move.received is not None]
         more = " and more" if len(calls) > MOST_QUOTED else ""
-        return [
+        lines = [
             f"it would take {', then '.join(calls[:MOST_QUOTED])}{more}",
             f"  if the program really does that in this event, say then={names}",
         ]
+        if None in list_arrived(self._observations, self._observations[change.index]):
+            lines.append("  each datagram or write counts as one message, unless `view_message` divides it")
+        return lines
 
     def _diagnose(self, stuck: Stuck, greedy: Greedy | None, last: View) -> list[str]:
         change = stuck.change

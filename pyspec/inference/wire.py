@@ -59,7 +59,7 @@ class Deliveries:
                 sending = observations[cause]
                 if observation.node in sending.unread:
                     self._unread.setdefault((observation.node, sending.node), index)
-            for message in filter(None, list_arrived(observations, observation)):
+            for message in filter(None, (*list_arrived(observations, observation), *observation.arriving)):
                 self._note(message, index)
 
     def __bool__(self) -> bool:

@@ -95,14 +95,18 @@ class EventAudit:
         """Yields each action on the way to a view that no event stands for, with all steps that changed the view."""
         account = self._accounts[node]
         steps = [step for step in account.steps if _changes_view(step, view)]
+        is_lone_message = len(account.fresh) == 1 and not account.events
+        may_handle = True
         for step in steps:
             action = step.action
             if action.kind == "handler":
-                is_allowed = self._use_message(node, step, steps) or action.message in self._rules.then_handles
+                is_allowed = may_handle and self._use_message(node, step, steps)
+                is_allowed |= action.message in self._rules.then_handles
             elif action.name in (self._rules.then or ()):
                 is_allowed = True
                 if step is steps[0]:
                     account.use_event(keeps_message=True)
+                    may_handle = not is_lone_message
             else:
                 is_allowed = account.use_event()
             if not is_allowed:
@@ -125,9 +129,9 @@ class EventAudit:
                 return is_local and account.use_event()
             unnamed = account.unhandled[None]
             arrival = next((each for each in account.fresh if each in unnamed), None)
-            if arrival is None and (is_local or not has_sender) and account.use_event():
-                return True
-            if not unnamed:
+            if arrival is None and (is_local or not has_sender):
+                return account.use_event()
+            if arrival is None and not (unnamed and account.use_event()):
                 return False
             arrival = arrival or unnamed[0]
         account.use(arrival)

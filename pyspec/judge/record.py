@@ -111,11 +111,15 @@ class LeniencyTally:
 
 
 class Objection(Exception):
-    """Why the proposal does not explain the observation `index`. With `leniency`, it needs one that is ruled out."""
+    """Why the proposal does not explain the observation `index`. With `leniency`, it needs one that is ruled out.
 
-    def __init__(self, reason: str, leniency: Leniency | None = None) -> None:
+    If it is `then` that rules it out, `unlisted` is the action that `then` lacks.
+    """
+
+    def __init__(self, reason: str, leniency: Leniency | None = None, unlisted: str | None = None) -> None:
         super().__init__(reason)
         self.leniency = leniency
+        self.unlisted = unlisted
         self.index = 0
 
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from pyspec.judge.answers import AnswerAudit
 from pyspec.judge.events import ChangingStep, EventAudit, describe_event
 from pyspec.judge.record import Cell, Leniency, LeniencyTally, Objection, Proposal, ProposedStep, Recorded, fits
 from pyspec.judge.record import JudgeRules as JudgeRules
@@ -28,6 +29,7 @@ class _Outage:
 
     watched: bool
     is_idle: bool = True  # whether its start has neither sent nor written anything
+    only_started: bool = True  # whether the node has had no other event
     changes: list[tuple[str, set[Cell]]] = field(default_factory=list)
 
 
@@ -42,7 +44,8 @@ class _Trial:
     def __init__(self, steps: ReferenceSteps, rules: JudgeRules, run: Sequence[Recorded], proposal: Proposal) -> None:
         self.steps, self.rules, self.run, self.proposal = steps, rules, run, proposal
         self.names = {element: node for node, element in rules.nodes.items() if element is not None}
-        self.traffic = Traffic(steps, run, self.names, self.allow, "late_sends" in rules.ruled_out)
+        answers = AnswerAudit(steps, rules, run)
+        self.traffic = Traffic(steps, run, self.names, self.allow, "late_sends" in rules.ruled_out, answers)
         self.events = EventAudit(rules, run, self.allow)
         self.tally = LeniencyTally()
         self.stable = {var.name for var in steps.spec.vars if var.stable}
@@ -52,6 +55,7 @@ class _Trial:
         self.fitting: dict[Cell, tuple[object, object]] = {}  # the value and pattern that were last compared
         self.outages: dict[str, _Outage] = {}
         self.undoing: set[str] = set()  # the nodes with steps that their next crash is to take back
+        self.writing_ahead: set[str] = set()  # the nodes that have saved something without a change of their view
         self.refused = ""
 
     def allow(self, leniency: Leniency, example: str) -> None:
@@ -93,6 +97,9 @@ class _Trial:
         elif node in self.outages:
             self.outages[node].watched &= not seen.causes
             self.outages[node].is_idle &= not (seen.sent or seen.wrote)
+            self.outages[node].only_started &= seen.kind == "start"
+        elif seen.wrote and self.rules.then is not None and node in self.current and self.shows_nothing_stable(seen):
+            self.writing_ahead.add(node)
         self.traffic.begin(seen)
         self.events.begin(seen)
         states = [self.state]
@@ -113,6 +120,12 @@ class _Trial:
             self.tally.extra_steps[name] += 1
             if name not in self.tally.extra_examples:
                 self.tally.extra_examples[name] = describe_event(node, steps)
+
+    def shows_nothing_stable(self, seen: Recorded) -> bool:
+        """Whether an observation shows no change of a stable variable."""
+        last = self.views[seen.node][-1]
+        stable = (shown for shown in seen.view or () if shown.variable in self.stable)
+        return all(last.get((shown.variable, shown.key)) == shown.pattern for shown in stable)
 
     def check_view(self, node: str, view: Any) -> None:
         if self.current.get(node) is not view:
@@ -148,6 +161,10 @@ class _Trial:
             # A step that a crash cut short may well have saved its new values.
             if is_loss or (changed and outage.watched):
                 self.allow("steps_at_crash", example)
+            is_unprompted = outage.watched and outage.only_started and node not in self.writing_ahead
+            if changed and is_unprompted and self.rules.then is not None and action not in self.rules.then:
+                name = declared_name(self.steps.actions[action])
+                raise Objection(f"{node} came back from a crash as if it had taken {name}", "steps_at_crash", name)
 
     def take(self, step: ProposedStep, seen: Recorded) -> None:
         call = step.action, step.args

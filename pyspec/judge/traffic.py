@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
+from pyspec.judge.answers import AnswerAudit
 from pyspec.judge.record import Leniency, Objection, Recorded, fits, read_arrivals
 from pyspec.judge.steps import Call, ReferenceSteps, Variables, address
 from pyspec.model.data.values import Bag, Rec, Value
@@ -25,7 +26,9 @@ class Traffic:
         names: Mapping[Value, str],
         allow: Callable[[Leniency, str], None],
         is_strict: bool,
+        answers: AnswerAudit,
     ) -> None:
+        self._answers = answers
         self._steps, self._run, self._names, self._allow, self._is_strict = steps, run, names, allow, is_strict
         #: For each type, the messages that the specification has sent, each with the latest step that did.
         self._sent: dict[str, dict[Rec, Call]] = defaultdict(dict)
@@ -51,7 +54,7 @@ class Traffic:
         for sending in (self._run[cause] for cause in seen.causes or ()):
             if seen.node in sending.unread:
                 self._unread.add((seen.node, sending.node))
-        for message in filter(None, read_arrivals(self._run, seen)):
+        for message in filter(None, (*read_arrivals(self._run, seen), *seen.arriving)):
             self._arrived[seen.node, message.name][message.pattern] = None
 
     def offer(self, state: Variables, message: Rec) -> Variables:
@@ -88,7 +91,9 @@ class Traffic:
 
     def note_step(self, before: Variables, after: Variables, call: Call) -> None:
         """Notes what a step sends."""
-        for message in self._steps.list_sent(before, after, call):
+        sent = self._steps.list_sent(before, after, call)
+        self._answers.note_step(before, after, call[0], sent)
+        for message in sent:
             self._sent[message._name][message] = call
             self._fresh.append(message)
             carrier = self._steps.carriers[message._name]
@@ -160,6 +165,7 @@ class Traffic:
 
         A step that only sends a message again is added to them.
         """
+        self._answers.note_requests(seen, states)
         for shown in seen.messages:
             self._shown_so_far.add(shown.name)
             if any(fits(message, shown.pattern) for message in self._fresh):
@@ -171,6 +177,8 @@ class Traffic:
                 raise Objection(f"no step sends the {shown.name} of {seen.node}")
             if not any(self._send_again(states, at, shown, message) for at in reversed(range(len(states)))):
                 self._allow("late_sends", f"{seen.node} sent {message}")
+                self._answers.check_late(seen.node, shown, message)
+        self._answers.note_answers(seen)
 
     def _send_again(self, states: list[Variables], at: int, shown: Any, earlier: Rec) -> bool:
         """Whether a step from one of the states sends such a message again. A proposal leaves out such steps."""

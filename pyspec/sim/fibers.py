@@ -55,6 +55,7 @@ class Fiber:
         self.priority = 0.0
         self.priority_round = -1
         self.is_waiting = True
+        self.turn = object()  #: its key in `Process.begin_turn`; each job of a pool has its own
         self.is_done = False
         self.is_lasting = False  #: it began before `start` returned, so it is probably meant to last
         self.is_worker = False  #: `run_as_main` has started it
@@ -189,7 +190,7 @@ class Threads:
         if self.before_resuming is not None:
             self.before_resuming(fiber)
         if self.process.on_switch is not None and (fiber is not self.main or self.is_used):
-            self.process.begin_turn(id(fiber))
+            self.process.begin_turn(fiber.turn)
         self.current = fiber
         try:
             switch_to(fiber.greenlet)

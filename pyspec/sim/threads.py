@@ -246,6 +246,8 @@ def _run_job(threads: Threads, job: Job, call: Callable[[], object], origin: lis
     """A job takes time, before or after it has its effect, so that messages and timers can overtake it."""
     threads.me.origin = origin
     job.fiber = threads.me
+    job.fiber.turn = object()
+    threads.process.begin_turn(job.fiber.turn)
     seconds = threads.network.conditions.stall * threads.random()
     choice = threads.random()
     if seconds and choice < 0.4:

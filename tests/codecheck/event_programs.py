@@ -6,6 +6,7 @@ import os
 import queue
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 ROOMS = """
@@ -60,6 +61,49 @@ role Office:
         when taken[s] == none
         taken[s] = true
 model ci: Office = 1
+"""
+REGISTER = """
+protocol register
+bound MOST: int = 2
+message Get from Producer to Consumer
+message Got(v: 0..MOST) from Consumer to Producer
+role Producer:
+    action get: send Get to Consumer
+role Consumer:
+    version: 0..MOST = 0
+    action write:
+        when version < MOST
+        version += 1
+    on Get: reply Got(version)
+model ci: Producer = 1, Consumer = 1
+"""
+LOCK = """
+protocol lock
+message Acquire from Producer to Consumer
+message Release from Producer to Consumer
+role Producer:
+    action ask: send Acquire to Consumer
+    action give: send Release to Consumer
+role Consumer:
+    holder: Producer? = none
+    on Acquire from c:
+        when holder == none
+        holder = c
+    on Release from c:
+        when holder == c
+        holder = none
+    action expire: holder = none
+model ci: Producer = 2, Consumer = 1
+"""
+HITS = """
+protocol hits
+bound MOST: int = 2
+role Site:
+    stable hits: 0..MOST = 0
+    action hit:
+        when hits < MOST
+        hits += 1
+model ci: Site = 1
 """
 PAIR = {"Producer": 1, "Consumer": 1}
 
@@ -228,7 +272,7 @@ class FeedWithPartialView(Feed):
         return {name: value for name, value in me.state.items() if name != "acked"}
 
 
-class FeedWithoutMessages(FeedWithBuffer):
+class FeedWithoutMessages(Feed):
     view_message = None
 
 
@@ -261,7 +305,156 @@ class TallyOverTcp:
         return {"_": "Add", "n": int(stream.readline())}
 
 
+class Upload(TallyOverTcp):
+    """A header and a body, written apart. The bug counts an upload whose sender has given up."""
+
+    async def start(self, me):
+        me.total = 0
+
+        async def talk(reader, writer):
+            with suppress(OSError, EOFError):
+                await self.receive(me, reader, (await reader.readexactly(1))[0])
+
+        me.server = await asyncio.start_server(talk, *me.addresses[me.name])
+        return me
+
+    async def receive(self, me, reader, size):
+        if len(await reader.read()) == size or self.faulty:
+            me.total += size
+
+    async def client(self, me, random):
+        if me.role == "Producer":
+            _, writer = await asyncio.open_connection(*me.addresses["consumer1"])
+            writer.write(bytes([3]))
+            await asyncio.sleep(0.1)
+            writer.write(random.choice([b"abc", b"abc", b"a"]))
+            writer.close()
+
+    def view_message(self, sender, receiver, stream):
+        return {"_": "Add", "n": len(stream.read(stream.read(1)[0]))}
+
+
+class UploadCountedEarly(Upload):
+    async def receive(self, me, reader, size):
+        if not self.faulty:
+            await reader.readexactly(size)
+        me.total += size
+
+
+class UploadWithoutMessages(Upload):
+    view_message = None
+
+    async def receive(self, me, reader, size):
+        await reader.readexactly(size)
+        me.total += size * (2 if self.faulty else 1)
+
+
+class Cache:
+    """The bug answers with the version of the first request."""
+
+    spec, options = REGISTER, {"roles": PAIR}
+    delay = 0
+
+    def start(self, me):
+        me.version, me.cached = 0, None
+        if me.role == "Consumer":
+            me.on_message = lambda sender, _: self.answer(me, sender)
+        return me
+
+    def answer(self, me, sender):
+        if me.cached is None or not self.faulty:
+            me.cached = me.version
+        asyncio.get_running_loop().call_later(self.delay, me.send, sender, me.cached)
+
+    def client(self, me, random):
+        if me.role == "Producer":
+            me.send("consumer1", "get")
+        else:
+            me.version += 1
+
+    def view(self, me):
+        return {"version": me.version} if me.role == "Consumer" else {}
+
+    def view_message(self, sender, receiver, data):
+        return {"_": "Get"} if data == "get" else {"_": "Got", "v": data}
+
+
+class CacheWithSlowAnswers(Cache):
+    delay = 0.3
+
+
+class Lock:
+    """The bug takes the lock from its holder, as if it had expired first."""
+
+    spec, options = LOCK, {"roles": {"Producer": 2, "Consumer": 1}}
+
+    def start(self, me):
+        def acquire(sender, _):
+            if me.holder is None or self.faulty:
+                me.holder = sender
+
+        me.holder, me.on_message = None, acquire
+        me.every(3, lambda: setattr(me, "holder", None))
+        return me
+
+    def client(self, me, random):
+        if me.role == "Producer":
+            me.send("consumer1", "Acquire")
+
+    def view(self, me):
+        return {"holder": me.holder} if me.role == "Consumer" else {}
+
+    def view_message(self, sender, receiver, data):
+        return {"_": data}
+
+
+class Hits:
+    """The bug applies the last request again in a recovery."""
+
+    spec, options = HITS, {"nodes": 1}
+
+    def start(self, me):
+        me.hits = me.state = load(me, 0)
+        if self.faulty and me.hits:
+            self.client(me, None)
+        return me
+
+    def client(self, me, random):
+        me.hits = me.state = me.hits + 1
+        save(me)
+
+    def view(self, me):
+        return {"hits": me.hits}
+
+
+class HitsWrittenAhead(Hits):
+    """A restart may show a request that was saved and not yet applied. It has no bug."""
+
+    async def client(self, me, random):
+        if me.state == me.hits:
+            me.state += 1
+            save(me)
+            await asyncio.sleep(1)
+            me.hits += 1
+
+
+class HitsWithPool(Hits):
+    options = {"nodes": 1, "faults": {"crash": False}}
+
+    def start(self, me):
+        me.hits, me.pool, me.lock = 0, ThreadPoolExecutor(2), threading.Lock()
+        return me
+
+    def count(self, me):
+        with me.lock:
+            me.hits += 2 if self.faulty else 1
+
+    def client(self, me, random):
+        me.pool.submit(self.count, me)
+
+
 PROGRAMS = (
     *(Rooms, RoomsWithThreads, RoomsWithWorker, RoomsWithTasks, RoomsOverTcp, Seats),
     *(Feed, FeedWithBuffer, FeedWithPartialView, FeedWithoutMessages, TallyOverTcp),
+    *(Upload, UploadCountedEarly, UploadWithoutMessages, Cache, CacheWithSlowAnswers, Hits, HitsWithPool),
 )

@@ -7,7 +7,20 @@ from pyspec.codecheck import shrinking
 from pyspec.codecheck.arrivals import WireContents
 from pyspec.sim.records import StreamRead
 from tests.codecheck.conftest import checked, error_of
-from tests.codecheck.event_programs import PROGRAMS, ROOMS, Feed, Rooms, Seats, TallyOverTcp
+from tests.codecheck.event_programs import (
+    PROGRAMS,
+    ROOMS,
+    Cache,
+    Feed,
+    Hits,
+    HitsWrittenAhead,
+    Lock,
+    Rooms,
+    Seats,
+    TallyOverTcp,
+    Upload,
+    UploadCountedEarly,
+)
 
 
 @pytest.fixture
@@ -47,6 +60,34 @@ def test_a_rejection_has_the_expected_step_and_what_differs(adapt):
 )
 def test_then_names_what_follows_or_repeats(adapt, program, then, verdict):
     assert checked(adapt(program, then=[then]), 2).verdict == verdict
+
+
+@pytest.mark.parametrize(("faulty", "verdict"), [(False, "passed"), (True, "failed")])
+def test_an_action_in_then_cannot_precede_the_handler(adapt, faulty, verdict):
+    assert checked(adapt(Lock, faulty, then=["expire"]), 4).verdict == verdict
+
+
+@pytest.mark.parametrize(("program", "name"), [(Cache, "on_Get"), (Hits, "hit"), (UploadCountedEarly, "on_Add")])
+def test_the_advised_then_allows_the_run(adapt, program, name):
+    reason = checked(adapt(program, then=[]), 6).counterexample.reason
+    assert any(f'"{name}"' in line and "then" in line for line in reason)
+    assert checked(adapt(program, then=[name]), 6).verdict == "passed"
+
+
+def test_a_restart_may_finish_a_request_that_was_written_ahead(adapt):
+    result = checked(adapt(HitsWrittenAhead, faulty=False, then=[]), 8)
+    assert result.verdict == "passed" and any("steps_at_crash" in line for line in result.scope.assumed)
+
+
+@pytest.mark.parametrize("program", [Upload, UploadCountedEarly])
+def test_without_then_a_part_of_a_message_is_an_extra_step(adapt, program):
+    result = checked(adapt(program), 3)
+    assert result.verdict == "passed" and any('then=["on_Add"]' in line for line in result.scope.assumed)
+
+
+def test_a_rejection_says_that_a_write_counted_as_one_message(adapt):
+    undivided = type("Undivided", (TallyOverTcp,), {"view_message": None})
+    assert "`view_message`" in checked(adapt(undivided, faulty=False, then=[])).counterexample.reason[-1]
 
 
 def test_a_lost_message_explains_nothing_even_without_then(adapt):
@@ -90,4 +131,4 @@ def test_a_read_may_bring_several_messages_or_part_of_one():
     for end, messages in ((4, ("a",)), (8, ("b",)), (12, ()), (16, ("c",))):
         contents.add_frame("stream", end, messages)
     reads = [StreamRead("stream", *ends) for ends in ((0, 6), (6, 8), (8, 12), (12, 16))]
-    assert [contents.identify([read]).arrived for read in reads] == [("a", "b"), (), (None,), ("c",)]
+    assert [contents.identify([read]).arrived for read in reads] == [("a",), ("b",), (None,), ("c",)]

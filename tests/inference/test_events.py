@@ -38,16 +38,19 @@ def dial(tmp_path):
     return lambda then: Checker(tmp_path / "dial.pspec", {"Hand": ["h"], "Dial": ["d"]}, then=then)
 
 
-def list_ends(at, inbox, has_action, then):
+def list_ends(at, inbox, has_action, is_lone_message, then):
     """Every position and inbox with which one event can end."""
     states = [(at, inbox, has_action, True)]
+    ends = set()
     for at, inbox, has_action, is_first in states:
         following = [((at + by) % 11, inbox[:i] + inbox[i + 1 :], has_action, False) for i, by in enumerate(inbox)]
         for name, action in ACTIONS.items():
-            if action(at) != at and (has_action or name in then):
+            if name in then and is_first and is_lone_message:
+                ends.add((action(at), inbox))
+            elif action(at) != at and (has_action or name in then):
                 following.append((action(at), inbox, has_action and name in then and not is_first, False))
         states += set(following) - set(states)
-    return {state[:2] for state in states}
+    return ends | {state[:2] for state in states}
 
 
 def observe(checker, events):
@@ -69,7 +72,11 @@ def test_verdicts_are_those_of_brute_force(dial, then, tries, runs):
         states, events = {(0, ())}, []
         while states and len(events) < 6:
             arrivals = random.choices((1, 2, 3), k=random.choice((0, 1, 1, 2)))
-            ends = {end for at, inbox in states for end in list_ends(at, (*inbox, *arrivals), not arrivals, then)}
+            ends = {
+                end
+                for at, inbox in states
+                for end in list_ends(at, (*inbox, *arrivals), not arrivals, len(arrivals) == 1, then)
+            }
             shown = random.choice(sorted(ends))[0] if random.random() < 0.8 else random.randrange(11)
             states = {end for end in ends if end[0] == shown}
             events.append((arrivals, shown))
@@ -78,6 +85,27 @@ def test_verdicts_are_those_of_brute_force(dial, then, tries, runs):
         assert (outcome.verdict, outcome.index) == expected, events
         verdicts.add(outcome.verdict)
     assert verdicts == {"accepted", "rejected"}
+
+
+def test_changes_that_must_keep_a_verdict(dial, tmp_path):
+    """Neither names, the order of actions nor an idle event matter, and a longer `then` only accepts more."""
+    reset = "    action reset: at = 0\n"
+    rewritten = DIAL.replace(reset, "").replace("    on Turn", reset + "    on Turn").replace("reset", "clear")
+    (tmp_path / "other.pspec").write_text(rewritten)
+    other = Checker(tmp_path / "other.pspec", {"Hand": ["h"], "Dial": ["d"]}, then=["clear", "arm", "clear"])
+    widening = [dial(then) for then in ([], ["reset"], ["reset", "double"], ["reset", "double", "on_Turn"], None)]
+    random, counts = Random(2), set()
+
+    def accepts(checker, events):
+        return checker.check(observe(checker, events)).verdict == "accepted"
+
+    for _ in range(15):
+        events = [([2], 2), (random.choices((1, 2, 3), k=random.randint(0, 2)), random.randrange(11))]
+        accepted = [accepts(checker, events) for checker in widening]
+        assert accepted == sorted(accepted), events
+        assert accepts(other, [([], 0), *events]) == accepted[1], events
+        counts.add(sum(accepted))
+    assert len(counts) > 2
 
 
 def test_the_judge_does_not_trust_the_searches(dial, monkeypatch):
