@@ -11,7 +11,7 @@ from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import WATCHED, Totals
-from pyspec.codecheck.unrun import list_unrun
+from pyspec.codecheck.unrun import LineWatch, list_unrun
 from pyspec.inference import Checker
 from pyspec.inference.caveats import describe_then, list_unproven, skip_durations
 from pyspec.inference.gaps import list_open_properties
@@ -207,6 +207,8 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
 
 
 def _judge_lines(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
+    if not totals.reach.lines_run and not LineWatch.is_possible():
+        yield SkippedClaim("which lines and assertions ran", "a tool such as coverage.py is tracing", excused=True)
     unrun = list_unrun(adapter.cls, totals.reach.lines_run)
     if places := [f"{os.path.basename(line.file)}:{line.line}" for line in unrun if line.is_assertion]:
         claim = f"the {'assertion' if len(places) == 1 else 'assertions'} at {name_files(places)}"

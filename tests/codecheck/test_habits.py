@@ -59,6 +59,16 @@ def test_lines_and_assertions_that_never_ran_are_named():
     assert any("sold out" in claim.claim for claim in result.scope.skipped)
 
 
+def test_a_pass_says_that_another_tool_had_the_lines():
+    previous = sys.gettrace()
+    sys.settrace(lambda *arguments: None)
+    try:
+        result = checked(plain({}), 1)
+    finally:
+        sys.settrace(previous)
+    assert any("coverage.py" in claim.reason for claim in result.scope.skipped)
+
+
 def test_an_assertion_that_only_a_late_run_reaches_has_run():
     runs = []
 
