@@ -36,6 +36,8 @@ action go: n = sum(p[0] * i + p[1] for p in {(x, y) for x in 0..29, y in 0..19 i
 action go:;> n = 0;> for p in {(y, x) for x in few, y in few if x < y}: n = 4 * n + p[0]
 action go: n = sum(p for p in {x // 2 for x in few})
 action go: n = sum(p.at for p in {Log([], x + 1) for x in few, y in few})
+action go: n = sum(p[0] for p in {(x, y) for x in 0..29, y in 0..19 if x == y + i})
+type T = set[0..15, 1]; var v: T = {}; action go(w: T): v = w
 # conversions
 action go: more = many; action back:;> when more <= 0..99;> many = more - {0}
 var high: set[5..6] = {}; action go:;> when few == {};> high = few
