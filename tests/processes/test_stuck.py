@@ -256,7 +256,7 @@ STUCK = {
     "a lost request": f"network bag lossy\n{CALLS}{HEARTBEAT}role Server:\n    on Ask: reply Yes\n"
     + loop("send Ask to Server", "receive Yes", role="Client"),
     "a server that answers once": f"network bag\n{CALLS}{HEARTBEAT}"
-    + "role Server:\n    process serve:\n        receive Ask\n        reply Yes\n"
+    "role Server:\n    process serve:\n        receive Ask\n        reply Yes\n"
     + loop("send Ask to Server", "receive Yes", role="Client"),
     "a write that hides a deadlock": SUBMIT + "var cached: bool = true\naction evict: cached = false\n",
 }
