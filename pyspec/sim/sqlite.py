@@ -7,6 +7,7 @@ follows from the syncs that SQLite really makes, and SQLite's own recovery runs 
 
 from __future__ import annotations
 
+import atexit
 import ctypes
 import os
 import posix
@@ -76,6 +77,12 @@ def _make_shim() -> _Shim | None:
     return None if library is None else _Shim(library)
 
 
+@atexit.register
+def _retire_shim() -> None:
+    if _make_shim.cache_info().currsize and (shim := _make_shim()) is not None:
+        shim.retire()
+
+
 class _Shim:
     """The VFS. It lives as long as Python, since a connection may outlive its simulation."""
 
@@ -92,6 +99,16 @@ class _Shim:
     def make_default(self, simulated: bool) -> None:
         """Make new connections use this VFS, or the real one."""
         self.library.sqlite3_vfs_register(ctypes.byref(self._own if simulated else self._real), 1)
+
+    def retire(self) -> None:
+        """Point the tables at the real functions. Python may close a connection after it has freed the callbacks."""
+        tables: list[tuple[ctypes.Structure, ctypes.Structure]] = [(self._own, self._real)]
+        tables += ((own, api.FileMethods.from_address(real)) for real, own in self._methods.items())
+        self.library.sqlite3_vfs_unregister(ctypes.byref(self._own))  # its link in SQLite's list is overwritten too
+        self.make_default(False)
+        for own, original in tables:
+            ctypes.memmove(ctypes.byref(own), ctypes.byref(original), ctypes.sizeof(own))
+            ctypes.pythonapi.Py_IncRef(ctypes.py_object(own))  # open files point to it
 
     def _open(self, vfs: int, name: int | None, handle: int, flags: int, granted: int | None) -> int:
         process = CURRENT.process

@@ -6,6 +6,7 @@ import asyncio
 import dbm.dumb
 import shelve
 import sqlite3
+import subprocess
 import sys
 import time
 from contextlib import closing
@@ -151,3 +152,21 @@ def test_a_shelf_in_python_is_on_the_simulated_disk() -> None:
             kept.add((seed > 0, "vote" in sim.program("a")))
         assert not sim.out_of_reach
     assert (True, False) in kept and (False, False) not in kept
+
+
+@pytest.mark.processes
+def test_a_connection_may_stay_open_until_python_exits() -> None:
+    script = """
+import atexit, gc, sqlite3
+@atexit.register
+def free_in_the_worst_order():
+    sqlite._make_shim.cache_clear()
+    gc.collect()
+    database.close()
+from pyspec.sim import Simulation, sqlite
+with Simulation(["a"], lambda me: sqlite3.connect(f"{me.folder}/db"), 0) as sim:
+    sim.run(1)
+    database = sim.program("a")
+"""
+    done = subprocess.run([sys.executable, "-X", "dev", "-W", "ignore", "-c", script], capture_output=True, check=False)
+    assert (done.returncode, done.stderr) == (0, b"")
