@@ -33,7 +33,7 @@ def _expand(folder: Path, patterns: str) -> list[Path]:
 _NATIVE_TESTS = (
     "native/test_* test_operator_values test_failures check/test_liveness check/test_temporal cli/test_diff_speed "
     "lang/test_choose_any lang/test_recursion lang/test_refines lang/test_value_forms random_specs/test_agreement "
-    "run/test_checkpoints trusted/test_generated_c"
+    "run/test_checkpoints trusted/test_generated_c cli/test_together"
 )
 #: No exhaustive pass rests on samples or diagrams, and MPI runs in other processes, which would not have the mutant.
 _NOT_MUTATED = "guided facts distance walk work classes steps ranks"

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.compiler
 DECLARATIONS = f"""
 type Bit = 0..1
 record Log(items: seq[Bit, 2], at: 1..3)
+record Mark(at: 0..2)
 var i: 0..2 in 0..2
 var n: -9..9999 = 0
 var ok: bool = false
@@ -45,6 +46,7 @@ action go:;> when i < 2;> table = {i: 1, 1 - i: 2}
 action go:;> when len(row) == 1;> row = row + row + [i]
 action go:;> when few != {};> n = choose any x in few: x // 3 + 1
 action go:;> when huge == -1;> n = -huge + abs(huge) + huge // huge
+var logs: set[Mark] = {Mark(0), Mark(2)}; action go(m in logs):;> when m.at > huge + 1;> n = m.at + 1
 # a guard may not move before one that can fail, nor the other way round
 action go(x: 0..2, y in few):;> when y < 0;> when row[x] == 2
 action go: ok = exists x in 0..2, y in few: y < 0 and row[x] == 2
@@ -116,3 +118,13 @@ def test_the_items_of_filled_queues_are_unpacked(item, value):
     )
     result = engine.check(instance, fallback=False, draft=True, recheck=True)
     assert (result.error, result.distinct) == (None, 16)
+
+
+@pytest.mark.parametrize("length", [2, 3, 7])
+def test_no_cycle_postpones_a_step_for_ever(length):
+    instance = make_instance(
+        f"var turn: 0..9 = 0; action spin: turn = turn % {length} + 1; action go:;> when not ok;> ok = true; "
+        "invariant never: not ok",
+        DECLARATIONS,
+    )
+    assert engine.check(instance, fallback=False, draft=True, partial_order=True).verdict == "violated"
