@@ -442,3 +442,13 @@ def test_a_proposal_names_the_properties_that_it_cannot_serve(tmp_path):
 
 def test_a_guess_that_the_search_refutes_is_not_proposed(tmp_path):
     assert not propose(tmp_path, before_guard("let share = 1 // t"))
+
+
+def test_a_proposal_names_constants_so_that_it_fits_other_sizes(tmp_path):
+    (proposed,) = propose(tmp_path, BEATS.replace(GUARD, f"{GUARD} and term < TERMS"))
+    assert "m.to.term >= TERMS" in proposed["line"]
+
+
+def test_a_large_search_that_was_too_short_says_how_to_get_proposals(tmp_path, monkeypatch):
+    monkeypatch.setattr(rule_trials, "MANY_STATES", 2000)
+    assert [line["line"] for line in propose(tmp_path, BEATS, seconds=1.0)] == ["--max-seconds 60"]

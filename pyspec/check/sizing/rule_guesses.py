@@ -16,7 +16,7 @@ from random import Random
 from pyspec.check.forgetting.formulas import MessageFields
 from pyspec.check.sizing.excuses import Excuse, Excuses, GuardQuestion
 from pyspec.check.sizing.message_uses import MessageUse, MessageUses
-from pyspec.lang import core
+from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import list_bound, name_apart, spell_binders
 from pyspec.lang.core.operators import SIGNS
@@ -57,6 +57,7 @@ class RuleGuesser:
         steps = _sample_steps(Machine(instance, only=()), sample)
         self._steps = list(itertools.takewhile(lambda _: time.monotonic() < end_of_walks, steps))
         self._constants = {value: name for name, value in instance.constants.items()}
+        self._constant_names = set(instance.constants)
         members = (member for of in spec.types.values() if isinstance(of, ty.Enum) for member in of.members)
         elements = (element for sort in spec.sorts for element in instance.sort(sort).elements or ())
         taken = {*(var.name for var in spec.vars), *instance.constants, *self._unfolder.functions, *members, *elements}
@@ -148,6 +149,8 @@ class RuleGuesser:
         """Undoes desugaring and folding, as with `n.term` for `Server.term[n]`."""
         variables = {var.name: var for var in self._spec.vars}
         match part:
+            case core.Lit(written=syntax.Name(name=name)) if name in self._constant_names:
+                return core.Const(part.type, name)
             case core.Lit(type=ty.Map() | ty.Set() | ty.Seq() | ty.Sort(), value=value) if value in self._constants:
                 return core.Const(part.type, self._constants[value])
             case core.Op(op="map.at", args=(core.StateVar(name=name), node)) if variables[name].kind in ("field", "up"):

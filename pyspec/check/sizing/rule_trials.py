@@ -34,6 +34,8 @@ from pyspec.model.traces.sample import LEVELS
 SHARE_OF_SEARCH = 0.5
 #: A long search with fewer states has costly steps, which no rule makes cheaper.
 LEAST_STATES = 2_000
+#: A search that was stopped earlier may just need a larger budget.
+MANY_STATES = 1_000_000
 #: Checking the rules takes time in each state, so a smaller gain is none.
 LEAST_GAIN = 1.5
 #: Seconds. Guessing takes less than one, unless the steps are costly.
@@ -61,14 +63,25 @@ def allot_to_rules(searched: float, max_seconds: float | None) -> float:
     return seconds if seconds >= LEAST_SECONDS else 0
 
 
+def _may_gain(instance: Instance, asked: SearchOptions, result: CheckResult) -> bool:
+    if instance.forgets or instance.spec.origin or name_obstacle(instance, asked) or result.stopped_by == "interrupt":
+        return False
+    return instance.recipe is not None and any(message.network == "set" for message in instance.spec.messages)
+
+
+def lacks_only_time(instance: Instance, asked: SearchOptions, result: CheckResult) -> bool:
+    """Whether a large search would have got proposals with a larger budget."""
+    has_time = allot_to_rules(result.seconds, asked.max_seconds) > 0
+    return _may_gain(instance, asked, result) and not has_time and result.distinct >= MANY_STATES
+
+
 @ending_at_interrupt()
 def propose_rules(
     path: str, instance: Instance, asked: SearchOptions, result: CheckResult, engines: EngineChoice
 ) -> ProposedRules | None:
     """The rules for a model without any, whose search did not finish and has a sample."""
-    is_fit = instance.recipe and not (instance.forgets or instance.spec.origin or name_obstacle(instance, asked))
     seconds = allot_to_rules(result.seconds, asked.max_seconds)
-    if not is_fit or not seconds or result.stopped_by == "interrupt" or result.distinct < LEAST_STATES:
+    if not _may_gain(instance, asked, result) or not seconds or result.distinct < LEAST_STATES:
         return None
     with suppress(SpecError, OSError, OutOfTime), time_limit(seconds):  # the file may have changed during the search
         return _RuleTrials(instance, asked, result, engines, seconds).propose(path)

@@ -20,7 +20,7 @@ from pyspec.check.sizing.coverage import SmallerModelTrials
 from pyspec.check.sizing.durations import find_longest, scale_down
 from pyspec.check.sizing.explosion import Contribution, count_possible_states, find_unseen_actions, list_contributions
 from pyspec.check.sizing.gauges import Gauge, write_limit
-from pyspec.check.sizing.rule_trials import propose_rules
+from pyspec.check.sizing.rule_trials import lacks_only_time, propose_rules
 from pyspec.check.sizing.shrinking_lines import (
     SampledLimit,
     choose_limit,
@@ -183,6 +183,9 @@ def _suggest_rules(
     request: Request, instance: Instance, result: CheckResult, engines: EngineChoice
 ) -> Iterator[SuggestionReport]:
     """Lines that belong together. The last has the reason for all."""
+    if lacks_only_time(instance, request, result):
+        why = "in place of the smaller budget: if that stops it too, pyspec looks for messages to `forget`"
+        yield {"kind": "forget", "where": "command", "line": "--max-seconds 60", "why": why}
     # In a new context, since the time limit of the search may be over.
     proposed = Context().run(propose_rules, request.path, instance, request, result, engines)
     if proposed is None:
