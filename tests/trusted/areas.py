@@ -61,7 +61,9 @@ AREAS = {
         "run/search/key run/search/cache run/search/sources", "trusted/test_keys cli/test_cache cli/test_sources"
     ),
     "ledger": TrustedArea("check/plan/ledger", "trusted/test_merging check/test_ledger run/test_one_plan"),
-    "processes": TrustedArea("lang/desugar/processes/*", "trusted/test_joining processes/test_*"),
+    "processes": TrustedArea(
+        "lang/desugar/processes/*", "trusted/test_joining trusted/test_process_steps processes/test_*"
+    ),
     "codegen": TrustedArea("native/codegen/*", _NATIVE_TESTS, needs_compiler=True, without=_NOT_MUTATED),
     "runtime": TrustedArea(
         "native/runtime/* native/runtime/common/*", _NATIVE_TESTS, needs_compiler=True, without=_NOT_MUTATED
