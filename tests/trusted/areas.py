@@ -62,7 +62,8 @@ AREAS = {
     ),
     "ledger": TrustedArea("check/plan/ledger", "trusted/test_merging check/test_ledger run/test_one_plan"),
     "processes": TrustedArea(
-        "lang/desugar/processes/*", "trusted/test_joining trusted/test_process_steps processes/test_*"
+        "lang/desugar/processes/*",
+        "trusted/test_joining trusted/test_process_steps processes/test_* lang/test_edits_as_text",
     ),
     "codegen": TrustedArea("native/codegen/*", _NATIVE_TESTS, needs_compiler=True, without=_NOT_MUTATED),
     "runtime": TrustedArea(

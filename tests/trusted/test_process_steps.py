@@ -9,10 +9,14 @@ DECLARATIONS = """
 var x, y: 0..2 = 0
 type Bit = 0..1
 var slot: Bit? in {none, 1}
+const ON: bool = false
+procedure bump() -> bool:;> x += 1;> return false
 def depth(k: Bit) -> int: x if k == 0 else depth(k - 1)
 def level(k: Bit) -> int: x if k == 0 else again(k)
 """
 POLLS = "strongly fair process p:;> while x == 0: pass;> y = 1; action give: x = 1; action toss: x = 2 * min(x, 1)"
+ENDLESS = ";>> while true:;>>> x = 1;>>> if ON: break"
+ALL_NODES = "model ci: Node = 1; invariant a: all n in Node:"
 ENDS = "liveness ends: eventually y == 1"
 HOLDING = f"""
 # what a test says of an option holds in its branch, in the later ones, and after a loop
@@ -23,6 +27,17 @@ process p:;> let v = slot;> if v == none: return;> x = v; invariant a: x < 2
 {POLLS}; assume given: eventually x > 0; {ENDS}
 {POLLS}; assume given: eventually x > 0; assume kept: always eventually x != 1; {ENDS}
 {POLLS}; assume given: weakly_fair(taken(give)); {ENDS}
+# a call is skipped where its operand would be
+process p:;> let v = y == 1 implies bump();> assert v and x == 0
+process p:;> let v = y == 0 implies bump();> assert not v and x == 1
+process p:;> let v = y == 0 or bump();> let w = y == 1 and bump();> assert v and not w and x == 0
+# a node is done when all its processes are
+role Node:;> process p: x = 1;> process q: y = 1; {ALL_NODES} (n at done) == (x + y == 2)
+role Node:;> process p: x = 1;> process q: y = 1; {ALL_NODES} (n.p at done) == (x == 1)
+role Node:;> process p:{ENDLESS};> process q:{ENDLESS}; {ALL_NODES} not (n at done)
+# a loop takes each copy in a bag, and choices in a row are independent
+process p:;> for k in bag(1, 1): x += k;> assert x == 2
+process p:;> var v = 0;> either: v = 1;> or: pass;> either: v += 1;> or: pass;> x = v; reachable a: x == 2
 # a process can stand at each label, and between a test and its branch
 process p:;> x = 1;> here: pass;> x = 2; reachable a: p at here and x == 1
 process p:;> here:;>> if x == 1: y = 1;> x = 2; reachable a: p at here
@@ -31,6 +46,7 @@ process p:;> if x == 0:;>> y = 1; action q:;> when y == 0;> x = 1; reachable a: 
 VIOLATED = f"""
 {POLLS}; {ENDS}
 {POLLS}; assume kept: always eventually x != 1; {ENDS}
+process p:;> while y == 0:;>> any k in Bit;>> y = k; assume turns: weakly_fair(taken(p) and x == 0); {ENDS}
 # a read through any function is a step of its own
 process p:;> let v = depth(1);> y = v + 1; action q:;> when y == 0;> x = 1; invariant a: y == 0 or y > x
 def again(k: Bit) -> int: level(k - 1); process p:;> y = level(0);> let v = again(1);> assert v == y; action q: x = 1
