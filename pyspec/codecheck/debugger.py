@@ -50,11 +50,13 @@ class ReplayDebugger(pdb.Pdb):
                 return None  # which keeps this function
             return self._join(inner) if is_followed else inner
 
+        # Marks the function, so that a second `breakpoint()` does not wrap it again.
         trace.debugger = self  # type: ignore[attr-defined]
         return trace
 
     def set_continue(self) -> None:
         """Goes on, and leaves the trace functions in place."""
+        # Private to bdb, whose own `set_continue` would also remove the trace functions.
         self._set_stopinfo(self.botframe, None, -1)  # type: ignore[attr-defined]
         self._is_tracing = bool(self.breaks)
 

@@ -71,7 +71,7 @@ class LineWatch:
 
     def on_call(self, frame: FrameType, event: str, argument: object) -> Callable[..., Any] | None:
         """The trace function."""
-        # Reading `f_code` runs the audit hooks, so other modules are told by their globals.
+        # Reading `f_code` runs the audit hooks, so the file name comes from the globals.
         file = frame.f_globals.get("__file__")
         try:
             if not self._is_watched[file]:
