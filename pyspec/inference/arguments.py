@@ -5,13 +5,13 @@ Hints leave arguments out, so only the fast search gives any: it never concludes
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from pyspec.inference.patterns import Partial, common_length
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.values import Atom
+from pyspec.model.data.values import Atom, Rec
 from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.values import Cells
 
@@ -55,18 +55,27 @@ def _numbers(value: Any, pattern: Any, far: int) -> Iterable[int]:
         return [
             number for key, item in pairs if value.get(key) != item for number in (item, key) if type(number) is int
         ]
-    return [element for element in pattern - value if type(element) is int] if kind is frozenset else ()
+    if kind is not frozenset:
+        return ()
+    parts = (element._values if isinstance(element, Rec) else (element,) for element in pattern - value)
+    return [number for fields in parts for number in fields if type(number) is int]
 
 
 def arguments(
-    model: FastModel, action: core.Action, state: Any, given: tuple[Any, ...], hints: Hints
+    model: FastModel, action: core.Action, state: Any, given: tuple[Any, ...], hints: Hints, domains: Mapping[int, Sequence[int]] | None = None
 ) -> Iterator[tuple[Any, ...]]:
-    """Yield the arguments of an action that begin with `given`. Large values come first, as they are the newest."""
+    """Yield the arguments of an action that begin with `given`. Large values come first, as they are the newest.
+
+    `domains` replaces the values of the parameters at some positions.
+    """
     if len(given) == len(action.params):
         yield given
         return
     try:
-        domain: list[Any] = list(model.domain(action.name, len(given))(state, *given))[::-1]
+        if domains and len(given) in domains:
+            domain: list[Any] = list(domains[len(given)])[::-1]
+        else:
+            domain = list(model.domain(action.name, len(given))(state, *given))[::-1]
     except EvaluationError:
         return
     if hints.fixed and (fixed := [value for at, value in hints.fixed if at == len(given)]):
@@ -80,4 +89,4 @@ def arguments(
         yield from [(*given, value) for value in domain]
     else:
         for value in domain:
-            yield from arguments(model, action, state, (*given, value), hints)
+            yield from arguments(model, action, state, (*given, value), hints, domains)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
@@ -16,6 +17,7 @@ from pyspec.base.source import NOWHERE, Span
 from pyspec.inference.assumptions import TraceConstants
 from pyspec.inference.guesses import OwnValue, select
 from pyspec.inference.rewrite import for_inference
+from pyspec.inference.timestamps import LATEST, TimestampParameter, drop_parameters, list_timestamps, spell_ranges
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -238,6 +240,17 @@ class Instances:
         """The guessed bounds whose own values may allow a run that fails without them."""
         return find_doubtful(self._arguments[0]) & self.guessed.keys()
 
+    @cached_property
+    def timestamps(self) -> list[TimestampParameter]:
+        """The timestamps whose bounds are lifted, and whose ranges nothing else lists."""
+        stamps = list(list_timestamps(self.actions_only))
+        if not stamps:
+            return []
+        spec = self._arguments[0]
+        evaluated = tuple(prop for prop in spec.properties if prop.kind != "refines")
+        listed = find_enumerated(drop_parameters(replace(spec, properties=evaluated), stamps))
+        return [stamp for stamp in stamps if stamp.bound in self.lifted - listed]
+
     def find_too_small(self, needs: Mapping[str, int]) -> set[str]:
         """Return the guessed bounds whose own values are certainly too small for some views."""
         return {name for name, value in self.guessed.items() if needs.get(name, 0) > value} - self._overstated
@@ -261,6 +274,8 @@ class Instances:
         for name in self.lifted & listed:
             needed = 1 << (needs.get(name, 0) + 2).bit_length()
             sizes[name] = min(MOST_ENUMERATED, max(least, needed, self._own_values.get(name, 0)))
+            if needs.get(name, 0) > MOST_ENUMERATED and any(stamp.bound == name for stamp in self.timestamps):
+                sizes[name] = LATEST
         return sizes
 
     def constants(self, guessed_sorts: frozenset[str]) -> TraceConstants:
@@ -271,4 +286,9 @@ class Instances:
     def instance(self, spec: core.Spec, sizes: Mapping[str, int], more_flaws: tuple[str, ...] = ()) -> Instance:
         """Return an instance of a variant of the specification. Raises SpecError for a wrong setting."""
         flaws = (*self._flaws, *more_flaws)
+        # No step uses the types of a refined protocol, and with lifted bounds their sizes may overflow.
+        refined = tuple(f"{claim.other}." for claim in self._arguments[0].refines)
+        spec = replace(spec, types={name: of for name, of in spec.types.items() if not name.startswith(refined)})
+        if unlisted := {name for name, size in sizes.items() if size == LATEST}:
+            spec = spell_ranges(spec, unlisted)
         return instantiate(spec, self._model, {**sizes, **self._settings}, flaws, most_elements=MOST_NAMES)

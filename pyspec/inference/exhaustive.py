@@ -116,6 +116,8 @@ class Exhaustive:
         self._clocks = None if self._coupled else clocks
         # Another node's silent steps matter at once if it shares state with us, or if we do not see when it sends.
         self._others_move = self._clocks is None or bool(written)
+        # Nodes that share only messages cannot both ask and answer within one event, so the others wait for its end.
+        self._others_wait = tickets.is_strict and clocks is not None and written <= stepper.awaited
         self._separate = relaxed and not self._coupled
         self._groups: dict[str, list[_State]] = {}
         self._shared: list[Values] = []
@@ -377,6 +379,7 @@ class Exhaustive:
         messages = self._change.messages if self._change else ()
         numbers = (measure(part) for message in messages for part in message.fields.values())
         self._span = max([min(map(distance, starts), default=0), *numbers])
+        at_start = {(state.owns[at], state.must_crash) for state in starts}
         for state in starts:
             push(state)
         for visits in itertools.count():
@@ -385,9 +388,13 @@ class Exhaustive:
             state = heapq.heappop(heap)[-1]
             # A state that was covered while it waited has nothing to add.
             if any(other is state for other in table[state.owns, state.shared, state.must_crash]):
-                larger = self._send_all(state, actors)
+                moving = actors
+                is_under_way = distance(state) and (state.owns[at], state.must_crash) not in at_start
+                if self._others_wait and self._bounded and is_under_way:
+                    moving = [actor for actor in actors if actor in (target.node, ENVIRONMENT)]
+                larger = self._send_all(state, moving)
                 state = self._add(table, larger) or state if larger is not state else state
-                for after in self._successors(state, actors, target, distance, silent):
+                for after in self._successors(state, moving, target, distance, silent):
                     push(after)
         return [state for states in table.values() for state in states]
 

@@ -161,6 +161,8 @@ class Greedy:
 
     def revise(self, failed: Change) -> Endings | None:
         """Return endings with which a new search may explain the change at which this one has failed."""
+        if not any(self._stepper.handlers.values()):  # an ending helps only by what a handler receives from it
+            return None
         target = self._targets.of(failed)
         for index in self.messages.list_origins(failed.node):
             if index not in self._cut_steps:
@@ -380,9 +382,13 @@ class Greedy:
         """Send the awaited messages with which a node answers what it has received, without changing its state."""
         stepper = self._stepper
         node = change.node
-        if stepper.awaited and stepper.handlers[node]:
+        handlers = itertools.chain.from_iterable(stepper.handlers[node].values())
+        if stepper.awaited and any(rule.writes & stepper.awaited for rule in handlers):
             self.messages.begin(())
-            for sent in list(itertools.islice(self.messages.likely(node), 2 * EAGER_TRIES)):
+            requests = self.messages.likely(node)
+            if self._tickets.is_strict and all(map(self.messages.deliveries.is_shown, stepper.handlers[node])):
+                requests = self.messages.list_delivered(node, change.received)
+            for sent in list(itertools.islice(requests, 2 * EAGER_TRIES)):
                 position = self.position(node)
                 moves = stepper.receive(position, sent.message) if self.messages.available(sent, ()) else ()
                 filling = [move for move in moves if stepper.only_fills(position, move.own, move.shared)]

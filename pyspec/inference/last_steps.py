@@ -74,7 +74,7 @@ def list_endings(stepper: Stepper, messages: MessageHistory, cut: CutStep) -> li
         for move, sent in list_steps(position, taken):
             after = stepper.position(node, move.own, move.shared)
             # No view is compared with an ending, so it must leave alone what other nodes show.
-            if (after, move.sent) in seen or move.rule.access.foreign_writes:
+            if (after, move.sent) in seen or move.rule.access.foreign_writes - stepper.awaited:
                 continue
             seen.add((after, move.sent))
             if change.crash and target.is_past(move.own, move.shared, before_crash=True):

@@ -100,7 +100,9 @@ class Models:
             flawed = Stepper(instance, self.nodes)
             if flawed.initial_states and (flawed.private, flawed.shared) == (usual.private, usual.shared):
                 self._flawed[flaw, usual] = flawed
-        return self._flawed[flaw, usual]
+        if known := self._flawed[flaw, usual]:
+            known.domains = usual.domains
+        return known
 
     def trim(self) -> None:
         """Empty the steppers' caches if they are large."""

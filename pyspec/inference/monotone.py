@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import expressions, rewritten, variables_named, variables_written
+from pyspec.lang.core.walk import descendants, expressions, rewritten, variables_named, variables_written
 
 #: That the first expression is at most the second.
 Fact = tuple[object, object]
@@ -28,10 +28,36 @@ def never_decreasing(spec: core.Spec, actions: Iterable[core.Action]) -> set[str
     return growing
 
 
+def always_changes(action: core.Action) -> bool:
+    """Return whether, by its text, each step of an action raises an integer or adds to a sequence or set."""
+    written = [node.var for node in descendants(action.body) if isinstance(node, core.Assign)]
+    differing: list[tuple[object, object]] = []
+    for statement in action.body:
+        match statement:
+            case core.When(cond=core.Op(op="gt", args=(core.Local() as high, low))):
+                differing.append((_shape(low), _shape(high)))
+            case core.When(cond=core.Op(op="not", args=(core.Op(op="set.in", args=(core.Local() as item, within)),))):
+                differing.append((_shape(within), ("set.union", _shape(within), (core.SetLit, _shape(item)))))
+            case core.Assign(var=var, path=(core.IndexStep(key=core.Local() as key),), value=new) if written.count(var) == 1:
+                old = ("map.at", (core.StateVar, var), _shape(key))
+                if (old, _shape(new)) in differing or _adds_to(new, old):
+                    return True
+    return False
+
+
+def _adds_to(new: core.Expr, old: object) -> bool:
+    match new:
+        case core.Op(op="add", args=(base, core.Lit(value=1))) | core.Op(op="seq.concat", args=(base, core.SeqLit(items=(_, *_)))):
+            return _shape(base) == old
+    return False
+
+
 def _shape(expr: object) -> object:
     """Return an expression without its types, which differ between uses of one value."""
     if isinstance(expr, core.Op):
         return (expr.op, *map(_shape, expr.args))
+    if isinstance(expr, core.SetLit):
+        return (core.SetLit, *map(_shape, expr.items))
     return (type(expr), expr.name) if isinstance(expr, core.Local | core.StateVar) else expr
 
 

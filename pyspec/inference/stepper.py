@@ -18,7 +18,7 @@ from pyspec.inference.access import Access, Analysis, only_awaited
 from pyspec.inference.arguments import NO_HINTS, Hints, arguments
 from pyspec.inference.flat import flat_model
 from pyspec.inference.headroom import Headroom, find_headroom
-from pyspec.inference.monotone import never_decreasing
+from pyspec.inference.monotone import always_changes, never_decreasing
 from pyspec.inference.network import Network
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -75,6 +75,11 @@ class Rule:
                 earlier = copied.get(node.type.name, found)
                 copied[node.type.name] = {at: field for at, field in found.items() if earlier.get(at) == field}
         return copied
+
+    @cached_property
+    def always_changes(self) -> bool:
+        """Whether it is known that each step changes more than the network."""
+        return always_changes(self.action)
 
     @property
     def is_crash(self) -> bool:
@@ -160,6 +165,8 @@ class Stepper:
         #: The sets of messages in the state that guards only wait for.
         self.awaited = only_awaited(spec, {var.name for var in spec.vars if var.kind == "pool"}) & set(self.shared)
         self.initial_states = self.model.initial()
+        #: For the actions with timestamps that cannot be listed, the values of those in this run, by position.
+        self.domains: dict[str, dict[int, list[int]]] = {}
         self.work = self._cleared_at = 0
         self._values: dict[tuple[Any, ...], Values] = {}
         self._positions: dict[tuple[str, Values, Values], Position] = {}
@@ -261,8 +268,9 @@ class Stepper:
         return [node for node, atom in self.nodes.items() if sort is None or (atom and atom.type == sort)]
 
     def trim(self) -> None:
-        """Empty the caches if they are large. Call it only between runs: it invalidates every `Values`."""
-        if self.work - self._cleared_at > CACHE_LIMIT:
+        """Empty the caches if they are large, or hold for one run. Call it between runs: it invalidates `Values`."""
+        if self.work - self._cleared_at > CACHE_LIMIT or self.domains:
+            self.domains = {}
             for position in self._positions.values():
                 # Suspended generators refer back to their position.
                 position.sends = {}
@@ -330,7 +338,10 @@ class Stepper:
 
     def again(self, position: Position, move: Move) -> list[Move]:
         """Return the steps from another position with the action and arguments of a step."""
-        moves = self.moves(position, move.rule) if move.received is None else self.receive(position, move.received)
+        if move.received is None:
+            moves = tuple(self.each_move(position, move.rule, Hints(fixed=tuple(enumerate(move.args)))))
+        else:
+            moves = self.receive(position, move.received)
         return [other for other in moves if other.rule is move.rule and other.args == move.args]
 
     def receive(self, position: Position, message: Rec) -> tuple[Move, ...]:
@@ -371,7 +382,7 @@ class Stepper:
         """Return steps that send all awaited messages that the actor can send without changing anything else."""
         if position.filled is None:
             steps: list[Move] = []
-            rules = [rule for rule in self.changing[position.actor] if rule.writes & self.awaited]
+            rules = [rule for rule in self.changing[position.actor] if rule.writes & self.awaited and not rule.always_changes]
             now = position
             count = -1
             while count < len(steps) < MOST_FILLED:
@@ -425,10 +436,10 @@ class Stepper:
         action = rule.action
         me = self.nodes.get(actor)
         if me is None:
-            return arguments(self.model, action, state, (), hints)
+            return arguments(self.model, action, state, (), hints, self.domains.get(action.name))
         if action.kind == "handler" and len(action.params) == 1:
             return [args for args in arguments(self.model, action, state, (), hints) if args[0]["to"] is me]
-        return arguments(self.model, action, state, (me,), hints)
+        return arguments(self.model, action, state, (me,), hints, self.domains.get(action.name))
 
     def _run(self, position: Position, rule: Rule, state: Any, args: tuple[Any, ...], got: Rec | None) -> list[Move]:
         self.work += 1

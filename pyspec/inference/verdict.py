@@ -31,6 +31,7 @@ from pyspec.inference.proposal import propose
 from pyspec.inference.rollback import mark_losses, rolled_back
 from pyspec.inference.stepper import Rule
 from pyspec.inference.targets import Target, Witness
+from pyspec.inference.timestamps import LATEST
 from pyspec.inference.tokens import Tokens
 from pyspec.inference.views import Shown, View, WireMessage
 from pyspec.inference.wire import Deliveries, NeedlessSend, matches
@@ -102,6 +103,11 @@ class RunCheck:
                 for name, size in shown.needs:
                     self._needs[name] = max(size, self._needs.get(name, 0))
         stepper = self._stepper = models.stepper(self._needs)
+        constants = stepper.model.instance.constants
+        self._timestamps = [stamp for stamp in models.instances.timestamps if constants.get(stamp.bound) == LATEST]
+        for stamp in self._timestamps:
+            # A check of a part of the run keeps the values of the whole, with which steps are already cached.
+            stepper.domains.setdefault(stamp.action, {}).setdefault(stamp.position, self._list_values(stamp.bound))
         self._deliveries = Deliveries(stepper, observations, models.rules)
         self._tickets = EventTickets(models.rules, observations)
         inferred = stepper.network.variables | {var.name for var in models.spec.vars if var.kind == "up"}
@@ -111,6 +117,23 @@ class RunCheck:
         causal = all(observation.causes is not None for observation in observations)
         self._clocks = functools.cache(lambda: clocks(observations)) if causal else None
 
+    def _list_values(self, bound: str) -> list[int]:
+        """Return the values in the range of a bound that the views and messages show."""
+        needs = [shown.needs for change in self.changes for shown in change.view]
+        needs += [message.needs for change in self.changes for message in change.messages]
+        return sorted({size for need in needs for name, size in need if name == bound and size <= LATEST})
+
+    def _doubt_timestamps(self, change: Change) -> str | None:
+        """Return why a step up to a change may have had a timestamp that the run does not show, if it may."""
+        events = [event for event in self._observations[: change.index + 1] if event.kind != "crash"]
+        shows_each_step = self._tickets.is_strict and all(
+            event.count_events() <= 1 and (event.view is not None or event.kind == "start") for event in events
+        )
+        for stamp in self._timestamps:
+            if not shows_each_step or stamp.variable in self._hidden or stamp.action in self._tickets.then:
+                return f"`{stamp.action}` was tried only with the values of {stamp.variable} that the run shows"
+        return None
+
     def follow(
         self, until: int | None = None, prefix: tuple[Witness, int] | None = None
     ) -> tuple[Change | None, Greedy]:
@@ -118,7 +141,9 @@ class RunCheck:
         part = self.changes if until is None else [change for change in self.changes if change.index <= until]
         is_eager = bool(self._models.spec.processes)  # their steps cannot be inserted later
         failed, first = self._follow_and_revise(part, prefix, is_eager)
-        if failed is not None and self._deserves_retry(failed) and self._hidden & self._stepper.written:
+        # Eagerness changes when handlers and processes run, and nothing else.
+        may_differ = self._hidden & self._stepper.written and (is_eager or any(self._stepper.handlers.values()))
+        if failed is not None and self._deserves_retry(failed) and may_differ:
             later, second = self._follow_and_revise(part, prefix, not is_eager)
             if later is None or later.index > failed.index:
                 return later, second
@@ -333,7 +358,7 @@ class RunCheck:
         if self._tickets.is_strict and is_diagnosed:
             lines = [*self._describe_expected(change), *lines, *self._describe_extra_steps(change)]
         # A view beyond the instance's bounds has no explanation there, but may have one in a larger instance.
-        gave_up = self._find_exceeded_bound(change) or stuck.gave_up
+        gave_up = self._find_exceeded_bound(change) or stuck.gave_up or self._doubt_timestamps(change)
         for bound, size in self._find_small_bounds(change).items():
             gave_up = f"the bound {bound} may have to be {size}, which is too many values to list; set it"
         if gave_up is None:

@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 EXAMPLE = HERE.parents[1] / "docs" / "examples" / "primary_backup"
+SYSTEMS = EXAMPLE.with_name("systems")
 #: The folder of each program, the file with its code, and the file with its adapter.
 PROGRAMS = {
     "primary_backup": (EXAMPLE, "replica.py", "test_replica.py"),
-    "raft": (HERE / "programs", "raft_server.py", "raft_server.py"),
+    "raft": (SYSTEMS, "raft_server.py", "test_raft_server.py"),
     "transactions": (HERE / "programs", "transactions.py", "transactions.py"),
 }
 

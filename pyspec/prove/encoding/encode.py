@@ -244,7 +244,7 @@ def _invert(body: core.Expr, x: Val, variables: set[str]) -> dict[str, Val] | No
     if isinstance(body, core.Local) and body.name in variables:
         return {body.name: x}
     values: dict[str, Val] = {}
-    for part, item in zip(_fields(body), getattr(x, "items", ()), strict=False):
+    for part, item in zip(_fields(body), getattr(x, "items", None) or (), strict=False):
         values = {**(_invert(part, item, variables) or {}), **values}
     return values
 

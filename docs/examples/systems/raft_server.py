@@ -1,12 +1,10 @@
-"""A small Raft over TCP with timeouts of 50 to 100 ms, and its adapter for the library's specification."""
+"""A small Raft over TCP with timeouts of 50 to 100 ms."""
 
 import asyncio
 import json
 import os
 import random
 import struct
-
-import pyspec
 
 HEARTBEAT, BATCH = 0.02, 2
 
@@ -158,26 +156,3 @@ class Server:
         stored = sorted([len(self.disk.log), *self.match.values()])[(len(self.addresses) - 1) // 2]
         if stored > self.commit and self.disk.term_at(stored) == self.disk.term:
             self.commit = stored
-
-
-# The term and the vote are two writes here. After a crash between them, only `learn_term` explains the state.
-@pyspec.implements("raft", nodes=3, Value=["x", "y"], PIECES=True, BATCH=BATCH, LATE_TERMS=True)
-class Raft:
-    async def start(self, me):
-        server = Server(me.name, me.addresses, me.folder)
-        await server.start()
-        return server
-
-    def view(self, node):
-        return {
-            "term": node.disk.term,
-            "voted_for": node.disk.voted_for,
-            "log": node.disk.log,
-            "mode": node.mode,
-            "votes": node.votes,
-            "commit": node.commit,
-            "match_index": node.match if node.mode == "leader" else {},
-        }
-
-    def client(self, node, random):
-        node.propose(random.choice("xy"))

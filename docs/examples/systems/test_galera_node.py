@@ -1,0 +1,31 @@
+import asyncio
+import json
+
+from galera_node import Node
+
+import pyspec
+
+
+def show(write_set):
+    return {"snapshot": write_set["snapshot"], "seen": write_set["seen"], "rows": list(write_set["writes"])}
+
+
+@pyspec.implements("galera_nodes", Row=["a", "b"], then=[])
+class TestGalera:
+    async def start(self, me):
+        return await Node(me.name, me.addresses, me.folder).start()
+
+    def view(self, node):
+        order = [write_set | show(write_set) for write_set in node.order]
+        return {"applied": node.applied, "versions": {"a": 0, "b": 0} | node.versions, "order": order}
+
+    def view_message(self, sender, receiver, data):
+        kind, _, fields = json.loads(data)
+        if kind == "submit":
+            return {"_": "Submit", **show(fields)}
+        return {"_": "Ordered", "seqno": fields["seqno"]} if kind == "ordered" else None
+
+    async def client(self, node, random):
+        snapshot, data = node.begin()
+        await asyncio.sleep(random.random())
+        node.commit(snapshot, {row: data.get(row, 0) + 1 for row in random.choice(["a", "b", "ab"])})

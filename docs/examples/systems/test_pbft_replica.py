@@ -1,0 +1,21 @@
+import json
+
+from pbft_replica import Replica
+
+import pyspec
+
+
+@pyspec.implements("pbft_nodes", nodes=4, Request=list("abcdef"), then=["pre_prepare", "accept", "execute"])
+class TestPbft:
+    async def start(self, me):
+        return await Replica(me.name, me.addresses, me.folder).start()
+
+    def view(self, node):
+        return {"view": node.view, "accepted": node.accepted, "prepared": node.prepared, "executed": node.executed}
+
+    def view_message(self, sender, receiver, data):
+        kind, _, fields = json.loads(data)
+        return {"_": kind.title(), **fields} if kind in ("prepare", "commit") else None
+
+    def client(self, node, random):
+        node.submit(random.choice("abcdef"))

@@ -1,0 +1,33 @@
+import json
+
+from redlock_node import MASTERS, Client, Master
+
+import pyspec
+
+
+@pyspec.implements("redlock_nodes", roles={"Master": MASTERS, "Client": 2}, then=[], timescale=1)
+class TestRedlock:
+    def __init__(self):
+        self.tokens = {None: None}
+
+    def number(self, token, owner):
+        return self.tokens.setdefault(token, (owner, len(self.tokens)))
+
+    async def start(self, me):
+        return await (Master if me.role == "Master" else Client)(me.name, me.addresses, me.folder).start()
+
+    def view(self, node):
+        if isinstance(node, Master):
+            return {"key": self.tokens[node.key]}
+        return {"token": self.number(node.token, node.name), "holding": node.valid_until > 0}
+
+    def view_message(self, sender, receiver, data):
+        kind, _, fields = json.loads(data)
+        return {"_": kind.title(), "token": self.number(fields["token"], sender)}
+
+    async def client(self, node, random):
+        if isinstance(node, Client):
+            await node.work(random.uniform(0, 3))
+
+    def check(self, nodes):
+        assert sum(node.holds() for node in nodes.values() if isinstance(node, Client)) <= 1, "two hold the lock"

@@ -1,0 +1,23 @@
+import json
+
+from state_set import Replica
+
+import pyspec
+
+
+@pyspec.implements("crdt_set_nodes", Element=["x", "y"], then=[])
+class TestStateSet:
+    async def start(self, me):
+        return await Replica(me.name, me.addresses, me.folder).start()
+
+    def view(self, node):
+        return {"store": {"entries": node.entries, "context": node.seen}}
+
+    def view_message(self, sender, receiver, data):
+        return {"_": "State", "store": json.loads(data)[2]}
+
+    def client(self, node, random):
+        random.choice([node.add, node.remove])(random.choice("xy"))
+
+    def finish(self, nodes):
+        assert all(sorted(node.entries) == sorted(nodes["n1"].entries) for node in nodes.values())

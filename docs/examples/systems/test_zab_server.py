@@ -1,0 +1,22 @@
+import json
+
+from zab_server import Server
+
+import pyspec
+
+
+@pyspec.implements("zab_nodes", Value=["x", "y"], then=[])
+class TestZab:
+    async def start(self, me):
+        return await Server(me.name, me.addresses, me.folder).start()
+
+    def view(self, node):
+        epochs = {"accepted_epoch": node.accepted, "current_epoch": node.current}
+        return epochs | {"history": node.history, "commit": node.commit}
+
+    def view_message(self, sender, receiver, data):
+        kind, _, fields = json.loads(data)
+        return None if kind == "commit" else {"_": kind.title().replace("_", ""), **fields}
+
+    def client(self, node, random):
+        node.request(random.choice("xy"))
