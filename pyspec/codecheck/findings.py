@@ -13,6 +13,7 @@ from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.alternatives import suggest_alternative
 from pyspec.codecheck.chart import describe_service_faults, message_chart
 from pyspec.codecheck.claims import find_scope, list_unchecked_properties, name_files
 from pyspec.codecheck.crashes import explain_with_early_send, lost_writes, torn_step
@@ -111,6 +112,9 @@ def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Co
     """Explains the failure of a run that was traced and checked."""
     step, checker = run.failing_step(failure), run.adapter.checker
     rejected = checker is not None and failure.kind == "rejected"
+    alternative: tuple[str, ...] = ()
+    if checker is not None and failure.kind in ("rejected", "unknown"):
+        alternative = suggest_alternative(checker.spec, has_services=bool(run.adapter.services))
     return Counterexample(
         kind=failure.kind,
         node=step.node,
@@ -121,6 +125,7 @@ def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Co
             *lost_writes(run, step.index),
             *describe_service_faults(run, step.index),
             *(torn_step(run, failure.index) if rejected else ()),
+            *alternative,
         ),
         schedule=run.failing_schedule(failure),
         original_events=original_events,
