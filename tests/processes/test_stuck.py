@@ -220,7 +220,30 @@ def loop(*lines, role=None):
 
 
 PAUSING = loop("while held:", "    sleep: pass", "held = true", "either: held = false", "or: pass")
+POOL = "var free: 0..2 = 2\nvar served: 0..2 = 0\nmodel ci: Worker = 2\n" + HEARTBEAT
+TAKE = ("atomic:", "    await free > 0", "    free -= 1")
+STORE = "import lib.store(bool, bool, false) as db\nmodel ci: Worker = 2\n" + HEARTBEAT
+RING = f"message Token to Worker\n{POOL}process boot:\n    any w in Worker\n    send Token to w\n"
 IDLE = {
+    "jobs that are tried again": POOL + loop(*TAKE, "either: free += 1", "or: served += 1", role="Worker"),
+    "supplied jobs that are tried again": POOL.replace("2 = 2", "2 = 0")
+    + "process produce: free = 2\n"
+    + loop(*TAKE, "either: free += 1", "or: pass", role="Worker"),
+    "a pool that is shut down": f"{POOL}{JOBS}action stop: ready = true\n"
+    + loop("atomic:", "    await free > 0 and not ready", "    free -= 1", "free += 1", role="Worker"),
+    "a token with a number of hops": f"network bag\n{RING}"
+    + loop("receive Token", "if served < 2:", "    served += 1", "    send Token to others", role="Worker"),
+    "a leader that resigns once": LOCK
+    + JOBS
+    + loop(
+        "atomic:",
+        "    await lock == none or lock == self",
+        "    lock = self",
+        "if not ready:",
+        "    ready = true",
+        "    lock = none",
+        role="Worker",
+    ),
     "a controller": "var actual: 0..2 = 0\naction reconcile:\n    if actual < 2: actual += 1\n",
     "a controller that only writes": "var actual: 0..2 = 0\naction reconcile: actual = 2\n",
     "a controller with a user": SUBMIT + "var actual: 0..2 = 0\naction reconcile: actual = jobs\n",
@@ -244,6 +267,26 @@ IDLE = {
     + loop("await dirty", "dirty = false", "either: dirty = true", "or: pass"),
 }
 STUCK = {
+    "a leaked permit": POOL + loop(*TAKE, "either: free += 1", "or: pass", role="Worker"),
+    "a leaked permit, with jobs left": f"{POOL}var jobs: 0..3 = 3\n"
+    + loop(
+        "atomic:",
+        "    await free > 0 and jobs > 0",
+        "    free -= 1",
+        "    jobs -= 1",
+        "either: free += 1",
+        "or: pass",
+        role="Worker",
+    ),
+    "a lost token": f"network bag lossy\n{RING}" + loop("receive Token", "send Token to others", role="Worker"),
+    "a lock in a store": STORE
+    + loop("while db.swap(true, false, true) != db.ok: pass", "db.write(true, false)", role="Worker"),
+    "a leak that leaves a mark": LOCK
+    + JOBS
+    + loop("await lock == none", "lock = self", "either: lock = none", "or: ready = true", role="Worker"),
+    "a leak and empty rounds": LOCK
+    + TRY_LOCK
+    + loop("sleep: pass", "trying: pass", "if not try_lock(self): continue", *LEAK, role="Worker"),
     "a leak": LEAKED + HEARTBEAT,
     "a leak and a starter": LEAKED + "process boot: cached = true\n",
     "a leak and polling": LOCK + TRY_LOCK + loop("if not try_lock(self): continue", *LEAK, role="Worker"),

@@ -6,6 +6,7 @@ That takes a search of its own. Symmetry exchanges the processes that it asks ab
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from pyspec.base.deadline import OutOfTime, time_limit
@@ -15,7 +16,9 @@ from pyspec.check.options import TrapGraph
 from pyspec.check.plan.ledger import SearchLedger
 from pyspec.check.stuck.bounds import RaisedBounds
 from pyspec.check.stuck.goals import ProgressGoal, list_declared_terminals, list_goals, with_goals
+from pyspec.check.stuck.losses import TwinSearch
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
 from pyspec.model.data.values import show
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
@@ -74,6 +77,8 @@ def warn_of_standstill(ledger: SearchLedger, claim: PropertyResult) -> None:
         ledger.omit(QUESTION, _UNDEFINED if search.error else NO_ROOM_FOR_GRAPH)
     elif search.stopped_by:
         ledger.omit(QUESTION, f"without reductions, only the first {most:,} states were examined")
+    elif finder.undecided:
+        ledger.omit(QUESTION, f"too many states to tell whether {', '.join(finder.undecided)} is lost or used up")
     elif finder.bounds:
         ledger.omit(QUESTION, f"some runs stop at the bound {', '.join(sorted(finder.bounds))}")
 
@@ -86,6 +91,7 @@ class _StandstillFinder:
         self.warning: Diagnostic | None = None
         self.bounds: set[str] = set()
         self.resting: list[str] = []
+        self.undecided: list[str] = []
         self.has_finished = False
 
     def examine(self, graph: TrapGraph) -> None:
@@ -106,7 +112,7 @@ class _StandstillFinder:
             self.resting.append(name)
 
     def _examine_goal(self, graph: TrapGraph, goal: ProgressGoal) -> Diagnostic | None:
-        for states in graph.list_runs(goal.state, goal.unchanged):
+        for states in self._list_stuck_runs(graph, goal):
             run = replay(graph.machine, states)
             blamed = self._raised.blame(run, goal)
             if not blamed:
@@ -116,13 +122,26 @@ class _StandstillFinder:
                 break
         return None
 
+    def _list_stuck_runs(self, graph: TrapGraph, goal: ProgressGoal) -> Iterator[list[State]]:
+        runs = graph.list_runs(goal.state, goal.unchanged)
+        if goal.resource is None:
+            yield from runs
+            return
+        twins = TwinSearch(graph.machine, goal.resource)
+        for states in runs:
+            if twins.is_lost(states[-1]):
+                yield states
+            if not twins.is_complete:
+                self.undecided.append(goal.resource.name)
+                break
+
     def _warn(self, machine: Machine, run: Trace, goal: ProgressGoal) -> Diagnostic:
         spec = machine.instance.spec
         if goal.process is not None:
             owner = f" of {show(goal.node)}" if goal.process.role else ""
             problem = f"process `{goal.process.name}`{owner} can never leave its wait or loop"
-        elif goal.lock is not None:
-            problem = f"processes wait for `{goal.lock}`, and nobody gives it back"
+        elif goal.resource is not None:
+            problem = f"processes wait for `{goal.resource.name}`, and nobody gives it back"
         elif list_declared_terminals(self._instance.spec):
             problem = "it reaches no `terminal`, and changes nothing on which a property depends"
         else:

@@ -5,7 +5,8 @@ stays reachable from everywhere exactly if each trap has it. A step to a state b
 Hence a limit makes no trap, and a trap of a part of the graph is one of the whole.
 
 - `goals.py`: what must stay reachable, which is the rule;
-- `waits.py`: where a process waits for work, and which variables are locks;
+- `waits.py`: where a process waits for work, from its control flow (`rounds.py`);
+- `losses.py`: whether it waits for a lock, permit or token that is lost;
 - `traps.py`: the traps in the interpreter's graph (in C: `native/runtime/common/cycles.c`);
 - `bounds.py`: whether only a `bound` closes a trap.
 

@@ -90,7 +90,7 @@ class RaisedBounds:
 
     def _may_reach(self, machine: Machine, start: State, goal: ProgressGoal) -> bool:
         # Any bounded counter changes again, so that counts only if there is no terminal state to ask for.
-        unchanged = None if list_declared_terminals(self._instance.spec) else goal.unchanged
+        unchanged = None if list_declared_terminals(self._instance.spec) and not goal.resource else goal.unchanged
         seen, queue = {start}, [start]
         for state in queue:
             self._left -= 1

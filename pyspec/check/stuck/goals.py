@@ -1,7 +1,7 @@
 """The rule for being stuck: the goals that must stay reachable, unless a terminal state does.
 
 Each process must be able to end, or else to go round a loop that has no exit or to wait there for work.
-No lock may be lost. And the design as a whole must be able to change something that matters, or have converged.
+No resource may be lost. And the design as a whole must be able to change something that matters, or have converged.
 
 Only a `terminal` can say that a rest is intended. Without one, further goals find the rests that were excused.
 """
@@ -10,7 +10,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from pyspec.check.stuck.waits import FirstWait, list_first_waits, list_locks, list_steps
+from pyspec.check.stuck.losses import SharedResource, list_resources
+from pyspec.check.stuck.rounds import list_steps
+from pyspec.check.stuck.waits import FirstWait, list_first_waits
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
@@ -36,19 +38,20 @@ class ProgressGoal:
     unchanged: str | None = None
     process: Process | None = None
     node: Value = None
-    lock: str | None = None
+    #: A trap that misses such a goal is stuck only if the resource is lost there.
+    resource: SharedResource | None = None
     #: Whether it allows no rest. If only such a goal is missed, the design passes under an assumption.
     is_restless: bool = False
 
 
 def list_goals(spec: c.Spec) -> list[ProgressGoal]:
-    """The goal of each process of each node, of each lock and of the whole design; then those that allow no rest."""
+    """The goal of each process of each node, of each resource and of the design; then those that allow no rest."""
     goals = [goal for process in spec.processes for goal in _list_goals_of(spec, process)]
     servers = [process for process in spec.processes if list_first_waits(spec, process)]
     whole = ProgressGoal("the design is at rest", _UNCHANGED)
     may_rest = [] if list_declared_terminals(spec) else [*(goal for goal in goals if goal.process in servers), whole]
-    if servers:
-        goals += [ProgressGoal(f"{lock} is not lost", lock=lock) for lock in list_locks(spec)]
+    for resource in list_resources(spec):
+        goals.append(ProgressGoal(f"{resource.var.name} is free", f"{resource.var.name} stays", resource=resource))
     return [*goals, whole, *(replace(goal, state=f"{goal.state} unexcused", is_restless=True) for goal in may_rest)]
 
 
@@ -71,10 +74,13 @@ def with_goals(instance: Instance) -> Instance:
     spec = instance.spec
     writer = _GoalWriter(spec)
     ends = [prop.body for prop in list_declared_terminals(spec)]
-    predicates = {goal.state: connect("or", *ends, writer.is_met(goal)) for goal in list_goals(spec)}
+    goals = list_goals(spec)
+    predicates = {goal.state: connect("or", *ends, writer.is_met(goal)) for goal in goals}
     watched = _list_claimed_variables(spec) if ends else {var.name for var in spec.vars if not var.control}
     properties = [c.Property("always_eventually", name, spell_binders(body)) for name, body in predicates.items()]
-    properties.append(c.Property("eventually_always_steps", _UNCHANGED, writer.tests.is_unchanged(watched)))
+    kept = {goal.unchanged: {goal.resource.var.name} if goal.resource else watched for goal in goals if goal.unchanged}
+    for name, variables in kept.items():
+        properties.append(c.Property("eventually_always_steps", name, writer.tests.is_unchanged(variables)))
     actions = tuple(replace(action, fair=None) for action in spec.actions)
     spec = replace(spec, actions=actions, properties=tuple(properties), functions=tuple(writer.tests.functions))
     if isinstance(spec, FairSpec):
@@ -118,8 +124,8 @@ class _GoalWriter:
         self._waits = {process: list_first_waits(spec, process) for process in spec.processes}
 
     def is_met(self, goal: ProgressGoal) -> c.Expr:
-        if goal.lock is not None:
-            return connect("not", self._is_lost(goal.lock))
+        if goal.resource is not None:
+            return self._is_untaken(goal.resource)
         if goal.process is None:
             return FALSE if list_declared_terminals(self._spec) else self._is_alive(goal)
         rests = [] if goal.is_restless else [self._rests(goal, wait) for wait in self._waits[goal.process]]
@@ -152,22 +158,11 @@ class _GoalWriter:
             looking = silent
         return connect("or", *(tests.exists(ChosenSteps(action), tests.can_run) for action in looking))
 
-    def _is_lost(self, lock: str) -> c.Expr:
-        """Whether none of its users can move, and one could begin a round if it were free."""
-        spec, tests = self._spec, self.tests
-        users = list_locks(spec)[lock]
-        release = next(c.Assign(lock, (), var.init) for var in spec.vars if var.name == lock and var.init)
-
-        def can_move(action: c.Action, first: c.Block = ()) -> c.Expr:
-            assert action.step is not None
-            places = tests.variables[action.step.process.var]
-            before = c.Local(places.type, c.Binder("before"))
-            body = (c.Let(before.name, places), *first, *action.body, c.When(connect("ne", places, before)))
-            return tests.exists(ChosenSteps(replace(action, body=body)), tests.can_run)
-
-        moves = (can_move(action) for user in users for action in list_steps(spec, user))
-        freed = (can_move(action, (release,)) for user in users for wait in self._waits[user] for action in wait.steps)
-        return connect("and", connect("not", connect("or", *moves)), connect("or", *freed))
+    def _is_untaken(self, resource: SharedResource) -> c.Expr:
+        if resource.message:
+            return FALSE
+        assert resource.var.init is not None
+        return connect("eq", self.tests.variables[resource.var.name], resource.var.init)
 
     def has_ended(self, goal: ProgressGoal) -> c.Expr:
         return self._is_at(goal, DONE)
