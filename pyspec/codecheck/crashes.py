@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import linecache
 import os
-from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from collections.abc import Iterator
 
 from pyspec.codecheck.durability import find_early_sends
 from pyspec.codecheck.excerpts import excerpt_message
-from pyspec.codecheck.execution import Run
 from pyspec.codecheck.finished import execute_apart
 from pyspec.codecheck.record import Failure, RunRecord
-from pyspec.codecheck.schedule import Event
-from pyspec.inference import Observation
-from pyspec.inference.patterns import Pattern, text
+from pyspec.codecheck.torn import find_kill, find_torn_step, list_stable, plan_without
 from pyspec.sim import Step
 
 MOST_POWER_LOSSES, MOST_LINES = 3, 6
@@ -42,15 +38,15 @@ def explain_with_early_send(run: RunRecord, failure: Failure) -> tuple[str, ...]
 
 
 def _describe_early_send(run: RunRecord, crash: Step) -> Iterator[str]:
-    if (kill := _find_kill(run, crash)) is None:
+    if (kill := find_kill(run, crash)) is None:
         return
-    whole = _run_without(run, kill, crash).execute()
+    whole = plan_without(run, kill, crash).execute()
     end = crash.index + (kill.arguments[1] is not None)
     began = max((step.index for step in run.steps[:end] if (step.node, step.kind) == (crash.node, "start")), default=0)
     lost = set()
     if run.adapter.checker is not None:
-        before = next(_stable(run, crash.node, reversed(whole.observations[:end])), {})
-        saved = next(_stable(run, crash.node, run.observations[crash.index :]), {})
+        before = next(list_stable(run, crash.node, reversed(whole.observations[:end])), {})
+        saved = next(list_stable(run, crash.node, run.observations[crash.index :]), {})
         lost = {name for name, value in saved.items() if before.get(name, value) != value}
     for send in reversed(list(find_early_sends(whole))):
         step = send.step
@@ -71,42 +67,14 @@ def _describe_early_send(run: RunRecord, crash: Step) -> Iterator[str]:
             return
 
 
-def _find_kill(run: RunRecord, crash: Step) -> Event | None:
-    for before, event in run.applied[::-1]:
-        if before <= crash.index and event.action in ("kill", "power_loss") and event.arguments[0] == crash.node:
-            return event
-    return None
-
-
-def _run_without(run: RunRecord, kill: Event, crash: Step) -> Run:
-    events = tuple(event for event in run.schedule.events if event != kill)
-    return Run(run.adapter, replace(run.schedule, events=events).up_to(crash.time))
-
-
 def torn_step(run: RunRecord, index: int) -> Iterator[str]:
     """If a crash inside a step saved only part of its change, yields lines on that and on what the user can do."""
-    step = run.steps[index]
-    kill = _find_kill(run, step)
-    if step.kind != "crash" or kill is None or kill.arguments[1] is None:
+    if run.outcome is not None and run.outcome.verdict == "accepted":  # `judge_torn_steps` has said it
         return
-    whole = execute_apart(_run_without(run, kill, step))
-    earlier = list(_stable(run, step.node, run.observations[:index]))
-    after, saved = (next(_stable(run, step.node, one.observations[index:]), None) for one in (whole, run))
-    if not earlier or after is None or saved is None or saved in (after, *earlier):
+    torn = find_torn_step(run, index, execute_apart)
+    if torn is None or torn.saved in torn.earlier:
         return
     yield "the crash came between two writes of one step, and the specification has no such state:"
-    for name, value in saved.items():
-        old, new = earlier[-1].get(name, ...), after.get(name, ...)
-        if not old == new == value:
-            yield f"  {name}: {text(old)} before the step, {text(new)} after the whole step, {text(value)} on the disk"
+    yield from (f"  {line}" for line in torn.describe())
     yield "  if that state can do harm, save the change with one write or one rename"
     yield "  if not, add an action for the first part to the specification, or set faults={'crash_in_write': False}"
-
-
-def _stable(run: RunRecord, node: str, observations: Iterable[Observation]) -> Iterator[dict[str, Pattern]]:
-    """Yields the stable variables in each view of a node."""
-    assert run.adapter.checker is not None
-    stable = {var.name for var in run.adapter.checker.spec.vars if var.stable}
-    for one in observations:
-        if one.node == node and one.view is not None:
-            yield {shown.name: shown.pattern for shown in one.view if shown.variable in stable}

@@ -10,7 +10,7 @@ import pickle
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, fields
 from functools import partial
-from typing import Any
+from typing import Any, Self
 
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.durability import aim_crashes
@@ -19,6 +19,7 @@ from pyspec.codecheck.reach import Reach
 from pyspec.codecheck.record import RunRecord, Signature
 from pyspec.codecheck.schedule import Event
 from pyspec.codecheck.stand_ins import pickle_with_stand_ins
+from pyspec.codecheck.torn import judge_torn_steps
 from pyspec.inference import Observation
 from pyspec.inference.flat import record
 from pyspec.model.data.values import Rec
@@ -36,6 +37,13 @@ class FinishedRun(RunRecord):
 
     reach: Reach
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
+
+    def check(self, **limits: Any) -> Self:
+        """Also asks which step the program was taking, where an action has explained a crash inside a write."""
+        super().check(**limits)
+        if self.failure is None:
+            self.failure = judge_torn_steps(self, execute_apart)
+        return self
 
 
 def execute_apart(run: Run, attach: Callable[[], None] | None = None) -> FinishedRun:

@@ -151,7 +151,9 @@ class _Shrinker:
 def _is_alike(found: Failure, wanted: Failure) -> bool:
     """The fast search says "unknown" where the full one may reject, or find a violation after an unexplained step."""
     if wanted.kind in ("rejected", "unknown") or wanted.differing:
-        return found.kind == "unknown" and bool(set(found.differing) & set(wanted.differing) or not wanted.differing)
+        is_same_place = bool(set(found.differing) & set(wanted.differing)) or not wanted.differing
+        # What the judge rejects needs no search, and stays "rejected".
+        return is_same_place and (found.kind == "unknown" or found.kind == wanted.kind == "rejected")
     return (found.kind, found.in_finish) == (wanted.kind, wanted.in_finish)
 
 

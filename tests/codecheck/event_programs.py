@@ -438,6 +438,24 @@ class HitsWrittenAhead(Hits):
             me.hits += 1
 
 
+class HitsWithReset(Hits):
+    """The bug rewrites its file in place. What a crash leaves of that looks like a reset."""
+
+    spec = HITS.replace("    action hit", "    action reset: hits = 0\n    action hit")
+
+    def start(self, me):
+        me.hits = 0
+        with suppress(ValueError):
+            me.hits = load(me, 0)
+        return me
+
+    def client(self, me, random):
+        me.hits = me.state = 0 if random.random() < 0.3 else me.hits + 1
+        if self.faulty:
+            open(f"{me.folder}/state", "w").close()
+        save(me)
+
+
 class HitsWithPool(Hits):
     options = {"nodes": 1, "faults": {"crash": False}}
 
@@ -457,4 +475,5 @@ PROGRAMS = (
     *(Rooms, RoomsWithThreads, RoomsWithWorker, RoomsWithTasks, RoomsOverTcp, Seats),
     *(Feed, FeedWithBuffer, FeedWithPartialView, FeedWithoutMessages, TallyOverTcp),
     *(Upload, UploadCountedEarly, UploadWithoutMessages, Cache, CacheWithSlowAnswers, Hits, HitsWithPool),
+    HitsWithReset,
 )

@@ -13,6 +13,7 @@ from tests.codecheck.event_programs import (
     Cache,
     Feed,
     Hits,
+    HitsWithReset,
     HitsWrittenAhead,
     Lock,
     Rooms,
@@ -74,6 +75,13 @@ def test_the_advised_then_allows_the_run(adapt, program, name):
     assert checked(adapt(program, then=[name]), 6).verdict == "passed"
 
 
+@pytest.mark.parametrize("faulty", [False, True])
+def test_without_then_what_explains_a_torn_write_is_an_extra_step(adapt, faulty):
+    result = checked(adapt(HitsWithReset, faulty), 20)
+    assert result.verdict == "passed"
+    assert any("inside a write" in line and 'then=["reset"]' in line for line in result.scope.assumed) == faulty
+
+
 def test_a_restart_may_finish_a_request_that_was_written_ahead(adapt):
     result = checked(adapt(HitsWrittenAhead, faulty=False, then=[]), 8)
     assert result.verdict == "passed" and any("steps_at_crash" in line for line in result.scope.assumed)
@@ -132,3 +140,10 @@ def test_a_read_may_bring_several_messages_or_part_of_one():
         contents.add_frame("stream", end, messages)
     reads = [StreamRead("stream", *ends) for ends in ((0, 6), (6, 8), (8, 12), (12, 16))]
     assert [contents.identify([read]).arrived for read in reads] == [("a",), ("b",), (None,), ("c",)]
+
+
+def test_a_run_that_the_search_accepts_and_a_later_rule_rejects_is_shrunk(tmp_path):
+    (tmp_path / "mine.pspec").write_text(HitsWithReset.spec)
+    program = type("Mine", (HitsWithReset,), {"faulty": True})
+    found = checked(pyspec.implements(tmp_path / "mine.pspec", nodes=1, timescale=1, then=[])(program), 20)
+    assert len(found.counterexample.schedule.events) <= 6 < found.counterexample.original_events
