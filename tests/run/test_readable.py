@@ -51,6 +51,19 @@ def test_constants_are_named_once_in_short_lines(check):
     assert result.text.splitlines()[-1].startswith("violated: ")
 
 
+def test_a_long_pass_names_each_claim_once_and_no_constant_that_is_off(check):
+    claims = [f"invariant claim_{n}: x < 2 + {n}" for n in range(9)]
+    text = "protocol p\nconst WILD: bool = false\nvar x: 0..20 = 0\naction a: x = 2 if WILD else 1\n" + "\n".join(
+        claims
+    )
+    result = check(text)
+    assert [result.text.count(f"claim_{n}") for n in range(9)] == [1] * 9
+    assert len(result.text.splitlines()) <= 6
+    assert "WILD" not in result.text and "WILD = false" in result.checked[0].extent
+    failed = check(text.replace("= false", "= true")).text
+    assert "WILD = true" in failed and "invariant claim_0  VIOLATED" in failed
+
+
 def test_several_files_have_a_line_each_and_a_total(tmp_path):
     for name in "pq":
         text = f"protocol {name}\nvar x: 0..2 = 0\naction a: x = 1\ninvariant low: x < 2\n"

@@ -11,19 +11,22 @@ from pyspec.run.reports.outcomes import Json, suite_of
 from pyspec.run.reports.text import WIDTH, Line, Printer, name_within, plain, wrap
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
+MAX_ROWS = 8  # a pass with more claims has no table, in which every row would say the same
 MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
 
 
-def write_scope(out: Printer, scope: VerdictScope, constants: str = "") -> None:
+def write_scope(out: Printer, scope: VerdictScope, constants: str = "", *, names_all: bool = False) -> None:
     """Writes a line for each kind of evidence, each assumption, and each reason for which claims were skipped.
 
     `constants` are the settings that a heading has named. An extent then shows only those that differ.
+    `names_all` is for a result that has no table of its claims.
     """
     checked: dict[tuple[str, str], list[str]] = defaultdict(list)
     for claim in scope.checked:
         checked[claim.evidence, claim.extent].append(claim.claim)
     for (evidence, extent), claims in checked.items():
-        out.print(wrap(plain(f"  checked: {_name_or_count(claims)} ({evidence}: {_omit_settings(extent, constants)})")))
+        named = ", ".join(claims) if names_all else _name_or_count(claims)
+        out.print(wrap(plain(f"  checked: {named} ({evidence}: {_omit_settings(extent, constants)})")))
     for assumption in scope.assumed:
         out.print(wrap(plain(f"  assumed: {assumption}")))
     skipped: dict[tuple[str, bool], list[str]] = defaultdict(list)
@@ -34,6 +37,12 @@ def write_scope(out: Printer, scope: VerdictScope, constants: str = "") -> None:
             out.print(wrap(Line(plain(f"  skipped: {_name_some(claims, reason)} ({reason})"), "yellow")))
         else:
             out.print(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
+
+
+def bracket_constants(constants: str) -> str:
+    """The settings for a heading, without those that are off."""
+    shown = ", ".join(setting for setting in constants.split(", ") if not setting.endswith(" = false"))
+    return f" ({shown})" if shown else ""
 
 
 def _omit_settings(extent: str, constants: str) -> str:

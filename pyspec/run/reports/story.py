@@ -12,7 +12,7 @@ from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
-from pyspec.run.reports.scope import MAX_NAMED, write_scope
+from pyspec.run.reports.scope import MAX_NAMED, MAX_ROWS, bracket_constants, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
 from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
 
@@ -42,8 +42,7 @@ STOPS = {
 def heading(report: Report) -> Line:
     """Returns the first line: the protocol, the model and the enabled flaws."""
     text = Line.assemble((plain(report["protocol"]), "bold"), f", model {plain(report['model'])}")
-    if report.get("constants"):
-        text = Line.assemble(text, f" ({plain(report['constants'])})")
+    text = Line.assemble(text, plain(bracket_constants(report.get("constants", ""))))
     if report["flaws"]:
         text = Line.assemble(text, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     return text
@@ -317,14 +316,7 @@ def list_failures(out: Printer, result: RunResult) -> None:
     out.print(Line(result.headline, "bold yellow" if result.exit_code == exits.BUDGET else "bold red"))
 
 
-def write(
-    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
-) -> None:
-    """Writes the whole report. `untried` is a line on what the whole run has left out of the file."""
-    out.print(wrap(heading(report)))
-    out.print(wrap(f"  {numbers(report)}"))
-    for note in [*reductions(report), *report.get("notes", [])]:
-        out.print(wrap(Line(f"  {note}", "dim")))
+def _write_verdicts(out: Printer, report: Report) -> None:
     width = label_width(report)
     # The line SKIPPED names the undecided ones, with the reason.
     undecided = {claim.claim for claim in VerdictScope.from_json(report).unexcused}
@@ -333,10 +325,24 @@ def write(
         if len(repeated) > MAX_NAMED and prop in repeated:
             continue
         out.print(wrap(property_line(prop, width, report["file"])))
+
+
+def write(
+    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
+) -> None:
+    """Writes the whole report. `untried` is a line on what the whole run has left out of the file."""
+    out.print(wrap(heading(report)))
+    out.print(wrap(f"  {numbers(report)}"))
+    for note in [*reductions(report), *report.get("notes", [])]:
+        out.print(wrap(Line(f"  {note}", "dim")))
+    verdicts = [prop["verdict"] for prop in list_unsettled(report)]
+    is_long_pass = len(verdicts) > MAX_ROWS and set(verdicts) == {"holds"} and not exit_code(report)
+    if not is_long_pass:
+        _write_verdicts(out, report)
     for line in expectation_lines(report):
         out.print(line)
     in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
-    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading))
+    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), names_all=is_long_pass)
     if untried:
         out.print(wrap(Line(f"  {untried}", "yellow")))
     write_tests(out, report)

@@ -9,7 +9,7 @@ from pyspec.base.words import plural
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.schema import TraceReport
-from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.scope import bracket_constants, write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.verbs.diff.schema import (
     ActionChangeReport,
@@ -33,7 +33,7 @@ CONCLUSIONS = {
 def introduction(report: DiffFindings) -> Iterator[str]:
     """The lines that say what was compared."""
     for side, version in (("Old", report["old"]), ("New", report["new"])):
-        constants = f" ({version['constants']})" if version["constants"] else ""
+        constants = bracket_constants(version["constants"])
         yield f"{side}: {version['file']}, model {version['model']}{constants}"
     yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
     for one in report["left_out"]:
