@@ -35,17 +35,17 @@ SITE = ROOT / "site"
 DRAWING = ("base", "lang", "model", "check", "native", "draw", "explorer", "run")
 #: A name without a page is left out.
 NAVIGATION = {
-    "Learn": [
-        "tutorial", "processes", "tutorial-2", "concepts", "troubleshooting", "platforms", "which-check", "library",
-        "editors",
+    "From a design to tested code": [
+        "tutorial", "tutorial-2", "copies", "processes", "finding-a-bug", "deep-bugs", "diagrams", "proving",
+        "finding-lemmas", "your-code", "checking-in-ci",
     ],
-    "How to": [
-        "finding-a-bug", "exploring", "comparing", "verdicts", "checking-in-ci", "testing", "generated-tests",
-        "your-code", "services", "simulator",
-        "other-languages", "go", "rust",
-        "proving", "finding-lemmas", "trace-validation", "observing", "histories", "transactions",
-        "refinement", "clusters", "databases", "deep-bugs", "large-models", "diagrams", "sphinx-and-mkdocs",
-        "tla-import", "tla-export",
+    "Other checks": [
+        "tla-import", "tla-export", "services", "observing", "histories", "transactions", "trace-validation",
+        "other-languages", "go", "rust", "which-check", "generated-tests",
+    ],
+    "Further pages": [
+        "concepts", "verdicts", "troubleshooting", "platforms", "library", "editors", "exploring", "large-models",
+        "comparing", "testing", "sphinx-and-mkdocs", "simulator", "clusters", "databases", "refinement",
     ],
     "Systems": [f"systems/{page.stem}" for page in sorted(ROOT.glob("docs/systems/*.md"))],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],
@@ -136,7 +136,7 @@ def _pages(stage: Stage) -> None:
     stage.page("errors.md", errors_page())
     for path in sorted(docs.rglob("*.md")):
         inside = path.relative_to(docs)
-        if inside.parts[0] == "editors":  # editor extensions are not pages
+        if inside.parts[0] in ("editors", "README.md"):  # an editor's extension, and a part of the front page
             continue
         stage.document(path, inside.name if inside.parts[0] == "site" else inside.as_posix())
     for path in sorted((docs / "images").glob("*")):
