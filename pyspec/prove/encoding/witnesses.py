@@ -14,19 +14,28 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders, spell_binders
 from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import descendants
 
 #: An abstract action with more combinations of witnesses than this keeps its `exists`.
-WAYS = 12
+WAYS = 18
 
 
 def witnessed(body: core.Expr, action: core.Action) -> core.Expr | None:
     """The body of a refinement with witnesses substituted; None if there is nothing to substitute."""
     known = [term for param in action.params for term in _terms(core.Local(value_type(param.type), param.name))]
+    known += _list_recorded(action)
     body = renew_binders(body)
     stronger = _substitute(body, known)
     if stronger == body:
         return None
     return spell_binders(stronger, {param.name: param.name for param in action.params})
+
+
+def _list_recorded(action: core.Action) -> list[core.Expr]:
+    """The elements and integers that an action stores in plain variables. So a ghost can name a witness."""
+    stores = (node for node in descendants(action.body) if isinstance(node, core.Assign) and not node.path)
+    types = {store.var: value_type(store.value.type) for store in stores}
+    return [core.Prime(of, core.StateVar(of, name)) for name, of in types.items() if isinstance(of, ty.Sort | ty.Int)]
 
 
 def _terms(expr: core.Expr) -> list[core.Expr]:
