@@ -62,7 +62,12 @@ def _numbers(value: Any, pattern: Any, far: int) -> Iterable[int]:
 
 
 def arguments(
-    model: FastModel, action: core.Action, state: Any, given: tuple[Any, ...], hints: Hints, domains: Mapping[int, Sequence[int]] | None = None
+    model: FastModel,
+    action: core.Action,
+    state: Any,
+    given: tuple[Any, ...],
+    hints: Hints,
+    domains: Mapping[int, Sequence[int]] | None = None,
 ) -> Iterator[tuple[Any, ...]]:
     """Yield the arguments of an action that begin with `given`. Large values come first, as they are the newest.
 

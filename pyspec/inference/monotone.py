@@ -38,7 +38,9 @@ def always_changes(action: core.Action) -> bool:
                 differing.append((_shape(low), _shape(high)))
             case core.When(cond=core.Op(op="not", args=(core.Op(op="set.in", args=(core.Local() as item, within)),))):
                 differing.append((_shape(within), ("set.union", _shape(within), (core.SetLit, _shape(item)))))
-            case core.Assign(var=var, path=(core.IndexStep(key=core.Local() as key),), value=new) if written.count(var) == 1:
+            case core.Assign(var=var, path=(core.IndexStep(key=core.Local() as key),), value=new) if (
+                written.count(var) == 1
+            ):
                 old = ("map.at", (core.StateVar, var), _shape(key))
                 if (old, _shape(new)) in differing or _adds_to(new, old):
                     return True
@@ -47,7 +49,10 @@ def always_changes(action: core.Action) -> bool:
 
 def _adds_to(new: core.Expr, old: object) -> bool:
     match new:
-        case core.Op(op="add", args=(base, core.Lit(value=1))) | core.Op(op="seq.concat", args=(base, core.SeqLit(items=(_, *_)))):
+        case (
+            core.Op(op="add", args=(base, core.Lit(value=1)))
+            | core.Op(op="seq.concat", args=(base, core.SeqLit(items=(_, *_))))
+        ):
             return _shape(base) == old
     return False
 

@@ -382,7 +382,9 @@ class Stepper:
         """Return steps that send all awaited messages that the actor can send without changing anything else."""
         if position.filled is None:
             steps: list[Move] = []
-            rules = [rule for rule in self.changing[position.actor] if rule.writes & self.awaited and not rule.always_changes]
+            rules = [
+                rule for rule in self.changing[position.actor] if rule.writes & self.awaited and not rule.always_changes
+            ]
             now = position
             count = -1
             while count < len(steps) < MOST_FILLED:

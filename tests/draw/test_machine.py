@@ -19,8 +19,8 @@ SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 #: Written out, because every process that collects the tests would take seconds to load the library.
 WITH_ENUMS = [
     "hotstuff", "raft", "raft_core", "raft_membership", "raft_mongo", "raft_prevote", "raft_reads", "raft_snapshots",
-    "replica_set", "replica_set_messages", "tendermint", "transaction_commit", "two_phase_commit", "zab",
-    "zookeeper_lock",
+    "replica_set", "replica_set_messages", "replica_set_nodes", "tendermint", "transaction_commit", "two_phase_commit",
+    "zab", "zookeeper_lock",
 ]  # fmt: skip
 
 

@@ -21,6 +21,7 @@ EXAMPLES = {
     "primary_backup": Example("test_replica.py"),
     "processes": Example("test_processes.py", "node --check replica.js"),
     "services": Example("test_leader.py::TestFencedLeader"),
+    "systems": Example("test_paxos_node.py"),  # tests/codecheck/test_systems.py runs the others
     "tikv_raft": Example("test_tikv_raft.py::TestSafety", "cargo build"),
 }
 #: test_go.py and test_rust.py in tests/codecheck/processes build and run the wheel's copies of these.

@@ -33,6 +33,8 @@ QUICK = {
     "crdt_map": {"reset_remove", "strong_convergence"},
 }
 SLOW = {
+    "proofs/crdt_op_refinement": {"refines_crdt_op"},  # a set of records that hold sets
+    "proofs/galera_refinement": {"refines_galera"},  # a ghost names the witness
     "two_phase_commit": {"consistent", "one_decision", "decisions_are_final", "refines_transaction_commit"},
     "voting": {"agreement", "one_value_per_ballot", "votes_safe", "refines_consensus"},
     "paxos": {"agreement", "validity", "one_value_per_ballot", "votes_safe", "promises_are_kept", "refines_voting"},
