@@ -1,7 +1,7 @@
 """The example of each system passes, and fails with the known failure of its page."""
 
-import re
 import importlib
+import re
 import shutil
 import sys
 
@@ -35,7 +35,7 @@ GUARANTEES = {
     "xdcr_cluster": "only_winners_replace",
     "zab_server": "agreement",
 }
-QUICK_FAILURES = ("paxos_node", "galera_node", "binlog_server")
+QUICK_FAILURES = ("galera_node", "binlog_server")
 
 
 @pytest.fixture
@@ -83,6 +83,7 @@ def test_each_page_has_a_plain_example_to_which_its_failure_applies():
 @pytest.mark.parametrize("name", sorted({other for _, other, _ in ALTERNATIVES.values()} - {"raft"}))
 def test_a_node_uses_no_field_of_another(name):
     spec = followed(for_inference(library_spec(library()[name])))
+    assert not any(var.ghost for var in spec.vars), "the searches would have to guess it"
     fields = {var.name for var in spec.vars if var.kind == "field"}
     for action in spec.actions:
         assert not Analysis(spec).of_action(action, own=action.role is not None).foreign & fields, action.name
