@@ -43,7 +43,10 @@ def list_refined_names(d: s.RefinesDecl, typed: Typed, words: Callable[[str], Wo
     homes = {name: (place, kind) for a in typed.linked.abstracts if a.decl.span == d.span
              for x in a.decls for name, place, kind in declared(x, words(x.span.file))}  # fmt: skip
     for pair in d.mapping:
-        name = pair.name.rpartition(".")[2]
+        role, _, name = pair.name.rpartition(".")
+        if owner := homes.get(f"{short(d.other)}.{role}"):
+            declaration = owner[0] or other.first(role, Span(other.file, 1, 1, 10**9, 1))
+            yield own.first(role, pair.span), role, owner[1], declaration
         home = homes.get(f"{short(d.other)}.{pair.name}") or homes.get(pair.name)
         found = home[0] if home else other.first(name, Span(other.file, 1, 1, 10**9, 1))
         yield own.first(name, pair.span), name, home[1] if home else "variable", found
