@@ -36,8 +36,8 @@ DRAWING = ("base", "lang", "model", "check", "native", "draw", "explorer", "run"
 #: A name without a page is left out.
 NAVIGATION = {
     "From a design to tested code": [
-        "tutorial", "tutorial-2", "copies", "processes", "finding-a-bug", "deep-bugs", "diagrams", "proving",
-        "finding-lemmas", "your-code", "checking-in-ci",
+        "tutorial", "tutorial-2", "tutorial-library", "copies", "processes", "finding-a-bug", "deep-bugs", "diagrams",
+        "proving", "finding-lemmas", "your-code", "checking-in-ci",
     ],
     "Other checks": [
         "tla-import", "tla-export", "services", "observing", "histories", "transactions", "trace-validation",
