@@ -31,6 +31,6 @@ def apply_next(turn: Turn) -> None:
     """Apply the next entry, and reply if it came from a local client."""
     s = turn.s
     entry = s.log.entry(s.applied + 1)
-    s.replica, outcome = sessions.apply(GATEWAY.machine, s.replica, machine.ordered(entry), s.options.most_sessions)
+    s.replica, outcome = sessions.apply(s.machine, s.replica, machine.ordered(entry), s.options.most_sessions)
     s.applied_bytes += len(entry.data) + 32
     GATEWAY.applied(turn, entry.kind, outcome)

@@ -9,6 +9,8 @@ from impl.raft.messages import Appended, Hard, Install, Snapshot, Start
 from impl.raft.state import NO_PIECES, State, Turn, pieces_of
 from impl.shared import sessions
 from impl.shared.copies import ENTRY_BYTES
+from impl.shared.keys import KEYS
+from impl.shared.machine import StateMachine
 from pyspec.runtime.core.effects import Rewrite, Save
 
 
@@ -42,13 +44,15 @@ def save(turn: Turn) -> None:
     rest = (Hard(s.term, s.vote), Start(entry.index, entry.term, entry.time))
     later = s.log.between(s.applied + 1, s.log.last)
     turn.note("save", index=s.applied)
-    turn.out.append(Save(pieces(header, s.replica, (*rest, Appended(later)) if later else rest)))
+    turn.out.append(Save(pieces(header, s.replica, (*rest, Appended(later)) if later else rest, s.machine)))
 
 
-def pieces(header: Snapshot, whole: sessions.Replica, rest: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+def pieces(
+    header: Snapshot, whole: sessions.Replica, rest: tuple[Any, ...], replicated: StateMachine = KEYS
+) -> Iterator[tuple[Any, ...]]:
     """Yield the records of a large snapshot: its data in pieces, then the records in `rest`."""
     offset = 0
-    for part in machine.dump_parts(whole):
+    for part in machine.format_of(replicated).dump_parts(whole):
         yield (Install(0, replace(header, data=part), offset, 0, 0),) if part else ()
         offset += len(part)
     yield rest
@@ -77,7 +81,7 @@ def compact(turn: Turn) -> None:
     term = s.log.term_at(s.applied)
     time = s.log.entry(s.applied).time
     members = config.at(s, s.applied)
-    s.snapshot = Snapshot(s.applied, term or 0, time, members, machine.dump(s.replica))
+    s.snapshot = Snapshot(s.applied, term or 0, time, members, machine.format_of(s.machine).dump(s.replica))
     s.pieces, s.saving = NO_PIECES, None
     s.configs = tuple([(index, config) for index, config in s.configs if index > s.applied])
     trim(s)

@@ -1,6 +1,7 @@
 """The Raft core: `boot` restores a node from its records, and `step` dispatches events to the other modules."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from impl.raft import (
@@ -23,21 +24,29 @@ from impl.raft.messages import Appended, Hard, Kind, Members, Snapshot, Start
 from impl.raft.state import LEADER, NO_PIECES, Impossible, Options, State, Turn, pieces_of
 from impl.shared import sessions
 from impl.shared.gateway import no_clients
-from pyspec.runtime.core.effects import Effect, Request, Saved, Tick
-from pyspec.runtime.core.protocol import Setup
-from pyspec.runtime.core.turn import Core
+from impl.shared.keys import KEYS
+from impl.shared.machine import StateMachine
+from pyspec.runtime.core.codec import Codec
+from pyspec.runtime.core.effects import Command, Effect, Request, Saved, Tick
+from pyspec.runtime.core.protocol import Protocol, Setup
+from pyspec.runtime.core.replacing import ByMembership
+from pyspec.runtime.core.turn import Core, untimed
 
 
-def boot(setup: Setup, records: tuple[Any, ...], clock: int, random: int) -> tuple[State, tuple[Effect, ...]]:
+def boot(
+    setup: Setup, records: tuple[Any, ...], clock: int, random: int, replicated: StateMachine = KEYS
+) -> tuple[State, tuple[Effect, ...]]:
     """The state of a node that starts with these durable records."""
     first = Snapshot(0, 0, 0, Members(setup.members), b"")
     state = State(setup.node, Options(**setup.options), no_clients(random), snapshot=first, clock=clock)
+    state.machine, state.replica = replicated, sessions.Replica(replicated.empty)
     for record in records:
         restore(state, record)
     turn = Turn(state)
     s = turn.s
     if s.snapshot.data or s.pieces.parts:
-        s.replica = machine.load(s.snapshot.data or b"".join(s.pieces.parts), s.snapshot.index, s.snapshot.time)
+        data = s.snapshot.data or b"".join(s.pieces.parts)
+        s.replica = machine.format_of(replicated).load(data, s.snapshot.index, s.snapshot.time)
     # Section 3.8: the commit index is not persisted. It restarts at the snapshot and is learned again.
     s.commit = s.snapshot.index
     config.adopt(turn, s.log.between(s.snapshot.index + 1, s.log.last))
@@ -71,6 +80,34 @@ class Raft(Core):
 
     parts = (election, replication, snapshots, reads, membership, GATEWAY)
     turn = Turn
+
+    def __init__(self, machine: StateMachine = KEYS) -> None:
+        super().__init__()
+        self.machine = machine
+
+    def protocol(self) -> Protocol:
+        """Build the `Protocol` that the hosts run."""
+        return Protocol(
+            name="raft",
+            codec=Codec(messages.CLASSES, data=messages.data_versions(self.machine)),
+            boot=partial(boot, replicated=self.machine),
+            step=self.step,
+            observe=observe,
+            reads=self.machine.reads,
+            writes=self.machine.writes | {b"MEMBER"},
+            messages=messages.MESSAGES,
+            records=messages.RECORDS,
+            check=self.check,
+            workload=self.machine.workload,
+            quiet_notes=frozenset(("commit",)),
+            canonical=untimed,
+            describe=describe,
+            replacing=ByMembership(),
+        )
+
+    def check(self, command: Command) -> str | None:
+        """Return the error for an invalid client command, or None."""
+        return None if command[0] == b"MEMBER" else self.machine.check(command)
 
     def request(self, turn: Turn, event: Request) -> None:
         """Route a local client's commands to the membership code or to the gateway."""
@@ -112,7 +149,7 @@ class Raft(Core):
         elif order == "compact":
             compaction.compact(turn)
         elif order == "propose" and turn.s.role == LEADER:
-            command = GATEWAY.machine.example(b"%d.%d" % (turn.s.term, turn.s.log.last + 1))
+            command = turn.s.machine.example(b"%d.%d" % (turn.s.term, turn.s.log.last + 1))
             spreading.propose(turn, Kind.BATCH, sessions.unowned(command))
 
     def finish(self, turn: Turn) -> None:
@@ -147,3 +184,15 @@ def observe(state: State) -> dict[str, Any]:
         "match": {node: progress.match for node, progress in sorted(state.progress.items())},
         "granted": sorted(state.granted),
     }
+
+
+def describe(value: Any) -> Any:
+    """Describe a log entry for a trace, with its commands decoded. Return None for other values."""
+    if not isinstance(value, messages.Entry):
+        return None
+    plain: dict[str, Any] = {"index": value.index, "term": value.term, "time": value.time}
+    plain["kind"] = Kind(value.kind).name.lower()
+    if value.kind == Kind.BATCH:
+        batch = sessions.decode_batch(value.data)
+        plain |= {"session": batch.session, "seq": batch.seq, "commands": batch.commands}
+    return plain

@@ -8,6 +8,7 @@ from impl.raft.state import LEADER, State, Turn, log_time
 from impl.shared import sessions
 from impl.shared.gateway import Gateway
 from impl.shared.keys import KEYS
+from impl.shared.machine import StateMachine
 
 FORWARDED = 4 << 20
 """The byte limit for forwarding several entries to the leader in one message."""
@@ -17,6 +18,10 @@ class RaftGateway(Gateway):
     """A gateway whose orderer is the Raft leader."""
 
     machine = KEYS
+
+    def machine_of(self, s: State) -> StateMachine:
+        """Return the node's machine: all Raft cores share this gateway."""
+        return s.machine
 
     def enter(self, turn: Turn, kind: int, *items: bytes) -> None:
         """Append entries as leader, or forward them to the leader."""
@@ -34,7 +39,9 @@ class RaftGateway(Gateway):
     def on_forward(self, turn: Turn, sender: str, message: Forward) -> None:
         """Append the forwarded entries that are valid. An invalid one, once committed, could crash every replica."""
         if turn.s.role == LEADER:
-            self.enter(turn, message.kind, *[one for one in message.items if sessions.valid(KEYS, message.kind, one)])
+            self.enter(
+                turn, message.kind, *[one for one in message.items if sessions.valid(turn.s.machine, message.kind, one)]
+            )
 
     def question(self, number: int) -> ReadAsk:
         """Return the message that asks the leader for a read index."""

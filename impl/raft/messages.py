@@ -5,6 +5,7 @@ from enum import IntEnum
 
 from impl.shared import sessions
 from impl.shared.keys import KEYS
+from impl.shared.machine import StateMachine
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Request
 from pyspec.runtime.core.versions import ANY, FIRST, DataVersions, stated
@@ -230,14 +231,24 @@ def version_of(snapshot: Snapshot) -> int:
     return FIRST if snapshot.data.startswith(WITH_OFFSET) else stated(snapshot.data)
 
 
-DATA = DataVersions(
-    KEYS.version,
-    {
-        Entry: lambda entry: sessions.version_of(KEYS, entry.kind, entry.data),
-        Forward: lambda m: max([sessions.version_of(KEYS, m.kind, data) for data in m.items], default=ANY),
-        Snapshot: version_of,
-        Install: lambda m: ANY if m.offset else version_of(m.snapshot),
-        Request: lambda event: KEYS.needed(event.commands),
-    },
-)
-CODEC = Codec((Entry, Members, *RECORDS, *MESSAGES, Stored), data=DATA)
+def data_versions(machine: StateMachine) -> DataVersions:
+    """Return the versions of a machine's commands and snapshots in messages and records."""
+
+    def of_snapshot(snapshot: Snapshot) -> int:
+        return version_of(snapshot) if machine is KEYS else stated(snapshot.data)
+
+    return DataVersions(
+        machine.version,
+        {
+            Entry: lambda entry: sessions.version_of(machine, entry.kind, entry.data),
+            Forward: lambda m: max([sessions.version_of(machine, m.kind, data) for data in m.items], default=ANY),
+            Snapshot: of_snapshot,
+            Install: lambda m: ANY if m.offset else of_snapshot(m.snapshot),
+            Request: lambda event: machine.needed(event.commands),
+        },
+    )
+
+
+CLASSES = (Entry, Members, *RECORDS, *MESSAGES, Stored)
+DATA = data_versions(KEYS)
+CODEC = Codec(CLASSES, data=DATA)

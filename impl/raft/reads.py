@@ -38,7 +38,7 @@ def fresh_index(turn: Turn) -> int:
     committed but not yet applied may contain expiring keys too.
     """
     s = turn.s
-    timed = s.replica.value.volatile or s.applied < s.commit
+    timed = s.timed or s.applied < s.commit
     if timed and log_time(s) >= s.log.last_time + s.options.clock_grain:
         return spreading.propose(turn, Kind.NOOP, b"")
     return s.log.last if timed else s.commit

@@ -49,7 +49,7 @@ def install(turn: Turn, snapshot: Snapshot) -> None:
     else:
         s.log, s.configs = Log(snapshot.index, snapshot.term, snapshot.time), ()
     s.snapshot, s.pieces, s.saving = snapshot, NO_PIECES, None
-    s.replica = machine.load(snapshot.data, snapshot.index, snapshot.time)
+    s.replica = machine.format_of(s.machine).load(snapshot.data, snapshot.index, snapshot.time)
     s.commit = snapshot.index
     s.applied_bytes = 0
     if s.ahead is not None:  # otherwise log time would stand still until our clock caught up

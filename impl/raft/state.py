@@ -10,6 +10,8 @@ from impl.raft.machine import EMPTY
 from impl.raft.messages import Hard, Members, Snapshot
 from impl.shared import ordered
 from impl.shared.gateway import Clients
+from impl.shared.keys import KEYS
+from impl.shared.machine import StateMachine
 from impl.shared.sessions import NONE, Replica
 from pyspec.runtime.core import turn
 from pyspec.runtime.core.maps import Map
@@ -133,11 +135,17 @@ class State:
     received: tuple[Snapshot, tuple[bytes, ...]] | None = None
     saving: Snapshot | None = None
     pieces: Pieces = NO_PIECES
+    machine: StateMachine = field(default=KEYS, compare=False, repr=False)
 
     @property
     def applied(self) -> int:
         """The index of the last entry that was executed."""
         return self.replica.applied
+
+    @property
+    def timed(self) -> bool:
+        """Whether time alone can change the machine's results, as when keys expire."""
+        return self.machine.timed(self.replica.value)
 
     @property
     def orderer(self) -> str | None:

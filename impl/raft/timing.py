@@ -6,13 +6,14 @@ leader appends a timestamp every second. Only after all nodes were down is the g
 value that a majority has reached.
 
 Absolute times (EXPIREAT, TIME) are wall-clock times. The leader decides their offset from log time and replicates it as
-the data of a no-op entry.
+the data of a no-op entry. Other machines than the key-value store name their own command for that.
 """
 
 from impl.raft import spreading
 from impl.raft.messages import Kind
 from impl.raft.state import State, Turn, committed_in_term, log_time
-from impl.shared.keys import NOTICED
+from impl.shared import sessions
+from impl.shared.keys import KEYS, NOTICED
 from pyspec.runtime.core.packing import pack
 
 EVERY = 1000
@@ -57,7 +58,7 @@ def begin(turn: Turn, patient: bool) -> None:
     wall = s.wall if wall is None else wall
     s.ahead = s.log.last_time - s.clock
     if wall is not None:
-        move(turn, wall - s.replica.value.offset)
+        move(turn, wall - (s.replica.value.offset if s.machine is KEYS else 0))
     compare(turn)
     early, s.early = s.early, ()
     for data in early:
@@ -82,9 +83,13 @@ def compare(turn: Turn) -> None:
     wall = agreed(s, len(s.members.voters) // 2 + 1)
     if wall is None or s.ahead is None:
         return
-    if not s.replica.value.volatile and s.applied == s.log.last:
+    if not s.timed and s.applied == s.log.last:
         move(turn, wall)
     offset = wall - s.ahead
+    if s.machine is not KEYS:
+        if command := s.machine.tell(s.replica.value, offset) or s.machine.due(s.replica.value, log_time(s)):
+            spreading.propose(turn, Kind.BATCH, sessions.unowned(command))
+        return
     mute = any(other.active and other.wall is None for node, other in s.progress.items() if node != s.me)
     if abs(offset - s.replica.value.offset) >= NOTICED and not mute:
         spreading.propose(turn, Kind.NOOP, pack(offset))
@@ -98,5 +103,5 @@ def tick(turn: Turn) -> None:
         return
     if s.clock - s.compared >= EVERY:
         compare(turn)
-    if s.replica.value.volatile and log_time(s) >= s.log.last_time + EVERY:
+    if s.timed and log_time(s) >= s.log.last_time + EVERY:
         spreading.propose(turn, Kind.NOOP, b"")

@@ -340,4 +340,9 @@ class ReplicaSet(Tentative):
 
 
 MACHINE = beside(KEYS, DOCUMENTS)
-PROTOCOL = replace(ReplicaSet(MACHINE).protocol(), front=f"{__name__}.front.mongodb", alone=frozenset({CONCERN}))
+PROTOCOL = replace(
+    ReplicaSet(MACHINE).protocol(),
+    front=f"{__name__}.front.mongodb",
+    connection="MongoDB drivers: mongodb://{hosts}/?replicaSet=rs0",
+    alone=frozenset({CONCERN}),
+)

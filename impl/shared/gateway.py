@@ -74,6 +74,10 @@ class Gateway:
 
     machine: StateMachine
 
+    def machine_of(self, s: Any) -> StateMachine:
+        """Return the state machine that a node runs."""
+        return self.machine
+
     def enter(self, turn: Any, kind: int, *items: bytes) -> None:
         """Hand entries to the orderer, which may be this node. Without an orderer they are dropped."""
         raise NotImplementedError
@@ -199,7 +203,8 @@ class Gateway:
             if call.index is not None and call.index <= replica.applied:
                 change(turn, reads=turn.s.clients.reads.delete(number), reads_waited=0)
                 clock = self.time(turn.s)
-                turn.reply(call.ticket, self.machine.execute(replica.value, call.commands, replica.time, clock)[1])
+                machine = self.machine_of(turn.s)
+                turn.reply(call.ticket, machine.execute(replica.value, call.commands, replica.time, clock)[1])
 
     # ------------------------------------------------------------------------------------------- time
 

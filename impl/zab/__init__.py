@@ -405,4 +405,9 @@ class Zab(Leading):
 
 
 # In one request with a Redis read, a read of the tree would go through the log.
-PROTOCOL = replace(Zab(beside(KEYS, ZNODES)).protocol(), front=f"{__name__}.front.zookeeper", alone=frozenset({LOOK}))
+PROTOCOL = replace(
+    Zab(beside(KEYS, ZNODES)).protocol(),
+    front=f"{__name__}.front.zookeeper",
+    connection="ZooKeeper clients: {hosts}",
+    alone=frozenset({LOOK}),
+)

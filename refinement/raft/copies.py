@@ -16,7 +16,7 @@ def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
     """Yields the violations in a step."""
     s = step.after
     if step.before is None or s.applied != step.before.applied or s.replica is not step.before.replica:
-        dump = machine.dump(s.replica)
+        dump = machine.format_of(s.machine).dump(s.replica)
         if spec.remember(("machine", s.applied), dump) != dump:
             yield f"{step.node} has another state machine after entry {s.applied} than another node had"
     if s.applied > s.commit:

@@ -42,7 +42,7 @@ def paced(spec: SpecCursor, step: Step) -> Iterator[str]:
     if s.log is before.log:
         return
     received = isinstance(step.event, Receive) and isinstance(step.event.message, Append)
-    free = not before.replica.value.volatile or not s.replica.value.volatile
+    free = not before.timed or not s.timed
     for entry in s.log.between(max(s.log.base, before.log.last) + 1, s.log.last):
         least = s.log.entry(entry.index - 1).time if entry.index - 1 > s.log.base else s.log.base_time
         time = expected(spec, step, least)
@@ -60,7 +60,7 @@ def timely(spec: SpecCursor, step: Step) -> Iterator[str]:
     """Checks that, if keys can expire, a read's index points to an entry recent enough to show the expirations."""
     s = step.after
     known = {(read.origin, read.id) for read in step.before.reads if read.index is not None}
-    for read in s.reads if s.replica.value.volatile else ():
+    for read in s.reads if s.timed else ():
         if read.index is None or (read.origin, read.id) in known or not s.log.base < read.index <= s.log.last:
             continue
         time = s.log.entry(read.index).time

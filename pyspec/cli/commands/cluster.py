@@ -99,6 +99,8 @@ def up(
             report_failure(folder, processes)
         for node, address in made.clients.items():
             click.echo(f"{node}  redis-cli -h {address.replace(':', ' -p ')}")
+        if connection := made.core().connection:
+            click.echo(connection.format(hosts=",".join(made.clients.values())))
         if not detach:
             click.echo("Ctrl-C stops the cluster; to inject faults, see `pyspec cluster --help` in another terminal")
             watch(folder, seconds)

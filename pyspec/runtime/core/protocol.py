@@ -78,6 +78,7 @@ class Protocol:
     - `nodes` is the default cluster size.
     - `front` names a module that serves a second client protocol on the Redis port.
     - `replacing` says how a node that has lost its disk is replaced.
+    - `connection` tells the clients of `front` how to connect; `{hosts}` stands for the nodes' addresses.
     """
 
     name: str
@@ -100,6 +101,7 @@ class Protocol:
     front: str = ""
     alone: frozenset[bytes] = frozenset()
     replacing: Method | None = None
+    connection: str = ""
 
     @property
     def orders(self) -> tuple[str, ...]:

@@ -76,7 +76,7 @@ class Host:
         self._store = Volumes(plan.data, protocol.codec)
         self._node = Node(protocol, Setup(plan.name, plan.members, plan.options, Signers(plan.certs)), self._outlets())
         self._wire = Wire(plan.name, plan.certs, protocol.codec, protocol.messages, self._receive, journal)
-        self._front_end = Front(protocol, plan.password, self._submit, self.status, self._fault, addresses=plan.clients)
+        self._front_end = Front(protocol, plan.password, self.submit, self.status, self._fault, addresses=plan.clients)
         self._service = service(self._front_end)
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")
         self._saver = ThreadPoolExecutor(1, thread_name_prefix="save")
@@ -90,6 +90,9 @@ class Host:
         self._collected, self._collecting = self._started, 0.0
         self._loop: asyncio.AbstractEventLoop
         self._stop: asyncio.Event
+        self._ticking: asyncio.Task[None]
+        self._server: asyncio.Server | None = None
+        self._owns_process = False  # in a user's program, the garbage collector is not ours to tune
         self._failure: BaseException | None = None
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -127,8 +130,22 @@ class Host:
 
     async def run(self, stop: asyncio.Event) -> None:
         """Serve until `stop` is set, then shut down cleanly."""
-        self._loop, self._stop = asyncio.get_running_loop(), stop
         gc.set_threshold(*YOUNG_ONLY)
+        self._owns_process = True
+        await self.start(stop)
+        await self.finish()
+
+    async def start(self, stop: asyncio.Event) -> None:
+        """Start to serve, with a port for clients if the plan has one. A failure of the node sets `stop`."""
+        self._loop, self._stop = asyncio.get_running_loop(), stop
+        try:
+            await self._start()
+        except BaseException as problem:
+            self._failure = problem
+            await self._shut_down()  # the process may go on, and try again
+            raise
+
+    async def _start(self) -> None:
         records = self._store.load()
         self._started = time.monotonic()  # time spent loading must not count toward timeouts
         self._journal.write("start", protocol=self._protocol.name, records=len(records), pid=os.getpid())
@@ -139,13 +156,17 @@ class Host:
             self._exact.boot = (records, clock, random)
         self._node.boot(records, clock, random)
         self._flush()
-        host, port = parse_address(self._plan.client_address)
-        server = await self._loop.create_server(self._greet, host, port)
-        ticking = self._loop.create_task(self._tick_forever())
+        if self._plan.client_address:
+            self._server = await self._loop.create_server(self._greet, *parse_address(self._plan.client_address))
+        self._ticking = self._loop.create_task(self._tick_forever())
         self._journal.write("ready", clients=self._plan.client_address, peers=self._plan.peer_address)
-        await stop.wait()
-        server.close()
-        ticking.cancel()
+
+    async def finish(self) -> None:
+        """Wait for the event `stop`, and shut down. Raises the failure that has stopped the node, if any."""
+        await self._stop.wait()
+        if self._server is not None:
+            self._server.close()
+        self._ticking.cancel()
         await self._shut_down()
         if self._failure is not None:
             raise self._failure
@@ -167,6 +188,8 @@ class Host:
         if self._service is not None:
             self._service.close()
         await self._wire.close()
+        for task in self._tasks:  # the loop may outlive the node, and they would start further writes
+            task.cancel()
         self._writer.shutdown(wait=True)
         self._store.end()
         self._saver.shutdown(wait=True)
@@ -202,7 +225,8 @@ class Host:
             due = self._started + (self._ticks + 1) * self._plan.tick_ms / 1000
             await asyncio.sleep(max(0.0, due - time.monotonic()))
             self._catch_up()
-            self._collect()
+            if self._owns_process:
+                self._collect()
 
     def _collect(self) -> None:
         """Run a full garbage collection periodically, until one takes longer than `LONGEST_COLLECTION`."""
@@ -290,7 +314,7 @@ class Host:
 
     # Clients
 
-    def _submit(self, commands: tuple[Command, ...], reads: bool, done: Done, size: int) -> None:
+    def submit(self, commands: tuple[Command, ...], reads: bool, done: Done, size: int) -> None:
         """Queue a client's run. Runs that arrive in the same loop iteration go to the core together."""
         if self._pending > MOST_PENDING or self._failure is not None:
             done((BUSY,) * len(commands))
@@ -345,6 +369,11 @@ class Host:
         known = {**self._plan.peers, **{node: address for node, address in addresses if address}}
         links = {node: parse_address(address) for node, address in known.items() if address}
         self._spawn(self._wire.connect(links))
+
+    @property
+    def state(self) -> Any:
+        """The state of the core."""
+        return self._node.state
 
     def status(self) -> dict[str, Any]:
         """Return the node's status: the protocol's public fields, the active faults, its links and its writes."""

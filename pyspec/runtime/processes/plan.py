@@ -33,7 +33,7 @@ class PlanError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class NodePlan:
-    """What one node process needs to know."""
+    """What one node process needs to know. A node inside a program has an empty `client_address`."""
 
     name: str
     members: tuple[str, ...]
@@ -52,6 +52,8 @@ class NodePlan:
 
     def check_exposure(self) -> None:
         """Raise PlanError if the node would listen beyond loopback without a password."""
+        if not self.client_address:  # the password is for clients; peers have certificates
+            return
         for address in (self.client_address, self.peer_address):
             if not self.password and not is_loopback(parse_address(address)[0]):
                 advice = "give `up` a --password, or set `password` in cluster.json"

@@ -231,6 +231,9 @@ class Job:
     def barrier(self) -> dict[str, Any] | None:
         """Write through the leader, and return its status afterwards. Return None if that fails."""
         leader = self.leader()
+        if leader is None:
+            # Without heartbeats, as in PBFT, only a request that waits makes the nodes suspect a dead leader.
+            any(self.succeeds(view, "DEL", BARRIER) for view in (self.views() or {}).values())
         if leader and self.succeeds(leader, "SET", BARRIER, self.name) and self.succeeds(leader, "DEL", BARRIER):
             after = self.view(leader["node"])
             return after if "node" in after else None
