@@ -14,6 +14,7 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Persist, Request, Rewrite, Send
 from pyspec.runtime.simulator.world import Bounds
 from refinement.shared.lists import ListClients
+from refinement.shared.redis_client import RedisClient
 from refinement.shared.tentative import TentativeMapping
 
 
@@ -26,6 +27,8 @@ class BinlogMapping(ListClients, TentativeMapping):
     steps_down = False
     hands_over = False
     spec = "binlog.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = "snapshots and Redis commands, which checks in Python cover; authentication"
     role = "Server"
     length = "MAX"
     sizes = {"Server": 3, "MAX": 200, "Server.crashes": 1 << 20, "capacity set": 1 << 16}

@@ -12,6 +12,7 @@ from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Command, Failure, Result
 from refinement.shared import probes
 from refinement.shared.causal import CausalMapping
+from refinement.shared.redis_client import RedisClient
 
 ACCOUNT = b"account"
 SIGNS = {b"INCR": 1, b"DECR": -1}
@@ -30,6 +31,10 @@ class AccountMapping(CausalMapping):
 
     protocol = PROTOCOL
     spec = "causal_crdt.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     sizes = {"Site": 3, "MAX": 1 << 15, "capacity set": 1 << 15}
     small_sizes = {"Site": 2, "MAX": 1}
     exemptions = (

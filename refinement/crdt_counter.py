@@ -19,6 +19,7 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Command, Reply, Request
 from refinement.shared.joined import JoinedMapping
 from refinement.shared.probes import NO_AMOUNTS
+from refinement.shared.redis_client import RedisClient
 
 
 class CounterMapping(JoinedMapping):
@@ -27,6 +28,10 @@ class CounterMapping(JoinedMapping):
     protocol = PROTOCOL
     kind = Counters()
     spec = "crdt_counter.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     sizes = {"Replica": 36, "MAX": 80, "capacity set": 1 << 14}
     live_sizes = {"MAX": 100_000}
     small_sizes = {"Replica": 2, "MAX": 1}

@@ -13,6 +13,7 @@ from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Command, Result
 from refinement.shared import redis_model, strings
 from refinement.shared.causal import CausalMapping
+from refinement.shared.redis_client import RedisClient
 from refinement.shared.redis_model import Model, Row
 
 
@@ -21,6 +22,10 @@ class MapMapping(CausalMapping):
 
     protocol = PROTOCOL
     spec = "crdt_op.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     sizes = {"Site": 3, "Key": 2, "MAX": 1 << 15, "capacity set": 1 << 15}
     small_sizes = {"Site": 2, "Key": 1, "MAX": 1}
     exemptions = (

@@ -14,6 +14,7 @@ from pyspec.model.data.values import Rec
 from pyspec.refine.mapping import Step, View
 from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Request
+from refinement.shared.redis_client import RedisClient
 from refinement.shared.strings import StringsMapping
 
 
@@ -23,6 +24,10 @@ class RegisterMapping(StringsMapping):
     protocol = PROTOCOL
     kind = Registers()
     spec = "crdt_register.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     sort = "Site"
     sizes = {"Site": 6, "MAX": 1 << 30, "capacity set": 1 << 14}
     small_sizes = {"Site": 2, "MAX": 1}

@@ -29,6 +29,7 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import OK, Command, Reply, Request, Status
 from pyspec.runtime.simulator.world import Bounds
 from refinement.shared import histories
+from refinement.shared.redis_client import RedisClient
 
 NODES = 3
 Dot = tuple[int, str, int]
@@ -40,6 +41,10 @@ class SetMapping(ProtocolMapping):
 
     protocol = PROTOCOL
     spec = "crdt_set.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     model = "ci"
     sizes = {"Replica": 36, "Element": 24, "MAX": 1, "capacity set": 4096}
     small_sizes = {"Replica": 2, "Element": 1, "MAX": 2}

@@ -18,6 +18,7 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Persist, Receive
 from refinement.shared import gateway
 from refinement.shared.ordered import OrderedMapping
+from refinement.shared.redis_client import RedisClient
 
 OVER_MESSAGES = (
     "agreement",
@@ -36,6 +37,11 @@ class PaxosMapping(OrderedMapping):
 
     protocol = code.PROTOCOL
     spec = "multi_paxos.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "read rounds, sessions, snapshots and Redis commands and expiry, which a model in Python checks; scripts, "
+        "authentication"
+    )
     sizes = {"Acceptor": 3, "Value": 64, "LAST": 300, "SLOTS": 60, "crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Acceptor": 3, "Value": 1, "LAST": 1, "SLOTS": 1, "crashes": 0}
     live_sizes = {"SLOTS": 200}

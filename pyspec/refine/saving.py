@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import os
 import pprint
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, get_args
@@ -16,6 +17,8 @@ from pyspec.refine.checker.scenario import Call, Scenario, run
 from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.mapping import ProtocolMapping, Step
 from pyspec.refine.strategies.campaign import Found
+from pyspec.refine.strategies.report import headline
+from pyspec.refine.strategies.screen import make_readable
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.schedule import from_json, to_json
 from pyspec.runtime.simulator import world as small
@@ -23,7 +26,7 @@ from pyspec.runtime.simulator.world import Choice
 
 WALK = '''"""Found by `pyspec refine campaign {named}`: {title}."""
 
-{imported}from pyspec.refine.saving import walk_again
+{imported}from pyspec.refine.saving import run_saved, walk_again
 {definition}
 
 CALLS = {calls}
@@ -34,11 +37,15 @@ CHOICES = {choices}
 def test_{name}() -> None:
     rejection = walk_again({mapping}, {bounds!r}, CHOICES, CALLS{others})
     assert rejection is None, rejection
+
+
+if __name__ == "__main__":
+    run_saved(test_{name})
 '''
 
 SCENARIO = '''"""Found by `pyspec refine campaign {named}`: {title}."""
 
-{imported}from pyspec.refine.saving import run_again
+{imported}from pyspec.refine.saving import run_again, run_saved
 {definition}
 
 SCHEDULE = {schedule}
@@ -49,10 +56,14 @@ CALLS = {calls}
 def test_{name}() -> None:
     rejection = run_again({mapping}, {seed}, {seconds}, SCHEDULE, CALLS, {nodes})
     assert rejection is None, rejection
+
+
+if __name__ == "__main__":
+    run_saved(test_{name})
 '''
 
-VARIED = ("options", "crashes", "duplications", "shuffled")
-"""The fields of `Bounds` that campaigns vary, besides `calls`."""
+VARIED = ("options", "crashes", "duplications", "shuffled", "ordered")
+"""The fields of `Bounds` that campaigns and searches vary, besides `calls`."""
 
 
 def as_test(mapping: ProtocolMapping, found: Found, path: Path, own: Reference | None = None) -> str:
@@ -91,13 +102,23 @@ def as_test(mapping: ProtocolMapping, found: Found, path: Path, own: Reference |
         text = SCENARIO.format(
             **head,
             schedule=pprint.pformat(to_json(scenario.schedule).splitlines(), width=116),
-            calls=pprint.pformat(made, width=116),
+            calls=pprint.pformat(made, width=116, sort_dicts=False),
             seed=scenario.seed,
             seconds=scenario.seconds,
             nodes=scenario.nodes,
         )
     ast.parse(text)
     return text
+
+
+def run_saved(test: Callable[[], None]) -> None:
+    """Runs a saved test without pytest. If it fails, exits with the difference."""
+    try:
+        test()
+    except AssertionError as failure:
+        if not (failure.args and isinstance(failure.args[0], Rejection)):
+            raise
+        raise SystemExit(make_readable("\n".join(headline(failure.args[0])))) from None
 
 
 def named_bounds(mapping: ProtocolMapping) -> dict[str, small.Bounds]:

@@ -8,8 +8,10 @@ from dataclasses import dataclass
 from pyspec.refine.checker.inferred import checker_of
 from pyspec.refine.mapping import Exemption, ProtocolMapping
 from pyspec.refine.mapping.origin import spec_path
+from pyspec.refine.mapping.whole_run import WholeRunMapping
 from pyspec.refine.specification.abstract import declared
 
+ONLY_ACTIONS = "whole runs are checked against the actions of this specification only"
 RUN_NAMES = {"walk": "random walks", "simulation": "simulations", "exhaustive": "searches", "live": "live runs"}
 
 
@@ -34,7 +36,11 @@ in_worlds = in_searches  # its earlier name
 
 def in_campaigns(mapping: ProtocolMapping) -> list[Unevaluated]:
     """What a campaign leaves out."""
-    return [*_in_steps(mapping, ["walk", "simulation"]), *_in_whole_runs(mapping), *_in_cluster(mapping, "simulation")]
+    return [
+        *_in_steps(mapping, ["walk", "simulation"]),
+        *_in_whole_runs(mapping, list_further(mapping)),
+        *_in_cluster(mapping, "simulation"),
+    ]
 
 
 def in_guided(mapping: ProtocolMapping) -> list[Unevaluated]:
@@ -46,7 +52,7 @@ def in_live(mapping: ProtocolMapping) -> list[Unevaluated]:
     """What the check of a live run's traces leaves out."""
     if mapping.cluster is not mapping:
         return in_live(mapping.cluster)
-    return [*_in_steps(mapping, ["live"]), *_in_whole_runs(mapping)]
+    return [*_in_steps(mapping, ["live"]), *_in_whole_runs(mapping, mapping.whole_runs)]
 
 
 def _in_steps(mapping: ProtocolMapping, runs: Sequence[str]) -> Iterator[Unevaluated]:
@@ -80,13 +86,20 @@ def _reason(exemptions: dict[str, Exemption], runs: int, partly: bool) -> str:
     return "; ".join(dict.fromkeys(parts))
 
 
-def _in_whole_runs(mapping: ProtocolMapping) -> Iterator[Unevaluated]:
+def list_further(mapping: ProtocolMapping) -> list[type[WholeRunMapping]]:
+    """The mappings to all further specifications that a campaign checks, those of replies among them."""
+    replies = [kind for client in mapping.cluster.wire_clients for kind in client.specifications]
+    return list(dict.fromkeys([*mapping.whole_runs, *mapping.cluster.whole_runs, *replies]))
+
+
+def _in_whole_runs(mapping: ProtocolMapping, kinds: Sequence[type[WholeRunMapping]]) -> Iterator[Unevaluated]:
     """The properties of the specifications for whole runs, also if steps are checked against one of them."""
-    reason = "whole runs are checked against the actions of this specification only"
-    for path in dict.fromkeys(spec_path(one, one.spec) for one in mapping.whole_runs):
+    reason = ONLY_ACTIONS
+    for path, kind in {spec_path(kind, kind.spec): kind for kind in kinds}.items():
         if path != mapping.abstract.path:
-            yield from (Unevaluated(path.name, one.name, one.kind, reason) for one in declared(path))
-        else:
+            rest = [one for one in declared(path) if one.name not in kind.properties]
+            yield from (Unevaluated(path.name, one.name, one.kind, reason) for one in rest)
+        elif kind in mapping.whole_runs:
             safety = [one for one in declared(path) if one.kind in ("invariant", "step")]
             yield from (Unevaluated(path.name, one.name, one.kind, reason, partly=True) for one in safety)
 
@@ -95,7 +108,7 @@ def _in_cluster(mapping: ProtocolMapping, run: str) -> list[Unevaluated]:
     """What else is left out if simulations use another mapping."""
     if mapping.cluster is mapping:
         return []
-    rows = [*_in_steps(mapping.cluster, [run]), *_in_whole_runs(mapping.cluster)]
+    rows = _in_steps(mapping.cluster, [run])
     named = {(row.spec, row.name) for row in _in_steps(mapping, ["walk", run])}
     return [row for row in rows if (row.spec, row.name) not in named]
 
@@ -105,6 +118,9 @@ def lines(rows: list[Unevaluated]) -> list[str]:
     groups: dict[tuple[bool, str, str], list[str]] = {}
     for row in rows:
         groups.setdefault((row.partly, row.spec, row.reason), []).append(row.name)
+    for key, names in groups.items():
+        if key[2] == ONLY_ACTIONS and len(names) > 3:  # the JSON has all
+            names[2:] = [f"and {len(names) - 2} more"]
     return [
         f"not {'always ' if partly else ''}evaluated in {spec}: {', '.join(names)} ({reason})"
         for (partly, spec, reason), names in groups.items()

@@ -17,6 +17,7 @@ from pyspec.refine.mapping.limits import RANDOM
 from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Request
 from refinement.crdt_map.hashes import HashesMapping
+from refinement.shared.redis_client import RedisClient
 
 
 class MapMapping(HashesMapping):
@@ -25,6 +26,10 @@ class MapMapping(HashesMapping):
     protocol = PROTOCOL
     kind = Maps()
     spec = "crdt_map.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
+    )
     role = "Replica"
     sizes = {"Replica": 48, "Key": 4, "MAX": 99, "Packet": 1, "capacity set": 1 << 14}
     small_sizes = {"Replica": 2, "Key": 1, "MAX": 1, "Packet": 1}

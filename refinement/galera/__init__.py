@@ -19,6 +19,7 @@ from refinement.shared import redis_model
 from refinement.shared.gateway import replies
 from refinement.shared.lists import LISTS, ListClients
 from refinement.shared.ordered import OrderedMapping
+from refinement.shared.redis_client import RedisClient
 
 ROWS = (*LISTS, b"a", b"b", b"key", b"counter")
 REMOVING = ((b"DEL", b"counter"), (b"FLUSHALL",), (b"FLUSHDB",), (b"EXEC", (), ((b"FLUSHALL",), (b"INCR", b"a"))))
@@ -31,6 +32,11 @@ class GaleraMapping(ListClients, OrderedMapping):
     unbatched = PROTOCOL.alone
     large_configurations = frozenset()
     spec = "galera.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the total order and its fixed majority (there is no primary component), flow control, Redis commands, "
+        "authentication"
+    )
     role = "Node"
     crash = "crash"
     length = "MAX"

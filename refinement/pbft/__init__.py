@@ -16,6 +16,7 @@ from refinement.pbft.configurations import Checkpoints, Numbers
 from refinement.pbft.handover import Handover
 from refinement.pbft.signed import mark
 from refinement.pbft.votes import VOTE, VotesMapping
+from refinement.shared.redis_client import RedisClient
 
 VIEW = "Replica.view"
 ACCEPTED = "Replica.accepted"
@@ -27,6 +28,10 @@ class PbftMapping(VotesMapping):
 
     protocol = code.PROTOCOL
     spec = "pbft_messages.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "signatures, the client's vote on replies, and Redis commands, which checks in Python cover; authentication"
+    )
     nodes = ("n1", "n2", "n3", "n4")
     sizes = {"Replica": 4, "Request": 64, "VIEWS": 14, "NUMBERS": 60, "byzantine": 0, "capacity set": 1 << 16}
     small_sizes = {"Replica": 4, "Request": 1, "VIEWS": 2, "NUMBERS": 1, "byzantine": 0}

@@ -1,7 +1,7 @@
 """Maps impl/raft to specs/raft.pspec, and defines its workload.
 
-`abstraction` maps states and messages, and `steps` takes the actions. The other modules check what the specification
-leaves out: membership, election timing, snapshots, reads and log time.
+`abstraction` maps states and messages, and `steps` takes the actions. `features` maps reads, snapshots, membership
+and sessions to their specifications. The other modules check what all of these leave out, such as timing and learners.
 """
 
 from __future__ import annotations
@@ -13,13 +13,15 @@ from typing import Any
 
 from impl.raft.state import LEADER
 from pyspec.refine.mapping import Exemption, Step
+from pyspec.refine.mapping.clients import WireClient
 from pyspec.refine.mapping.limits import RANDOM
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.simulator.world import Bounds
-from refinement.raft import copies, elections, members, serving, timing
+from refinement.raft import copies, elections, features, members, serving, timing
 from refinement.raft.steps import RaftSteps
 from refinement.shared import histories, ordered, redis_model
+from refinement.shared.redis_client import RedisClient
 
 LEAVES = (b"MEMBER", b"REMOVE", b"n3")
 COMES = (b"MEMBER", b"ADD", b"n3")
@@ -28,6 +30,12 @@ COMES = (b"MEMBER", b"ADD", b"n3")
 class RaftMapping(histories.StoreClients, RaftSteps):
     """Maps Raft."""
 
+    wire_clients: tuple[type[WireClient], ...] = (RedisClient,)
+    uncovered = (
+        "pre-vote, learners, log time and Redis commands and expiry, which a model in Python checks; scripts, "
+        "authentication"
+    )
+    whole_runs = (features.Reads, features.Snapshots, features.Membership, features.Sessions)
     steps_down = hands_over = True
     other_sizes = (4, 5)
     large_configurations = frozenset({"full"})

@@ -33,6 +33,7 @@ from pyspec.runtime.simulator.world import Bounds
 from refinement.redis_lock import leases, timing
 from refinement.shared import redis_model
 from refinement.shared.histories import never_back
+from refinement.shared.redis_client import RedisClient
 from refinement.shared.redis_model import Model
 
 LOCK = b"lock"
@@ -44,6 +45,8 @@ class LockMapping(ProtocolMapping):
 
     protocol = PROTOCOL
     spec = "redis_lock.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = "elections and Redis commands and expiry, which a model in Python checks; scripts, authentication"
     sizes = {"Client": CLIENTS, "TOKENS": 400, "REPLICAS_ACK": True}
     live_sizes = {"TOKENS": 60_000}
     start = {"timely": False}

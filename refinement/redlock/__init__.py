@@ -19,6 +19,7 @@ class RedlockMapping(ProtocolMapping):
 
     protocol = WORLD
     spec = "redlock.pspec"
+    uncovered = "the client's blocking and retries; the masters' Redis commands, scripts and authentication"
     nodes = ("n1",)
     clustered = False
     sizes = {"Master": MASTERS, "TTL": TTL, "DRIFT": DRIFT, "END": 1000}

@@ -19,6 +19,7 @@ from pyspec.runtime.processes.plan import parse_address
 from refinement.redlock import contenders
 from refinement.redlock.contenders import NAME, Simulated, contend, diary, patience
 from refinement.redlock.leases import Leases
+from refinement.shared.redis_client import RedisClient
 
 
 class Masters(ProtocolMapping):
@@ -26,6 +27,7 @@ class Masters(ProtocolMapping):
 
     protocol = redlock.PROTOCOL
     spec = "redlock.pspec"
+    wire_clients = (RedisClient,)
     model = "ci"
     expression = "MAPPING.cluster"
     clustered = False

@@ -14,8 +14,10 @@ from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Command, Receive, Request, Send
 from pyspec.runtime.simulator.world import Bounds
 from refinement.replica_set import documents
+from refinement.replica_set.client import MongoClient
 from refinement.replica_set.terms import RaftMongo, ReplicaSet, terms
 from refinement.shared.gateway import replies
+from refinement.shared.redis_client import RedisClient
 from refinement.shared.tentative import TentativeMapping
 
 
@@ -26,10 +28,15 @@ class ReplicaSetMapping(TentativeMapping):
     machine = code.MACHINE
     large_configurations = frozenset()
     spec = "replica_set_messages.pspec"
+    uncovered = (
+        "values other than integers and their arrays, `$group`, `$unwind`, `hello`, size limits, passwords; Redis "
+        "commands have a model in Python"
+    )
     role = "Node"
     crash = "crash"
     length = "LENGTH"
     whole_runs = (ReplicaSet, RaftMongo)
+    wire_clients = (MongoClient, RedisClient)
     sizes = {
         "Node": 3,
         "TERMS": 60,

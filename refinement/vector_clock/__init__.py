@@ -14,6 +14,8 @@ from pyspec.refine.mapping import Exemption, Step, View
 from pyspec.refine.mapping.limits import RANDOM
 from pyspec.refine.specification.cursor import Refused, SpecCursor
 from pyspec.runtime.core.effects import Command, Receive
+from refinement.shared.redis_client import RedisClient
+from refinement.vector_clock.dynamo import Quorums
 from refinement.vector_clock.quorums import QuorumMapping
 
 OVER_WRITES = (
@@ -30,6 +32,9 @@ class VersionMapping(QuorumMapping):
     protocol = PROTOCOL
     kind = Versions()
     spec = "vector_clock.pspec"
+    wire_clients = (RedisClient,)
+    uncovered = "read repair and hints, which checks in Python cover (quorums are never sloppy); authentication"
+    whole_runs = (Quorums,)
     sizes = {"Replica": 6, "Client": 1, "Packet": 1, "MAX": 200, "capacity set": 1 << 16}
     small_sizes = {"Replica": 2, "Client": 1, "Packet": 1, "MAX": 1}
     free = frozenset({"Session.context", "Session.known", "Packet.siblings", "Packet.seen", "Replica.seen"})
@@ -122,14 +127,6 @@ class VersionMapping(QuorumMapping):
             seen = self.past(spec, key, context(step.after.held(key) or ()))
             spec.choose("the disk held it", Replica__seen=spec.cell("Replica.seen", self.site(key, step.node), seen))
         super().restarted(spec, step)
-
-    def has(self, spec: SpecCursor, node: str, key: bytes, write: Any) -> bool:
-        """Whether a node has seen a write."""
-        return self.dot(spec, key, *write) in spec.get("Replica.seen", self.site(key, node))
-
-    def clock_of(self, result: Any) -> Clock:
-        """The context that a read gives."""
-        return parsed(result[0]) or () if result else ()
 
 
 MAPPING = VersionMapping()

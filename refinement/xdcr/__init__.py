@@ -13,12 +13,18 @@ from impl.xdcr import POLICIES, Document, Mutations, Purge, State
 from pyspec.refine.mapping import Step, View
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.simulator.world import Bounds
+from refinement.shared.redis_client import RedisClient
 from refinement.xdcr.documents import DocumentMapping
 
 
 class PurgingMapping(DocumentMapping):
     """Maps cross-datacenter replication with purging."""
 
+    wire_clients = (RedisClient,)
+    uncovered = (
+        "the purging of tombstones and the replies of commands, which checks in Python derive from the specified "
+        "state; gossip timing, authentication"
+    )
     options = {**DocumentMapping.options, "purge_ticks": 4}
     changing = (Change, Mutations)
 

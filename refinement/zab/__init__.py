@@ -16,6 +16,8 @@ from pyspec.refine.mapping import Exemption, Step, View
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Receive
 from pyspec.runtime.simulator.world import Bounds
+from refinement.shared.redis_client import RedisClient
+from refinement.zab.client import ZooKeeperClient
 from refinement.zab.epochs import Epochs
 from refinement.zab.tree import TreeMapping
 
@@ -29,7 +31,12 @@ class ZabMapping(TreeMapping):
 
     protocol = code.PROTOCOL
     spec = "zab_core.pspec"
+    uncovered = (
+        "the deletion of containers, ctime and mtime, `ip` and `auth` lists, size limits, passwords; Redis "
+        "commands have a model in Python"
+    )
     whole_runs = (Epochs,)
+    wire_clients = (ZooKeeperClient, RedisClient)
     sizes = {"Server": 3, "Value": 64, "EPOCHS": 40, "LENGTH": 60, "STEPWISE": True}
     small_sizes = {"Server": 3, "Value": 1, "EPOCHS": 1, "LENGTH": 1, "STEPWISE": True}
     live_sizes = {"LENGTH": 200}

@@ -7,7 +7,6 @@ retryable writes, causal consistency. The cluster time is a position in the oplo
 import asyncio
 import contextlib
 import struct
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -292,8 +291,9 @@ class Service:
 
     async def wait_until(self, condition: Callable[[], bool], milliseconds: int) -> bool:
         """Wait for a condition on the node's status, and return whether it came true in time."""
-        end = time.monotonic() + milliseconds / 1000
-        while not condition() and time.monotonic() < end:
+        loop = asyncio.get_running_loop()
+        end = loop.time() + milliseconds / 1000
+        while not condition() and loop.time() < end:
             await asyncio.sleep(0.02)
         return condition()
 

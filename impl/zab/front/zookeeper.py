@@ -7,7 +7,6 @@ import asyncio
 import base64
 import hashlib
 import hmac
-import os
 import struct
 from collections.abc import Callable
 from typing import Any
@@ -289,7 +288,8 @@ class Connection(asyncio.Protocol):
         timeout = min(max(timeout, SHORTEST), LONGEST)
         new = not session
         if new:
-            session, password = int.from_bytes(os.urandom(7), "big") + 1, os.urandom(16)
+            draw = self.service.front.random_bytes
+            session, password = int.from_bytes(draw(7), "big") + 1, draw(16)
 
         def welcome(zxid: int, error: int, granted: int | None) -> None:
             if error:

@@ -6,6 +6,7 @@ import hashlib
 import math
 import time
 import traceback
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -18,7 +19,8 @@ from pyspec.model.data.values import Rec, show
 from pyspec.model.traces.explain import explain
 from pyspec.refine.checker.inferred import WithoutState, infer
 from pyspec.refine.mapping import ProtocolMapping, Step, View
-from pyspec.refine.mapping.whole_run import with_losses
+from pyspec.refine.mapping.clients import Exchange
+from pyspec.refine.mapping.whole_run import WholeRunMapping, with_losses
 from pyspec.refine.specification.abstract import OutOfBounds, at
 from pyspec.refine.specification.cursor import Move, Position, Refused, SpecCursor
 from pyspec.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite, Send
@@ -40,7 +42,7 @@ class Rejection(Exception):
     """A step that the specification does not allow, or that violates a property.
 
     `kind` is a key of `report.KINDS`. `disk` holds the records from which recovery produced a wrong state.
-    `violated` names the specification's property, for the kind `invariant`.
+    `violated` names the specification's property, for the kind `invariant`, and `exchange` has a wrong `reply`.
     """
 
     kind: str
@@ -51,6 +53,7 @@ class Rejection(Exception):
     position: Position | None = field(default=None, repr=False)
     disk: tuple[Any, ...] | None = field(default=None, repr=False)
     violated: str | None = None
+    exchange: Exchange | None = field(default=None, repr=False)
 
     @property
     def is_crash(self) -> bool:
@@ -385,33 +388,70 @@ def in_sample(key: str, every: int) -> bool:
 
 
 def whole_run(
-    mapping: ProtocolMapping, steps: Iterable[Step], seconds: float = math.inf, calls: Sequence[Any] = ()
+    mapping: ProtocolMapping,
+    steps: Iterable[Step],
+    seconds: float = math.inf,
+    calls: Sequence[Any] = (),
+    taken: Counter[str] | None = None,
 ) -> Rejection | None:
     """Infers the actions of a run if the mapping has no `follow`, then checks it against further specifications.
 
-    The second part stops after `seconds`. Returns any rejection.
+    The second part stops after `seconds`, and counts each specification's actions in `taken`. Returns any rejection.
     """
     if not mapping.whole_runs and not mapping.is_inferred:
         return None
+    if mapping.wire_client is not None:  # no crash undoes a reply
+        return _follow_all(mapping, mapping.whole_runs, list(steps), seconds, calls, taken)
     known = with_losses(step for step in steps if step.node not in mapping.faulty)
     if mapping.is_inferred:
         outcome, step = infer(mapping, known)
         if outcome.verdict != "accepted":
             return Rejection(INFERRED[outcome.verdict], outcome.reason[0], outcome.reason[1:], step=step)
-    for kind in mapping.whole_runs:
+    return _follow_all(mapping, mapping.whole_runs, known, seconds, calls, taken)
+
+
+def check_cheaply(mapping: ProtocolMapping, steps: Iterable[Step]) -> Rejection | None:
+    """Checks a run against only those further specifications that cost little."""
+    kinds = [kind for kind in mapping.whole_runs if kind.is_cheap]
+    return _follow_all(mapping, kinds, with_losses(steps), math.inf, (), None) if kinds else None
+
+
+def _follow_all(
+    mapping: ProtocolMapping,
+    kinds: Sequence[type[WholeRunMapping]],
+    known: list[Step],
+    seconds: float,
+    calls: Sequence[Any],
+    taken: Counter[str] | None,
+) -> Rejection | None:
+    for kind in kinds:
         checker = kind(mapping, calls)
-        checker.until = time.monotonic() + seconds / len(mapping.whole_runs)
+        checker.until = time.monotonic() + seconds / len(kinds)
         try:
             checker.follow(known)
         except OutOfBounds:
-            continue
+            pass
         except Refused as refused:
-            moves = tuple(checker.cursor.moves[-LAST_MOVES:])
-            return Rejection("step", f"{kind.spec}: {refused.title}", tuple(refused.lines), moves, checker.step)
-        except (LookupError, StopIteration) as problem:
+            return _reject_run(checker, refused, is_reply=mapping.wire_client is not None)
+        except (LookupError, StopIteration, ValueError) as problem:
             lines = (repr(problem), *_places(problem))
             return Rejection("step", f"{kind.spec}: {MAPPING_RAISED}", lines, step=checker.step)
+        if taken is not None and hasattr(checker, "cursor"):
+            taken[Path(kind.spec).name] += len(checker.cursor.moves)
     return None
+
+
+def _reject_run(checker: WholeRunMapping, refused: Refused, is_reply: bool) -> Rejection:
+    title, lines, subject = refused.title, refused.lines, checker.subject
+    if isinstance(subject, str):
+        title, lines = subject, [title, *lines]
+    elif subject is not None:
+        lines = [str(subject), *lines]
+    title = f"{Path(checker.spec).name}: {title}"
+    if is_reply:
+        exchange = subject if isinstance(subject, Exchange) else None
+        return Rejection("reply", title, tuple(lines), step=checker.step, exchange=exchange)
+    return Rejection("step", title, tuple(lines), tuple(checker.cursor.moves[-LAST_MOVES:]), checker.step)
 
 
 def _after_writes(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, bool]]:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
-from collections import deque
+from collections import Counter, deque
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
 
 from pyspec.refine.checker import single_fault
+from pyspec.refine.checker.client_runs import ClientPool
 from pyspec.refine.checker.programs import Program
 from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
 from pyspec.refine.mapping import ProtocolMapping, Step
+from pyspec.refine.mapping.clients import Exchange
 from pyspec.refine.specification.abstract import OutOfBounds
 from pyspec.refine.specification.cursor import Move
 from pyspec.runtime.core.effects import Command, Effect, Event, Reply, Request, Result, commands_of
@@ -66,6 +68,8 @@ class Outcome:
     steps: deque[tuple[float, Step]] = field(default_factory=lambda: deque(maxlen=KEPT))
     history: list[Operation] = field(default_factory=list)
     moves: list[Move] = field(default_factory=list)
+    taken: Counter[str] = field(default_factory=Counter)  # the actions of each further specification
+    exchanges: list[Exchange] = field(default_factory=list)
 
 
 class _Run:
@@ -74,8 +78,9 @@ class _Run:
     def __init__(self, mapping: ProtocolMapping, scenario: Scenario, checked: bool) -> None:
         self.mapping, self.checked = mapping, checked
         self.outcome = Outcome(scenario, steps=deque(maxlen=KEPT if checked else None))
-        self.refiner = Refiner(mapping, run="simulation")
-        self.position = self.refiner.start()
+        if checked:
+            self.refiner = Refiner(mapping, run="simulation")
+            self.position = self.refiner.start()
         self.before: dict[str, Any] = {}
         self.records: dict[str, tuple[Any, ...]] = {}
         self.steps: list[tuple[float, Step]] = []
@@ -87,13 +92,18 @@ class _Run:
         protocol = dataclasses.replace(mapping.protocol, boot=self._boot)
         options = dict(mapping.options)
         self.simulation = Simulation(protocol, mapping.nodes, scenario.seed, scenario.schedule, options)
+        self.clients: ClientPool | None = None
+        if mapping.wire_client is not None:
+            self.clients = ClientPool(mapping.wire_client, self.simulation, scenario.schedule, self.before)
         for item in scenario.calls:
             self.simulation.at(int(item.at * SECOND), lambda item=item: self._call(item))  # type: ignore[misc]
         self.simulation.watchers.append(self.watch)
 
     def _call(self, item: Call) -> None:
         assert self.simulation is not None
-        if self.mapping.faulty:
+        if self.clients is not None:
+            self.clients.call(item.client, item.node, item.command)
+        elif self.mapping.faulty:
             self._ask_all(self.simulation, item)
         elif not self.mapping.clustered:
             self._start(self.simulation, item)
@@ -156,8 +166,15 @@ class _Run:
             program.end()
         outcome.moment = simulation.now / SECOND
         outcome.history = simulation.history
+        steps = (step for _, step in self.steps)
+        if self.clients is not None:
+            outcome.exchanges = self.clients.conversation
+            outcome.rejection = self.clients.finish() or outcome.rejection
+            if outcome.rejection is None:
+                outcome.rejection = whole_run(self.mapping, steps, calls=outcome.exchanges, taken=outcome.taken)
+            return outcome
         if outcome.rejection is None and (self.checked or self.programs):
-            outcome.rejection = whole_run(self.mapping, (step for _, step in self.steps), calls=simulation.history)
+            outcome.rejection = whole_run(self.mapping, steps, calls=simulation.history, taken=outcome.taken)
         outcome.rejection = outcome.rejection or self._finished(simulation)
         return outcome
 
@@ -225,7 +242,7 @@ class _Run:
             except OutOfBounds:
                 outcome.cut = True
             outcome.cut = outcome.cut or self.mapping.out_of_bounds(state)
-        elif node not in self.mapping.faulty:
+        elif node not in self.mapping.faulty and self.clients is None:
             self.mapping.quick_check(step)
 
 
@@ -235,7 +252,8 @@ def run(mapping: ProtocolMapping, scenario: Scenario, checked: bool = True, *, j
     Unless `checked`, only cheap checks run, and all steps are kept. `judged` is the released name of `checked`.
     """
     sized = mapping.of(scenario.nodes)
-    assert sized.abstract  # load it now, so that its errors are not blamed on the core
+    checked = checked and mapping.wire_client is None
+    assert not checked or sized.abstract  # load it now, so that its errors are not blamed on the core
     try:
         begun = _Run(sized, scenario, checked and judged)
     except Exception as problem:  # noqa: BLE001  # the core failed to boot

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from itertools import chain
 from random import Random
 from typing import Any
 
 from pyspec.base.maps import Map
 from pyspec.refine.checker.byzantine import Behavior, with_byzantine_nodes
-from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
+from pyspec.refine.checker.refiner import Refiner, Rejection, check_cheaply, stopped, whole_run
 from pyspec.refine.mapping import ProtocolMapping, Step
 from pyspec.refine.mapping.workload import saving_at_once
 from pyspec.refine.specification.abstract import OutOfBounds
@@ -71,9 +71,13 @@ class CheckedCluster:
             state, effects = self.mapping.protocol.boot(setup, (), clock, place + 1)
             yield Step(node, None, None, state, effects)
 
-    def whole_run(self, steps: Iterable[Step]) -> Rejection | None:
+    def whole_run(self, steps: Iterable[Step], taken: Counter[str] | None = None) -> Rejection | None:
         """Checks a walk as a whole, with the first boots, whose writes a crash may undo too."""
-        return whole_run(self.mapping, chain(self._boots(), steps))
+        return whole_run(self.mapping, chain(self._boots(), steps), taken=taken)
+
+    def check_cheaply(self, steps: Iterable[Step]) -> Rejection | None:
+        """Like `whole_run`, with only the specifications that cost little."""
+        return check_cheaply(self.mapping, chain(self._boots(), steps))
 
     def take(self, place: Place, choice: Choice) -> tuple[Place, tuple[Step, ...]]:
         """Applies a choice; returns the new state and the core's steps. Raises Rejection."""
@@ -124,6 +128,7 @@ class Walked:
     choices: list[Choice]
     steps: list[tuple[float, Step]]
     rejection: Rejection | None = None
+    taken: Counter[str] = field(default_factory=Counter)  # the actions of each further specification
 
 
 Weights = dict[str, int]
@@ -334,7 +339,7 @@ def walk_by(checked: CheckedCluster, choose: Chooser, most: int) -> Walked:
         found.rejection = rejection
     except OutOfBounds:
         found.choices.pop()
-    found.rejection = found.rejection or checked.whole_run(step for _, step in found.steps)
+    found.rejection = found.rejection or checked.whole_run((step for _, step in found.steps), found.taken)
     return found
 
 
@@ -360,7 +365,7 @@ def follow(checked: CheckedCluster, choices: list[Choice], loosely: bool = False
         found.rejection = rejection
     except OutOfBounds:
         found.choices.pop()
-    found.rejection = found.rejection or checked.whole_run(step for _, step in found.steps)
+    found.rejection = found.rejection or checked.whole_run((step for _, step in found.steps), found.taken)
     return found
 
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any, ClassVar, Self
+from typing import Any, Self
 
 from pyspec.base.lazy import cached_property
 from pyspec.refine.aliases import OTHER_NAME, link_names
 from pyspec.refine.mapping import origin
 from pyspec.refine.mapping.abstraction import Mapping, Step, View
+from pyspec.refine.mapping.clients import WireClient
 from pyspec.refine.mapping.limits import Exemption, Limits
 from pyspec.refine.mapping.whole_run import WholeRunMapping
 from pyspec.refine.mapping.workload import Workload, saving_at_once
@@ -24,8 +25,14 @@ Driving = LiveClients = Workload
 class ProtocolMapping(Mapping, Workload, Limits):
     """The three parts together, with the variants that test runs derive from them."""
 
-    whole_runs: ClassVar[tuple[type[WholeRunMapping], ...]] = ()
+    whole_runs: tuple[type[WholeRunMapping], ...] = ()
     """Mappings to further specifications, against which whole runs are checked."""
+    wire_clients: tuple[type[WireClient], ...] = ()
+    """The clients that talk to the front ends in campaigns, each with the specifications of its replies."""
+    wire_client: type[WireClient] | None = None
+    """The one that makes the calls in this variant. With None, calls go straight to the core."""
+    uncovered: str = "replies to clients, and whatever `view` leaves out"
+    """What no specification covers. A pass says so."""
     expression: str = "MAPPING"
     """The Python expression by which a saved test builds this variant."""
 
@@ -98,6 +105,12 @@ class ProtocolMapping(Mapping, Workload, Limits):
         """The variant for the traces of `count` real processes, of which the `faulty` ones are Byzantine."""
         sized = self.of(count)
         return sized.replace(sizes={**sized.sizes, **self.live_sizes}, faulty=faulty, signing=signing or self.signing)
+
+    def with_clients(self, name: str) -> Self:
+        """The variant for client runs with the class of this name in `wire_clients`."""
+        (kind,) = [kind for kind in self.wire_clients if kind.__name__ == name]
+        expression = f"{self.expression}.with_clients({name!r})"
+        return self.replace(wire_client=kind, whole_runs=kind.specifications, expression=expression)
 
     def with_options(self, **options: Any) -> Self:
         """The variant for simulations with additional options."""

@@ -71,6 +71,7 @@ class Abstract:
         self._named: dict[str, tuple[core.Action, ...]] = {}
         self._stuttered_at: dict[str, list[Value]] = {}
         self.attribute = {name: attribute for attribute, name in self.machine.State.NAMES.items()}
+        self.variable_types = {var.name: var.type for var in self.instance.spec.vars}
         messages = {info.type.name: info for info in self.instance.spec.messages}
         self.pools = {name: info.var for name, info in messages.items() if info.network == "set"}
         self.links = {name: info.var for name, info in messages.items() if info.network == "fifo"}

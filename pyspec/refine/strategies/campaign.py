@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -18,7 +19,7 @@ from pyspec.refine.checker.refiner import Rejection
 from pyspec.refine.checker.scenario import Outcome, Scenario, run
 from pyspec.refine.checker.walks import CheckedCluster, Walked
 from pyspec.refine.mapping import ProtocolMapping
-from pyspec.refine.strategies.chaos import random_scenario, random_single_fault
+from pyspec.refine.strategies.chaos import random_client_run, random_scenario, random_single_fault
 from pyspec.refine.strategies.preruns import PreRuns, Trial
 from pyspec.refine.strategies.shrink import smaller_scenario, smaller_walk
 from pyspec.refine.strategies.steering import Line, Steering
@@ -31,6 +32,8 @@ COPIES, CRASHES = 50, 3
 """Factors by which the duplication and crash budgets grow in a phased schedule."""
 PRERUNS = 10
 """Unchecked pre-runs for each fully checked simulation, which costs about as much as all of them together."""
+SHRINKING = 5.0
+"""Shrinking gets these CPU seconds, or a tenth of the campaign's time if that is more."""
 NEW = 8.0
 """The minimum score of new coverage for which a single-fault test is checked step by step."""
 
@@ -72,6 +75,11 @@ class Campaign:
     """The source lines and specification actions that coverage-guided walks reached."""
     preruns: PreRuns = field(default_factory=PreRuns)
     triggers: Counter[object] = field(default_factory=Counter)
+    taken: Counter[str] = field(default_factory=Counter)
+    """The number of actions that were taken in each further specification."""
+    replies: int = 0
+    shrinking: float = math.inf
+    """The CPU seconds for shrinking a failure."""
 
 
 Progress = Callable[[Campaign], None]
@@ -90,7 +98,7 @@ def campaign(
     `share` is (index of this process, number of processes); each process runs its share of the rounds.
     """
     began = time.monotonic()
-    report = Campaign(mapping.protocol.name, seed)
+    report = Campaign(mapping.protocol.name, seed, shrinking=max(SHRINKING, seconds / 10))
     steered = partial(steering, Steering())
     strategies: list[Callable[..., None]] = [
         phased_walking,
@@ -102,9 +110,17 @@ def campaign(
     ]
     strategies = [*strategies * 3, walking]  # a prime length, so that every process runs every strategy
     round_, step = share
+    spent = {mapping.cluster.with_clients(kind.__name__): 0.0 for kind in mapping.cluster.wire_clients}
     while time.monotonic() - began < seconds and report.found is None:
         until = min(began + seconds, time.monotonic() + min(0.04 * seconds, 4.0) + 0.5)
         strategies[round_ % len(strategies)](mapping, report, f"{seed}/{round_}", until)
+        for variant in spent:
+            assert variant.wire_client is not None
+            start = time.monotonic()
+            owed = variant.wire_client.share * (start - began) - spent[variant]
+            until = min(began + seconds, start + owed / (1 - variant.wire_client.share))
+            talking(variant, report, f"{seed}/{round_}", until)
+            spent[variant] += time.monotonic() - start
         round_ += step
         report.seconds = time.monotonic() - began
         if progress is not None:
@@ -141,8 +157,9 @@ def _failed(
     """Counts a walk and records its failure, if any. Returns whether the campaign has found one."""
     report.runs[f"{way}s"] += 1
     report.steps += len(walked.steps)
+    report.taken += walked.taken
     if walked.rejection is not None:
-        small = smaller_walk(checked, walked) if shrink else walked
+        small = smaller_walk(checked, walked, seconds=report.shrinking) if shrink else walked
         assert small.rejection is not None
         report.found = Found(way, seed, small.rejection, small, checked, None, len(walked.choices), checked.mapping)
     return report.found is not None
@@ -227,6 +244,13 @@ def single_fault_testing(
             _simulate(chosen[0], report, "drill", chosen[1], shrink)
 
 
+def talking(mapping: ProtocolMapping, report: Campaign, name: str, until: float, shrink: bool = True) -> None:
+    """Runs simulations in which the mapping's `wire_client` talks to the front ends."""
+    random = Random(f"clients {name}")
+    while time.monotonic() < until and report.found is None:
+        _simulate(mapping, report, "client run", random_client_run(mapping, random), shrink)
+
+
 def _trials(trial: Callable[[], Trial], report: Campaign, until: float) -> Iterator[Trial]:
     for _ in range(PRERUNS):
         report.runs["runs judged by their end"] += 1
@@ -238,8 +262,10 @@ def _trials(trial: Callable[[], Trial], report: Campaign, until: float) -> Itera
 def _simulate(mapping: ProtocolMapping, report: Campaign, way: str, scenario: Scenario, shrink: bool) -> None:
     outcome = run(mapping, scenario)
     report.runs[f"{way}s"] += 1
-    report.steps += outcome.count
+    report.steps += outcome.count if mapping.wire_client is None else 0
+    report.replies += sum(exchange.returned is not None for exchange in outcome.exchanges)
+    report.taken += outcome.taken
     if outcome.rejection is not None:
-        small = smaller_scenario(mapping, outcome) if shrink else outcome
+        small = smaller_scenario(mapping, outcome, seconds=report.shrinking) if shrink else outcome
         assert small.rejection is not None
         report.found = Found(way, str(scenario.seed), small.rejection, None, None, small, scenario.size, mapping)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+from pyspec.refine.checker.client_runs import first_election
 from pyspec.refine.checker.scenario import Call, Scenario
 from pyspec.refine.checker.single_fault import FAULT, HEALED, OUTAGE, single_fault_schedules
 from pyspec.refine.mapping import ProtocolMapping
@@ -24,6 +25,9 @@ from pyspec.runtime.schedule import (
     Weather,
     random_partition,
 )
+
+CLIENT_RUNS = (*[(1.0, 0.008, False)] * 4, (10.0, 0.08, False), *[(8.0, 0.04, True)] * 3)
+"""The kinds of client runs: their seconds, the mean pause between calls, and whether they have faults."""
 
 
 def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6.0) -> Scenario:
@@ -49,6 +53,27 @@ def random_single_fault(mapping: ProtocolMapping, random: Random) -> Scenario:
     usual = sorted((call for call in calls if call.command[0] not in mapping.disruptive), key=lambda call: call.at)
     schedule = random.choice(single_fault_schedules(mapping, node))
     return Scenario(random.getrandbits(32), whole, schedule, tuple(usual), len(mapping.nodes))
+
+
+def random_client_run(mapping: ProtocolMapping, random: Random) -> Scenario:
+    """A scenario for the mapping's `wire_client`: short and busy, long enough for timeouts, or with faults."""
+    assert mapping.wire_client is not None
+    usual = len(mapping.nodes)
+    seconds, pause, has_faults = random.choice(CLIENT_RUNS)
+    schedule = first_election(mapping.nodes[0])
+    if has_faults:
+        mapping = mapping.of(random.choice((usual, usual, usual, *mapping.other_sizes)))
+        faults = random_schedule(mapping, random, seconds - 2.0, random.choice((0.4, 1.0)))
+        # Slow disks and lost messages from the start leave few replies to check.
+        schedule += faults if random.random() < 0.3 else tuple(fault for fault in faults if fault[0] > 0)
+    assert mapping.wire_client is not None
+    commands = mapping.wire_client.plan(mapping, random)
+    calls = []
+    now = 0.1
+    while now < seconds:
+        calls.append(Call(round(now, 3), random.randrange(3), random.choice(mapping.nodes), next(commands)))
+        now += random.expovariate(1 / pause)
+    return Scenario(random.getrandbits(32), seconds, schedule, tuple(calls), len(mapping.nodes))
 
 
 def random_schedule(mapping: ProtocolMapping, random: Random, seconds: float, every: float) -> Schedule:

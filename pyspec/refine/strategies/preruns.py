@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 from pyspec.refine.checker.features import coverage_feature
+from pyspec.refine.checker.refiner import check_cheaply
 from pyspec.refine.checker.scenario import Outcome, Scenario, run
 from pyspec.refine.mapping import ProtocolMapping
 
@@ -25,7 +26,8 @@ class PreRuns:
         best: tuple[float, Trial | None, set[object]] = (least, None, set())
         for trial in trials:
             outcome = run(*trial, checked=False)
-            if outcome.rejection is not None:
+            steps = (step for _, step in outcome.steps)
+            if outcome.rejection or check_cheaply(trial[0].of(trial[1].nodes), steps):
                 return trial
             met = _features(trial[0], outcome)
             if (weight := sum([(1 + self.checked[one]) ** -2 for one in met])) >= best[0]:

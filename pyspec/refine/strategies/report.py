@@ -16,12 +16,15 @@ from pyspec.refine.mapping import ProtocolMapping, Step
 from pyspec.refine.strategies.campaign import Campaign, Found
 from pyspec.refine.strategies.coverage import Class
 from pyspec.refine.strategies.exhaustive import Explored
+from pyspec.refine.strategies.screen import fit, list_functions, make_readable
 from pyspec.refine.strategies.traces import Traced
 from pyspec.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite, Send
 from pyspec.runtime.simulator.world import Choice, Deliver
 
 LAST = 40
 """The number of steps in a sequence diagram."""
+SCHEDULE = 28
+"""The number of lines for the schedule in a report's text."""
 EARLIER = 8
 """The number of steps before the rejected one whose functions are listed."""
 
@@ -42,6 +45,7 @@ KINDS = {
     "stopped": "the core crashed",
     "endless": "infinite loop or message storm",
     "trace": "the trace differs from its replay",
+    "reply": "a client sees what the specification does not allow",
     "history": "the client history or final state is wrong",
 }
 
@@ -59,14 +63,53 @@ NAMES = {
 
 
 def failure_text(mapping: ProtocolMapping, found: Found) -> str:
-    """The whole report."""
+    """The report for a screen or two: the difference, the step and the schedule."""
+    lines = _summarize(mapping.of(found.nodes), found.rejection, steps_of(found))
+    schedule = [f"    {line}" for line in schedule_lines(found)]
+    rows = 2 if len(schedule) < SCHEDULE // 2 or found.rejection.kind == "reply" else 1
+    return "\n".join([*lines, "", _origin(found), *fit(schedule, SCHEDULE, rows, keep_end=True)])
+
+
+def _origin(found: Found) -> str:
+    way = NAMES.get(found.way, found.way)
+    return f"found by a {way} with {found.nodes} nodes, seed {found.seed}; shrunk from {found.before} events to:"
+
+
+def _summarize(mapping: ProtocolMapping, rejection: Rejection, recent: list[tuple[float, Step]]) -> list[str]:
+    lines, step = fit(headline(rejection), 14, rows=3, keep_end=rejection.is_crash), rejection.step
+    if step is None:
+        last = {one.node: one.after for _, one in recent}
+        states = [f"    {node}: {mapping.protocol.observe(last[node])}" for node in sorted(last)]
+        return [*lines, "", "the nodes at the end:", *fit(states, 10, rows=2)] if states else lines
+    calls = ran(mapping, step)
+    lines += ["", *fit([f"the step: {event_text(step)}"], 2, rows=2)]
+    if rejection.kind != "reply":  # then it is the machine's code that matters, and not replication
+        did = [", ".join(changes(mapping, step)), *map(effect_text, step.effects)]
+        lines += fit([f"    {text}" for text in did if text], 6)
+        origins = causes(mapping, step, recent, calls)
+        if rejection.disk is not None:
+            disk = ran(mapping, replace(step, event=None, before=None, records=rejection.disk))
+            origins.insert(0, f"    recovered from the disk by {places(disk)}")
+        lines += fit(origins, 6, rows=2)
+    if calls:
+        lines += ["the code that ran in this step:", *fit(list_functions(calls), 12, keep_end=True)]
+    near = nearest(mapping, rejection.position, rejection) if rejection.position is not None else []
+    if near:
+        lines += ["", *fit([f"the nearest action of {mapping.spec}: {near[0]}", *near[1:]], 8)]
+    elif rejection.moves:
+        lines += ["", "the last moves of the specification:"]
+        lines += fit([f"    {move.text}" for move in rejection.moves[-3:]], 3)
+    return lines
+
+
+def full_text(mapping: ProtocolMapping, found: Found) -> str:
+    """The whole report, for the JSON."""
     mapping = mapping.of(found.nodes)
     rejection = found.rejection
     steps = steps_of(found)
     lines = [*headline(rejection), *step_lines(mapping, rejection, steps)]
     lines += earlier_lines(mapping, rejection, steps) if rejection.step is None else []
-    origin = f"found by a {NAMES.get(found.way, found.way)} with {found.nodes} nodes, seed {found.seed}"
-    lines += ["", f"{origin}; shrunk from {found.before} events to:", ""]
+    lines += ["", _origin(found), ""]
     lines += [f"    {line}" for line in schedule_lines(found)]
     lines += earlier_lines(mapping, rejection, steps) if rejection.step is not None else []
     return "\n".join([*lines, *chart_lines(mapping, steps)])
@@ -75,14 +118,10 @@ def failure_text(mapping: ProtocolMapping, found: Found) -> str:
 def traced_text(mapping: ProtocolMapping, found: Traced) -> str:
     """The report for a rejected line in the traces of real processes."""
     assert found.rejection is not None
-    lines = [*headline(found.rejection), "", f"{found.place}, {found.seconds:.3f} s after the first line:", ""]
-    lines.append(
-        f"    {clean(json.dumps({name: value for name, value in found.said.items() if name != 'exact'}), 1000)}"
-    )
-    steps = list(found.steps)
-    lines += step_lines(mapping, found.rejection, steps)
-    lines += earlier_lines(mapping, found.rejection, steps)
-    return "\n".join([*lines, *chart_lines(mapping, steps)])
+    said = json.dumps({name: value for name, value in found.said.items() if name != "exact"})
+    lines = _summarize(mapping, found.rejection, list(found.steps))
+    lines += ["", f"{found.place}, {found.seconds:.3f} s after the first line:"]
+    return "\n".join([*lines, *fit([f"    {said}"], 4, rows=4)])
 
 
 def chart_lines(mapping: ProtocolMapping, steps: list[tuple[float, Step]]) -> list[str]:
@@ -152,7 +191,7 @@ def causes(mapping: ProtocolMapping, step: Step, recent: list[tuple[float, Step]
     if isinstance(step.event, Receive) and step.event.sender != step.node:
         sent = next((one for _, one in reversed(recent) if _sends(one, step.event, step.node)), None)
         if sent is not None:
-            lines.append(f"    which {clean(event_text(sent), 120)} sent by {places(ran(mapping, sent))}")
+            lines.append(f"    which {clean(make_readable(event_text(sent)), 60)} sent by {places(ran(mapping, sent))}")
     known = {call.place for call in calls}
     earlier = [call for one in reversed(before(mapping, step.node, step, recent)) for call in ran(mapping, one)]
     rest = places([call for call in earlier if call.place not in known])
@@ -266,6 +305,8 @@ def campaign_data(report: Campaign) -> dict[str, Any]:
         "seconds": round(report.seconds, 1),
         "runs": dict(report.runs),
         "steps": report.steps,
+        "replies": report.replies,
+        "further_actions": dict(report.taken),
         "summary": f"{report.protocol}: every step was a step of the specification ({runs}; {report.steps} steps)",
     }
 
@@ -357,6 +398,7 @@ def failure_data(mapping: ProtocolMapping, found: Found) -> dict[str, Any]:
         "nearest": near,
         "functions": [{"name": call.name, "place": call.place, "lines": list(call.lines)} for call in code],
         "earlier": earlier_lines(mapping, rejection, steps_of(found))[2:],
+        "report": full_text(mapping, found),
         "chart": chart(mapping, steps_of(found)),
     }
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from pyspec.refine.checker import scenario as runs
 from pyspec.refine.checker import walks
@@ -15,12 +17,15 @@ from pyspec.runtime.simulator.world import Choice, Deliver
 T = TypeVar("T")
 STEPS = 40_000
 """The step budget for shrinking one failure: up to a minute of work, and independent of machine load."""
+SLACK = 0.02
+"""Seconds by which a wrong reply may come later once other events are removed."""
 
 
 class _Attempts:
-    """An iterator that ends when the attempts or the step budget are used up."""
+    """An iterator that ends when the attempts, the step budget or the CPU `seconds` are used up."""
 
-    def __init__(self, most: int, kind: str) -> None:
+    def __init__(self, most: int, kind: str, seconds: float) -> None:
+        self.until = time.process_time() + seconds
         self.left, self.steps = 0 if kind == "endless" else most, 0
 
     def __iter__(self) -> _Attempts:
@@ -28,7 +33,7 @@ class _Attempts:
 
     def __next__(self) -> int:
         self.left -= 1
-        if self.left < 0 or self.steps > STEPS:
+        if self.left < 0 or self.steps > STEPS or time.process_time() > self.until:
             raise StopIteration
         return self.left
 
@@ -51,10 +56,12 @@ def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iter
     return kept
 
 
-def smaller_walk(checked: walks.CheckedCluster, walked: walks.Walked, most: int = 1200) -> walks.Walked:
+def smaller_walk(
+    checked: walks.CheckedCluster, walked: walks.Walked, most: int = 1200, seconds: float = math.inf
+) -> walks.Walked:
     """A shorter walk with the same kind of rejection, found in at most `most` attempts."""
     kind = walked.rejection.kind if walked.rejection is not None else ""
-    best, attempts = walked, _Attempts(most, kind)
+    best, attempts = walked, _Attempts(most, kind, seconds)
     checked, cost = _evaluating_always(checked, walked)
 
     def still(choices: list[Choice]) -> bool:
@@ -94,11 +101,13 @@ def _without_copies(choices: list[Choice]) -> list[Choice]:
     return [choice if once[at] in once[at + 1 :] else once[at] for at, choice in enumerate(choices)]
 
 
-def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150) -> Outcome:
+def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150, seconds: float = math.inf) -> Outcome:
     """A shorter scenario with fewer faults and calls and the same kind of rejection."""
     assert outcome.rejection is not None
     kind = outcome.rejection.kind
-    best, attempts = outcome, _Attempts(most, kind)
+    if mapping.wire_client is not None:
+        return _smaller_client_run(mapping, outcome, _Attempts(4 * most, kind, seconds))
+    best, attempts = outcome, _Attempts(most, kind, seconds)
     checked = kind != "history"
     base = outcome.scenario
     if checked:
@@ -125,4 +134,38 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
     loose = [event for event in base.schedule if event not in healing]
     before = [event for event in (*loose, *base.calls) if moment(event) <= base.seconds]
     smaller(before, still, attempts)
+    return best
+
+
+def _smaller_client_run(mapping: ProtocolMapping, outcome: Outcome, attempts: _Attempts) -> Outcome:
+    """Tries the large cuts first: all faults, all that follows the wrong reply, and whole clients."""
+    best = outcome
+
+    def still(**changes: Any) -> bool:
+        nonlocal best
+        assert best.rejection is not None
+        scenario, exchange = replace(best.scenario, **changes), best.rejection.exchange
+        if exchange is not None and exchange.returned is not None:
+            end = min(scenario.seconds, round(exchange.returned + SLACK, 3))
+            faults = tuple(fault for fault in scenario.schedule if fault[0] <= end)
+            calls = tuple(call for call in scenario.calls if call.at <= end)
+            scenario = replace(scenario, seconds=end, schedule=faults, calls=calls)
+        found = runs.run(mapping, scenario)
+        attempts.steps += found.count // 10
+        if found.rejection is None or found.rejection.kind != best.rejection.kind:
+            return False
+        best = found
+        return True
+
+    election = outcome.scenario.schedule[:1]
+    if next(attempts, None) is not None and not still(schedule=election):
+        still()
+    for client in sorted({call.client for call in best.scenario.calls}):
+        if next(attempts, None) is not None:
+            still(calls=tuple(call for call in best.scenario.calls if call.client != client))
+    size = best.scenario.size + 1
+    while best.scenario.size < size:
+        size = best.scenario.size
+        smaller(best.scenario.calls, lambda calls: still(calls=tuple(calls)), attempts)
+        smaller(best.scenario.schedule[1:], lambda faults: still(schedule=(*election, *faults)), attempts)
     return best

@@ -60,6 +60,7 @@ class Steering:
         checked = start.checked
         place = start.place
         choices = start.choices
+        taken = start.steps
         choose, met = self.chooser(checked, random), set[object]()
         for _ in range(random.choice((30, 80, 200))):
             if (choice := choose(place.world)) is None:
@@ -72,6 +73,7 @@ class Steering:
             except OutOfBounds:
                 break
             self.steps += len(steps)
+            taken += steps
             if any(checked.mapping.out_of_bounds(step.after) for step in steps):
                 break
             for seen in self.features(checked.mapping, steps, moves):
@@ -79,8 +81,8 @@ class Steering:
                     met.add(seen)
                     self.counts[seen] += 1
                     if len(choices) < LONGEST and random.random() * self.counts[seen] < 1:
-                        self.starts[seen] = Start(checked, place, choices)
-        return None
+                        self.starts[seen] = Start(checked, place, choices, taken)
+        return walks.follow(checked, list(choices)) if checked.check_cheaply(taken) else None
 
     def chooser(self, checked: CheckedCluster, random: Random) -> walks.Chooser:
         """Picks a phased schedule or independent random choices."""

@@ -35,6 +35,8 @@ def run_in_workers(work: Work[T], jobs: int) -> Campaign | T:
     for other in others:
         total.runs += other.runs
         total.tried |= other.tried
+        total.taken += other.taken
+        total.replies += other.replies
         total.steps += other.steps
     return total
 

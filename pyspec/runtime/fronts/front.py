@@ -7,6 +7,7 @@ take effect in the order in which it sent them.
 """
 
 import asyncio
+import os
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -36,6 +37,10 @@ NAME = itemgetter(0)
 NO_AUTH = Failure("NOAUTH Authentication required.")
 
 
+def _draw_bytes(count: int) -> bytes:
+    return os.urandom(count)  # looked up on each call, because `pyspec.sim` replaces it
+
+
 @dataclass(slots=True)
 class Front:
     """The Redis front end of a node: the protocol, the password, and callbacks into the host."""
@@ -53,6 +58,7 @@ class Front:
     names: frozenset[bytes] = frozenset()
     plain: frozenset[bytes] = frozenset()
     addresses: Mapping[str, str] = field(default_factory=dict)
+    random_bytes: Callable[[int], bytes] = _draw_bytes
 
     def __post_init__(self) -> None:
         """Compute the names of all commands, and of those that can be batched in a run."""
@@ -235,7 +241,8 @@ class Connection(asyncio.Protocol):
                 self.process()
             self._apply_backpressure()
 
-        self.front.submit(commands, reads, done, size)
+        # Behind a write, WATCH too must go through the log, or it could miss that write.
+        self.front.submit(commands, reads and not self._writes, done, size)
 
     def _mute(self) -> bool:
         """Whether the reply to the current command is suppressed by CLIENT REPLY. This uses up a SKIP."""

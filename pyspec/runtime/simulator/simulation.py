@@ -71,6 +71,8 @@ class Host:
     waiting: deque[Callable[[], None]] = field(default_factory=deque)
     ticket: int = 0
     tickets: dict[int, Answer] = field(default_factory=dict)
+    changed: Callable[[tuple[Any, ...] | None], None] | None = None  # these two tell its front end, if it has one
+    crashed: Callable[[], None] | None = None
 
 
 class Simulation:
@@ -185,14 +187,18 @@ class Simulation:
             if ticket in host.tickets:
                 host.tickets.pop(ticket)(results)
 
-        return Outlets(send, reply, lambda addresses: None, observe)
+        def changed(events: tuple[Any, ...] | None) -> None:
+            if host.changed is not None:
+                host.changed(events)
+
+        return Outlets(send, reply, lambda addresses: None, observe, changed)
 
     def _arrive(self, source: str, target: str, message: Any) -> None:
         if self.network.connected(source, target):
             host = self.hosts[target]
-            self._wake(host, lambda: self._handle(host, Receive(source, message, self.clock(host))))
+            self.wake(host, lambda: self._handle(host, Receive(source, message, self.clock(host))))
 
-    def _wake(self, host: Host, action: Callable[[], None]) -> None:
+    def wake(self, host: Host, action: Callable[[], None]) -> None:
         """Run an action on a node: now, or when its pause ends, or never if it is down."""
         if host.node is None:
             return
@@ -226,7 +232,7 @@ class Simulation:
         incarnation = host.incarnation
         self.after(
             int(self.random.uniform(0.1, host.slowest) * MILLISECOND),
-            lambda: self._wake(host, lambda: self._written(host, incarnation, write)),
+            lambda: self.wake(host, lambda: self._written(host, incarnation, write)),
         )
 
     def _written(self, host: Host, incarnation: int, write: Write) -> None:
@@ -263,13 +269,16 @@ class Simulation:
         elif isinstance(fault, SlowDisk):
             host.slowest = fault.slowest
         elif isinstance(fault, Order):
-            self._wake(host, lambda: self._handle(host, AdminCommand(fault.order, self.clock(host))))
+            self.wake(host, lambda: self._handle(host, AdminCommand(fault.order, self.clock(host))))
 
     def _crash(self, host: Host, torn: bool) -> None:
         if host.node is None:
             return
         host.node = None
         host.waiting.clear()
+        if host.crashed is not None:
+            host.crashed()
+        host.changed = host.crashed = None
         host.disk.crash(self.random, torn)
         if host.tracer is not None:
             host.tracer.crashed()
@@ -293,7 +302,7 @@ class Simulation:
             host.tickets[host.ticket] = answer
             self._handle(host, Request(host.ticket, commands, self.clock(host), reads, self.wall(host)))
 
-        self._wake(host, arrive)
+        self.wake(host, arrive)
 
     def call(self, client: int, node: str, command: Command) -> Operation:
         """Submit one command, or a tuple of them, and record each in the history. Return the first operation."""

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
 from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.specification.abstract import declared
+from pyspec.refine.unevaluated import list_further
 
 Json = Mapping[str, Any]
 
@@ -25,6 +27,13 @@ def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> Ver
     for prop in declared(path):
         if prop.kind in ("invariant", "step") and prop.name not in left_out:
             checked.append(CheckedClaim(prop.name, "sampled" if prop.name in partly else evidence, extent))
+    for name in dict.fromkeys(Path(kind.spec).name for kind in list_further(mapping)):
+        if count := data.get("further_actions", {}).get(name):
+            checked.append(CheckedClaim(f"actions of {name}", "sampled", f"{count:,} taken"))
+        else:
+            reason = "no run took one" if data["way"] == "campaign" else "only campaigns check them"
+            skipped.append(SkippedClaim(f"actions of {name}", reason, excused=True))
+    skipped.append(SkippedClaim(mapping.uncovered, "no specification covers it", excused=True))
     skipped += _list_unreached(mapping, data, failure is not None)
     if failure == "unknown":
         skipped += [SkippedClaim(claim.claim, "inference gave up on a run") for claim in checked]

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
+import os
+import shlex
+import tempfile
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -24,6 +28,8 @@ from pyspec.run.verbs.arguments import PathLike
 from pyspec.run.verbs.cores.claims import find_scope
 from pyspec.run.verbs.results import Result
 
+#: The folder for the test that replays a failure, unless `save` names a file.
+REPLAYS = Path(".pyspec")
 #: Called with each line that says how far a long run is. These lines are not part of the result's text.
 OnProgress = Callable[[str], object]
 
@@ -49,6 +55,7 @@ class CoreConclusion:
     exit_code: int
     problem: str = ""  # one line, unless the exit code is 0
     test: str | None = None  # the source of a regression test
+    test_path: Path | None = None
 
 
 def conclude(
@@ -67,11 +74,12 @@ def conclude(
         data = data | {"not_evaluated": [asdict(row) for row in left_out]}
     notes = list(unevaluated.lines(left_out or []))
     scope = find_scope(mapping, data, None if failure is None else failure.rejection.kind)
-    data = data | dict(scope.to_json())
+    data = data | dict(scope.to_json()) | {"uncovered": mapping.uncovered}
     data["warnings"] = list(map(to_json, list_warnings_for_logs(mapping.abstract.as_written)))
     if failure is None:
         out = Transcript()
         out.print("\n".join([*map(wrap, data["summary"].splitlines()), *(wrap(f"    {note}", 6) for note in notes)]))
+        out.print(f"    no specification covers: {mapping.uncovered}")
         # The notes and the summary name what is excused.
         write_scope(out, replace(scope, skipped=scope.unexcused))
         text = out.text.rstrip("\n")
@@ -80,15 +88,22 @@ def conclude(
             return CoreConclusion(text, data, exits.BUDGET, "the time ran out before everything was covered")
         return CoreConclusion(text, data, exits.OK)
     mapping = failure.mapping or mapping
-    text = "\n".join([report.failure_text(mapping, failure), *notes])
-    data = data | {"failure": report.failure_data(mapping, failure)}
+    text = report.failure_text(mapping, failure)
+    path = Path(save) if save is not None else _choose_replay_path(text)
+    test = saving.as_test(mapping, failure, path, reference(protocol) if protocol else None)
+    replay = shlex.join(["python", str(path)])
+    text += f"\n\nreplay it with: {replay}\n--json has the whole report"
+    data = data | {"failure": report.failure_data(mapping, failure) | {"replay": replay}}
     problem = report.headline(failure.rejection)[0]
-    test = None
-    if save is not None:
-        test = saving.as_test(mapping, failure, Path(save), reference(protocol) if protocol else None)
     if failure.rejection.kind == "unknown":  # inference gave up on a run, which is neither a pass nor a violation
-        return CoreConclusion(text, data | {"verdict": "incomplete"}, exits.BUDGET, problem, test)
-    return CoreConclusion(text, data, exits.FAILED, problem, test)
+        return CoreConclusion(text, data | {"verdict": "incomplete"}, exits.BUDGET, problem, test, path)
+    return CoreConclusion(text, data, exits.FAILED, problem, test, path)
+
+
+def _choose_replay_path(text: str) -> Path:
+    is_writable = os.access(REPLAYS if REPLAYS.exists() else REPLAYS.parent, os.W_OK) and not REPLAYS.is_file()
+    folder = REPLAYS if is_writable else Path(tempfile.mkdtemp(prefix="pyspec-"))
+    return folder / f"failure_{hashlib.sha256(text.encode()).hexdigest()[:8]}.py"
 
 
 def publish(
@@ -96,9 +111,12 @@ def publish(
 ) -> CoreRun:
     """Writes the text, saves the regression test, and returns the result."""
     Transcript(on_line).print(conclusion.text)
-    if conclusion.test is not None and save is not None:
-        write_whole(Path(save), conclusion.test)
-        on_progress(f"saved as {save}")
+    if conclusion.test is not None and conclusion.test_path is not None:
+        if conclusion.test_path.parent == REPLAYS and not REPLAYS.exists():
+            write_whole(REPLAYS / ".gitignore", "*\n")
+        write_whole(conclusion.test_path, conclusion.test)
+        if save is not None:
+            on_progress(f"saved as {save}")
     data = conclusion.data
     outcome = Outcome(
         file="",

@@ -79,6 +79,11 @@ def _describe_clean_campaign(mapping: ProtocolMapping, totals: Campaign) -> dict
     # Coverage-guided walks infer no actions, so without `follow` they cannot tell that one was never reached.
     unseen = set(mapping.abstract.runners) if mapping.is_inferred else set()
     data = report.campaign_data(totals) | {"never_tried": never_tried(mapping, totals.tried | unseen)}
+    if totals.replies:
+        data["summary"] += f"\n    {totals.replies:,} replies were checked through the front ends"
+    further = dict.fromkeys(os.path.basename(kind.spec) for kind in unevaluated.list_further(mapping))
+    if idle := [name for name in further if not totals.taken[name]]:
+        data["summary"] += f"\n    no run took an action of: {', '.join(idle)}"
     if data["never_tried"] and totals.tried:
         unreached = [name for name in data["never_tried"] if name in mapping.abstract.runners]
         if branches := len(data["never_tried"]) - len(unreached):
