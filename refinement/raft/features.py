@@ -17,7 +17,7 @@ from pyspec.model.data.values import Atom, Rec
 from pyspec.refine.mapping import Step
 from pyspec.refine.mapping.whole_run import WholeRunMapping
 from pyspec.refine.specification.abstract import OutOfBounds
-from pyspec.refine.specification.cursor import NOTHING_SENT
+from pyspec.refine.specification.cursor import NOTHING_SENT, Refused
 from pyspec.runtime.core.effects import Receive
 
 SIZES = {"TERMS": 1000, "LENGTH": 20_000}
@@ -66,19 +66,20 @@ class Reads(RaftFeature):
     def follow(self, steps: list[Step]) -> None:
         """Takes `begin_read` when a read gets its index, and all actions of the read when it is confirmed."""
         self.begin(SIZES)
-        came: dict[tuple[int, str, int], tuple[int, int]] = {}  # the leader's round then, and the committed entries
+        came: dict[object, tuple[int, int]] = {}  # the leader's round then, and the committed entries
         rounds: dict[tuple[int, str, str], int] = {}  # the last that a follower has acknowledged to a leader
         for step in self.replay(steps):
             node, s = step.node, step.after
             if isinstance(step.event, Receive) and isinstance(step.message, ReadAsk):
-                came.setdefault((s.term, step.event.sender, step.message.id), (step.before.round, len(self.decided)))
+                asked = (node, s.term, step.event.sender, step.message.id)
+                came.setdefault(asked, (step.before.round, len(self.decided)))
             replies: list[tuple[str, Any]] = [*step.sent(AppendReply), *step.sent(InstallReply)]
             for to, reply in replies:
                 rounds[reply.term, to, node] = max(reply.round, rounds.get((reply.term, to, node), 0))
             if any(read.index is not None and read not in step.before.reads for read in s.reads):
                 self._begin_read(step, f"{node} fixes the index of a read")
             for to, answer in step.sent(ReadAnswer):
-                since, floor = came.get((s.term, to, answer.id), (s.round, len(self.decided)))
+                since, floor = came.get((node, s.term, to, answer.id), (s.round, len(self.decided)))
                 voters = s.members.voters
                 sure = [voter for voter in voters if voter != node and rounds.get((s.term, node, voter), 0) > since]
                 told = f"{node} confirms a read of {to} at index {answer.index}"
@@ -152,7 +153,7 @@ class Membership(RaftFeature):
                 self.restart(f"{node} leads with the votes of {sorted(voters)}, of {before.members.voters}")
                 self.assume(me, term=s.term - 1, log=self._log(before))
                 self.take("become_leader", me, map(self.atom, voters))
-            elif s.commit > before.commit and len(before.members.voters) < len(self.nodes):
+            elif s.commit > before.commit:
                 self._commit(step)
             for entry in (entry for record in step.written(Appended) for entry in record.entries):
                 if (new := self._voters(entry)) not in (None, frozenset(map(self.atom, before.members.voters))):
@@ -169,11 +170,16 @@ class Membership(RaftFeature):
     def _commit(self, step: Step) -> None:
         me, before, s = self.atom(step.node), step.before, step.after
         have = sorted(node for node, progress in s.progress.items() if progress.match >= s.commit)
+        if step.node in have and len(before.members.voters) == len(self.nodes):
+            return  # raft.pspec has counted the same majority
         self.restart(f"{step.node} commits {s.commit} entries, which {have} have, of {before.members.voters}")
         self.assume(me, mode=LEADER, term=s.term, log=self._log(before), commit=before.commit)
         for node in have:
             self.assume(self.atom(node), term=s.term, log=self.field(step.node, "log"))
         self.take("advance_commit", me, s.commit)
+        # That action always counts the leader, whose own write may not be durable yet.
+        if not self.evaluate("wins", frozenset(map(self.atom, have)), self.evaluate("config", me)):
+            raise Refused("these are no majority", [])
 
 
 class Sessions(RaftFeature):

@@ -115,5 +115,5 @@ class MongoClient(WireClient):
         if "RetryableWriteError" not in reply.get("errorLabels", ()):
             self._unsure = None
         if is_majority(exchange):
-            self._time = max(self._time, reply["operationTime"])
+            self._time = max(self._time, reply.get("operationTime", self._time))
         return size

@@ -6,18 +6,21 @@ to `sleep` until its session has expired, or to `idle` as long with only pings.
 
 from collections import deque
 from collections.abc import Iterator
+from itertools import count
 from random import Random
 from typing import Any
 
 from pyspec.refine.mapping import Workload
 from pyspec.refine.mapping.clients import Conversation, WireClient
-from pyspec.runtime.core.effects import Command
+from pyspec.runtime.core.effects import Command, commands_of
 from refinement.zab import wire
 from refinement.zab.sessions import SessionOrder
 from refinement.zab.znodes import USER_CLIENT, WITHOUT_ZXID, Znodes
 
 PAUSE = 7.5
 """The seconds of `sleep` and `idle`."""
+SHORT = 1.0
+"""A client does not pause before this time, or a short run would lose it for good."""
 TIMEOUTS = (4000, 1000, 5000)
 """What each client asks for. One is below the least that a server grants."""
 PATHS = (("/a", "/a/b"), ("/a", "/a", "/a/b", "/a/b/c"), ("/a", "/a", "/ab", "/a/b", "/a/s0000000001"))
@@ -59,7 +62,7 @@ class ZooKeeperClient(WireClient):
     """A reply is recorded as its zxid and its result, and a watch event as the reply to the request `event`."""
 
     specifications = (SessionOrder, Znodes)
-    share = 0.3
+    share = 0.35
 
     def __init__(self, number: int, conversation: Conversation) -> None:
         super().__init__(number, conversation)
@@ -74,16 +77,25 @@ class ZooKeeperClient(WireClient):
         """Each run has its own paths and mix of requests."""
         paths, acls = random.choice(PATHS), random.choice((ACLS, ACLS[:1]))
         weights = [weight * random.choice((0.2, 1, 1, 2)) for weight in WEIGHTS.values()]
-        for pause in (random.choice(("sleep", "idle", "ping")), *["ping"] * 1000):
-            for kind in random.choices(list(WEIGHTS), weights, k=20):
+        for turn in count():
+            for kind in random.choices(list(WEIGHTS), weights, k=18):
                 yield random_request(random, kind, paths, acls)
-            yield (pause,)
+            if turn == 0 or (turn == 1 and random.random() < 0.3):
+                yield from (("idle",), ("sleep",))
+            # A watch that is restored with exactly the zxid of the last change.
+            path = random.choice(paths)
+            change, read = random_request(random, "set", (path,), acls), ("get", path, True)
+            if random.random() < 0.3:
+                change, read = ("create", path + "/s", b"", ACLS[0], 3), ("children", path, True)
+            yield change, read, ("move",)
 
     def call(self, node: str, command: Command) -> None:
-        """Queues a request behind those that wait for a connection."""
+        """Queues one request or several, behind those that wait for a connection."""
         name, now = command[0], self.conversation.now
         if name in ("sleep", "idle"):
-            self._pause = (name, now + PAUSE)
+            if now > self._pause[1] and now > SHORT:
+                self._pause = (name, now + PAUSE)
+            return
         if now < self._pause[1]:
             if self._pause[0] == "sleep":
                 return
@@ -93,7 +105,7 @@ class ZooKeeperClient(WireClient):
                 self.link.close()
             return
         if name != "intrude":
-            self._queued.append(command)
+            self._queued += commands_of(command)
         if self.is_connected and name != "intrude":
             self._flush()
         elif self.connect(node):
@@ -104,6 +116,11 @@ class ZooKeeperClient(WireClient):
 
     def _flush(self) -> None:
         while self._queued:
+            if self._queued[0] == ("move",):
+                if not self.waiting and self.link is not None:
+                    self._queued.popleft()
+                    self.link.close()
+                return
             # Behind another request, a reply without a zxid would have no known place among the writes.
             if self.waiting and WITHOUT_ZXID & {self._queued[0][0], self.waiting[-1].request[0]}:
                 return

@@ -9,6 +9,7 @@ from bisect import bisect_left
 from pyspec.model.data.values import Atom, Rec
 from pyspec.refine.mapping import Step
 from pyspec.refine.mapping.clients import ReplyMapping
+from pyspec.refine.specification.cursor import Refused
 from refinement.zab.znodes import WITHOUT_ZXID, WRITES
 
 ME, OTHER = Atom("Session", 0, "Session1"), Atom("Session", 1, "Session2")
@@ -40,7 +41,10 @@ class SessionOrder(ReplyMapping):
                 self.take("sync", ME, known)
             self.assume(order=(CHANGE,) * zxid)
             self.assume(server, applied=zxid)
-            self.take("read", ME)
+            try:
+                self.take("read", ME)
+            except Refused as refused:
+                raise Refused(f"the reply is stale, with zxid {zxid}", [refused.title, *refused.lines]) from None
             seen[exchange.client] = zxid
             times.append(exchange.returned or 0.0)
             latest.append(max(latest[-1], zxid))

@@ -81,6 +81,7 @@ class Znodes(ReplyMapping):
             here = replies.pop(zxid, [])
             writer = next((exchange for exchange, _ in here if exchange.request[0] in WRITES), None)
             self.step, self.subject = transaction.step, writer
+            self._check_silence(transaction.step.moment - EARLY)
             self._execute(transaction, writer)
             for exchange, events in here:
                 self.step, self.subject = None, exchange
@@ -94,9 +95,7 @@ class Znodes(ReplyMapping):
             self.subject = exchange = here[0][0]
             raise Refused(f"no transaction has the zxid of the reply {exchange.reply}", [])
         self.subject = None
-        for session in self.cursor.get("sessions") if self.conversation.calm else ():
-            if (silence := self._silence(session.id, self.conversation.now)) > session.timeout / 1000 + LATE:
-                raise Refused(f"a session of {session.timeout} ms is open after {silence:.1f} s of silence", [])
+        self._check_silence(self.conversation.now)
 
     def _group_replies(self) -> dict[int, list[tuple[Exchange, list[Exchange]]]]:
         """The replies by their zxid, each with the events that came before it on its connection."""
@@ -172,10 +171,16 @@ class Znodes(ReplyMapping):
         self.same_reply(wanted, exchange.reply[1])
 
     def _silence(self, session: int, moment: float) -> float:
-        """The seconds from the last request of a session, or its opening, until `moment`."""
+        """The seconds from the last request of a session until `moment`; 0 if it has made none."""
         own = (one for one in self.conversation if one.session == self._sessions[session] and one.invoked < moment)
         times = [one.invoked for one in own if one.request[0] not in ("event", "intrude")]
         return moment - max(times, default=moment)
+
+    def _check_silence(self, moment: float) -> None:
+        for session in self.cursor.get("sessions") if self.conversation.calm else ():
+            most = session.timeout / 1000 + LATE
+            if moment > most and (silence := self._silence(session.id, moment)) > most:
+                raise Refused(f"a session of {session.timeout} ms is open after {silence:.1f} s of silence", [])
 
     def _check_expiry(self, session: Any, transaction: Transaction) -> None:
         """The specification knows of the renewals in the log. This checks that they were put there."""

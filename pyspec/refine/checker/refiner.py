@@ -54,6 +54,7 @@ class Rejection(Exception):
     disk: tuple[Any, ...] | None = field(default=None, repr=False)
     violated: str | None = None
     exchange: Exchange | None = field(default=None, repr=False)
+    is_cheap: bool = False  # whether `check_cheaply` finds it
 
     @property
     def is_crash(self) -> bool:
@@ -451,7 +452,8 @@ def _reject_run(checker: WholeRunMapping, refused: Refused, is_reply: bool) -> R
     if is_reply:
         exchange = subject if isinstance(subject, Exchange) else None
         return Rejection("reply", title, tuple(lines), step=checker.step, exchange=exchange)
-    return Rejection("step", title, tuple(lines), tuple(checker.cursor.moves[-LAST_MOVES:]), checker.step)
+    moves = tuple(checker.cursor.moves[-LAST_MOVES:]) if subject is None else ()  # else most concern other subjects
+    return Rejection("step", title, tuple(lines), moves, checker.step, is_cheap=checker.is_cheap)
 
 
 def _after_writes(effects: tuple[Effect, ...]) -> Iterator[tuple[Effect, bool]]:

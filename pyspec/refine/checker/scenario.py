@@ -169,9 +169,12 @@ class _Run:
         steps = (step for _, step in self.steps)
         if self.clients is not None:
             outcome.exchanges = self.clients.conversation
-            outcome.rejection = self.clients.finish() or outcome.rejection
-            if outcome.rejection is None:
-                outcome.rejection = whole_run(self.mapping, steps, calls=outcome.exchanges, taken=outcome.taken)
+            wrong = self.clients.finish() or whole_run(
+                self.mapping, steps, calls=outcome.exchanges, taken=outcome.taken
+            )
+            # A wrong reply is nearer to the cause than a later exception.
+            if outcome.rejection is None or (wrong is not None and wrong.exchange is not None):
+                outcome.rejection = wrong
             return outcome
         if outcome.rejection is None and (self.checked or self.programs):
             outcome.rejection = whole_run(self.mapping, steps, calls=simulation.history, taken=outcome.taken)

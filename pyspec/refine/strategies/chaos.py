@@ -26,8 +26,13 @@ from pyspec.runtime.schedule import (
     random_partition,
 )
 
-CLIENT_RUNS = (*[(1.0, 0.008, False)] * 4, (10.0, 0.08, False), *[(8.0, 0.04, True)] * 3)
-"""The kinds of client runs: their seconds, the mean pause between calls, and whether they have faults."""
+CLIENT_RUNS = (
+    *[(1.0, 0.008, "none")] * 3,
+    *[(10.0, 0.08, "none")] * 2,
+    *[(2.0, 0.01, "brief")] * 3,
+    *[(8.0, 0.04, "all")] * 2,
+)
+"""The kinds of client runs: their seconds, the mean pause between calls, and their faults."""
 
 
 def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6.0) -> Scenario:
@@ -59,9 +64,11 @@ def random_client_run(mapping: ProtocolMapping, random: Random) -> Scenario:
     """A scenario for the mapping's `wire_client`: short and busy, long enough for timeouts, or with faults."""
     assert mapping.wire_client is not None
     usual = len(mapping.nodes)
-    seconds, pause, has_faults = random.choice(CLIENT_RUNS)
+    seconds, pause, severity = random.choice(CLIENT_RUNS)
     schedule = first_election(mapping.nodes[0])
-    if has_faults:
+    if severity == "brief":
+        schedule += tuple(brief_faults(mapping, random, seconds))
+    elif severity == "all":
         mapping = mapping.of(random.choice((usual, usual, usual, *mapping.other_sizes)))
         faults = random_schedule(mapping, random, seconds - 2.0, random.choice((0.4, 1.0)))
         # Slow disks and lost messages from the start leave few replies to check.
@@ -98,6 +105,25 @@ def random_schedule(mapping: ProtocolMapping, random: Random, seconds: float, ev
 
 
 Events = list[tuple[float, Fault]]
+
+
+def brief_faults(mapping: ProtocolMapping, random: Random, seconds: float) -> Events:
+    """One node after another is away for less than an election timeout. It lags, or it is deposed unawares."""
+    events: Events = []
+    now = 0.2
+    while now < seconds - 0.5:
+        node, *others = random.sample(mapping.nodes, len(mapping.nodes))
+        back = round(now + random.uniform(0.1, 0.5), 3)
+        if random.random() < 0.25:
+            events += [(now, Crash(node)), (back, Restart(node))]
+        else:
+            events += [(now, Partition(((node,), tuple(others)))), (back, Heal())]
+        if others and random.random() < 0.6:
+            events.append((round(now + 0.05, 3), Order(others[0], "campaign")))
+        if random.random() < 0.5:
+            events += [(back, Order(other, "compact")) for other in others]
+        now = round(back + 0.2, 3)
+    return events
 
 
 def lone_crash(mapping: ProtocolMapping, random: Random, now: float) -> Events:

@@ -92,7 +92,7 @@ def _summarize(mapping: ProtocolMapping, rejection: Rejection, recent: list[tupl
             origins.insert(0, f"    recovered from the disk by {places(disk)}")
         lines += fit(origins, 6, rows=2)
     if calls:
-        lines += ["the code that ran in this step:", *fit(list_functions(calls), 12, keep_end=True)]
+        lines += ["the code that ran in this step:", *fit(list_functions(calls), 12, rows=2)]
     near = nearest(mapping, rejection.position, rejection) if rejection.position is not None else []
     if near:
         lines += ["", *fit([f"the nearest action of {mapping.spec}: {near[0]}", *near[1:]], 8)]

@@ -7,10 +7,11 @@ import re
 import textwrap
 from collections.abc import Iterable
 
-from pyspec.refine.checker.source import BORING, Ran, short
+from pyspec.refine.checker.source import BORING, ROOT, Ran, short
 from pyspec.runtime.core.packing import Unreadable, unpack
 
 WIDTH = 160
+SHARED = str(ROOT / "impl" / "shared")
 BYTES = re.compile(r"""\bb'(?:[^'\\]|\\.)*'|\bb"(?:[^"\\]|\\.)*\"""")
 DIFFERENCE = re.compile(r"(.*the specification has )(.*)(, the implementation )(.*)")
 CONTEXT = 30
@@ -61,9 +62,9 @@ def fit(lines: Iterable[str], most: int, rows: int = 1, keep_end: bool = False) 
 
 
 def list_functions(calls: list[Ran]) -> list[str]:
-    """The functions that ran, with one line for each file."""
+    """The functions that ran, with one line for each file. The shared services come last."""
     files: dict[str, dict[str, None]] = {}
-    for call in calls:
+    for call in sorted(calls, key=lambda call: call.file.startswith(SHARED)):
         if call.name not in BORING:
             files.setdefault(short(call.file), {})[f":{call.line} {call.name}"] = None
     return [f"    {file}{', '.join(names)}" for file, names in files.items()]

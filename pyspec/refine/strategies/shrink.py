@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 
 from pyspec.refine.checker import scenario as runs
 from pyspec.refine.checker import walks
+from pyspec.refine.checker.refiner import check_cheaply
 from pyspec.refine.checker.scenario import Outcome
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.runtime.simulator.world import Choice, Deliver
@@ -110,7 +111,10 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
     best, attempts = outcome, _Attempts(most, kind, seconds)
     checked = kind != "history"
     base = outcome.scenario
-    if checked:
+    is_cheap = outcome.rejection.is_cheap
+    if is_cheap and outcome.rejection.step is not None:
+        checked, base = False, replace(base, seconds=round(outcome.rejection.step.moment + SLACK, 3))
+    elif checked:
         base = replace(base, seconds=round(outcome.moment + 0.001, 3))
 
     healing = tuple(
@@ -122,6 +126,8 @@ def smaller_scenario(mapping: ProtocolMapping, outcome: Outcome, most: int = 150
         faults = (*(event for event in events if isinstance(event, tuple)), *healing)
         calls = tuple(event for event in events if not isinstance(event, tuple))
         found = runs.run(mapping, replace(base, schedule=faults, calls=calls), checked)  # type: ignore[arg-type]
+        if is_cheap:
+            found.rejection = check_cheaply(mapping.of(base.nodes), (step for _, step in found.steps))
         attempts.steps += found.count if checked else found.count // 10
         if found.rejection is None or found.rejection.kind != kind:
             return False

@@ -35,6 +35,7 @@ class Start:
     checked: CheckedCluster
     place: Place
     choices: tuple[small.Choice, ...] = ()
+    steps: tuple[Step, ...] = ()
 
 
 class Steering:

@@ -1,0 +1,38 @@
+"""A node of a replicated queue. As a program, it pushes jobs until it is killed, and prints each acknowledged one."""
+
+import asyncio
+import json
+import sys
+from itertools import count
+
+from impl.raft.embedded import RaftNode, Replicated
+
+
+def push(jobs: list[str], job: str) -> int:
+    jobs.append(job)
+    return len(jobs)
+
+
+def spoil(jobs: list[object], raises: bool) -> None:
+    jobs.append({"a set"})
+    if raises:
+        raise KeyError("no such job")
+
+
+def listed(jobs: list[str]) -> list[str]:
+    return jobs
+
+
+QUEUE = Replicated(list[str](), writes=[push, spoil], reads=[listed])
+
+
+async def push_forever(name: str, members: str, folder: str, prefix: str) -> None:
+    async with RaftNode(QUEUE, name, json.loads(members), folder) as node:
+        for number in count():
+            job = f"{prefix}.{number}"
+            print(job, await node.submit(push, job, timeout=120), flush=True)
+            await asyncio.sleep(0.02)
+
+
+if __name__ == "__main__":
+    asyncio.run(push_forever(*sys.argv[1:]))
