@@ -25,9 +25,7 @@ class RegisterMapping(StringsMapping):
     kind = Registers()
     spec = "crdt_register.pspec"
     wire_clients = (RedisClient,)
-    uncovered = (
-        "the replies of commands, which checks in Python derive from the specified state; gossip timing, authentication"
-    )
+    uncovered = "the results of commands, which checks in Python cover; authentication"
     sort = "Site"
     sizes = {"Site": 6, "MAX": 1 << 30, "capacity set": 1 << 14}
     small_sizes = {"Site": 2, "MAX": 1}

@@ -89,7 +89,7 @@ def summarize(reply: Document) -> Document:
     """The parts of a reply that the specification determines."""
     if not reply["ok"]:
         return {"error": ERRORS.get(reply["code"], reply["errmsg"])}
-    parts = {name: reply[name] for name in ("n", "nModified", "upserted", "lastErrorObject") if name in reply}
+    parts: Document = {name: reply[name] for name in ("n", "nModified", "upserted", "lastErrorObject") if name in reply}
     if "writeErrors" in reply:
         parts["writeErrors"] = [(one["index"], ERRORS.get(one["code"], one["errmsg"])) for one in reply["writeErrors"]]
     if "value" in reply:

@@ -21,10 +21,7 @@ class PurgingMapping(DocumentMapping):
     """Maps cross-datacenter replication with purging."""
 
     wire_clients = (RedisClient,)
-    uncovered = (
-        "the purging of tombstones and the replies of commands, which checks in Python derive from the specified "
-        "state; gossip timing, authentication"
-    )
+    uncovered = "tombstone purges and the results of commands, which checks in Python cover; authentication"
     options = {**DocumentMapping.options, "purge_ticks": 4}
     changing = (Change, Mutations)
 

@@ -1,7 +1,8 @@
 """A ZooKeeper client for campaigns. As the real one, it takes its session and watches along when it changes servers.
 
 Besides requests, a plan may tell it to `move` to another server, to `intrude` on its session with a wrong password,
-to `sleep` until its session has expired, or to `idle` as long with only pings.
+to `sleep` until its session has expired, or to `idle` as long with only pings. One that is told to `observe` only
+reads and syncs, so that no write holds it up while its server lags.
 """
 
 from collections import deque
@@ -15,7 +16,7 @@ from pyspec.refine.mapping.clients import Conversation, WireClient
 from pyspec.runtime.core.effects import Command, commands_of
 from refinement.zab import wire
 from refinement.zab.sessions import SessionOrder
-from refinement.zab.znodes import USER_CLIENT, WITHOUT_ZXID, Znodes
+from refinement.zab.znodes import READS, USER_CLIENT, WITHOUT_ZXID, Znodes
 
 PAUSE = 7.5
 """The seconds of `sleep` and `idle`."""
@@ -25,7 +26,7 @@ TIMEOUTS = (4000, 1000, 5000)
 """What each client asks for. One is below the least that a server grants."""
 PATHS = (("/a", "/a/b"), ("/a", "/a", "/a/b", "/a/b/c"), ("/a", "/a", "/ab", "/a/b", "/a/s0000000001"))
 ACLS = ((31, 0), (31, 0), (30, 31), (29, 31), (27, 31), (23, 31), (15, 31), (1, 31), (16, 0))
-WEIGHTS = {"create": 6, "set": 4, "delete": 4, "multi": 3, "read": 12, "set_acl": 1, "watches": 2, "other": 2}
+WEIGHTS = {"create": 6, "set": 4, "delete": 4, "multi": 3, "read": 12, "set_acl": 2, "watches": 2, "other": 2}
 WEIGHTS |= {"move": 2, "close": 1}
 FIRED = {"created": wire.WATCH_LISTS[:2], "changed": wire.WATCH_LISTS[:2], "deleted": wire.WATCH_LISTS[:3]}
 FIRED |= {"child": ("on_children",)}
@@ -71,12 +72,15 @@ class ZooKeeperClient(WireClient):
         self._watches: set[tuple[str, str]] = set()
         self._queued: deque[Command] = deque(maxlen=6)
         self._pause = ("", 0.0)
+        self._observes = False
 
     @staticmethod
     def plan(workload: Workload, random: Random) -> Iterator[Command]:
         """Each run has its own paths and mix of requests."""
         paths, acls = random.choice(PATHS), random.choice((ACLS, ACLS[:1]))
         weights = [weight * random.choice((0.2, 1, 1, 2)) for weight in WEIGHTS.values()]
+        if random.random() < 0.7:
+            yield ("observe",)
         for turn in count():
             for kind in random.choices(list(WEIGHTS), weights, k=18):
                 yield random_request(random, kind, paths, acls)
@@ -92,6 +96,11 @@ class ZooKeeperClient(WireClient):
     def call(self, node: str, command: Command) -> None:
         """Queues one request or several, behind those that wait for a connection."""
         name, now = command[0], self.conversation.now
+        self._observes |= name == "observe"
+        if self._observes and name == "multi":
+            name, command = "sync", ("sync", "/a")
+        elif self._observes and name not in (*READS, "add_watch", "sleep", "idle"):
+            return
         if name in ("sleep", "idle"):
             if now > self._pause[1] and now > SHORT:
                 self._pause = (name, now + PAUSE)

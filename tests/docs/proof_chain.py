@@ -15,6 +15,7 @@ from pathlib import Path
 
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
+from pyspec.refine.unevaluated import list_further
 from pyspec.run.verbs.prove.proof_files import find_proofs
 from tests.library import library_spec
 from tests.repository import ROOT
@@ -59,6 +60,7 @@ _TABLE_HEAD = """\
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
+_COVERAGE_HEAD = "| implementation | its campaign also checks | no specification covers |\n"
 _MARKDOWN_HEAD = "| specification | implementation tested against it | proof for any size | guarantees proved |\n"
 
 
@@ -185,4 +187,14 @@ def write_system_page(page: str) -> str:
     others = (derive_chain(system) for system in SYSTEM_PAGES[page] if system != own.system)
     text, count = re.subn(rf"{re.escape(_MARKDOWN_HEAD)}(\|.*\n)*", write_markdown([own, *others]), text)
     assert count == 1, f"{page}.md needs the head of the table: {_MARKDOWN_HEAD}"
-    return text
+    tables = rf"({re.escape(_MARKDOWN_HEAD)}(\|.*\n)*)(\n{re.escape(_COVERAGE_HEAD)}(\|.*\n)*)?"
+    return re.sub(tables, lambda found: f"{found[1]}\n{_write_coverage(SYSTEM_PAGES[page])}", text)
+
+
+def _write_coverage(systems: Iterable[str]) -> str:
+    rows: dict[str, list[str]] = {}
+    for system in systems:
+        mapping = find(system)
+        further = ", ".join(f"`{Path(kind.spec).stem}`" for kind in list_further(mapping))
+        rows.setdefault(f"{further} | {mapping.uncovered}", []).append(f"`{system}`")
+    return _COVERAGE_HEAD + "|---|---|---|\n" + "".join(f"| {', '.join(rows[row])} | {row} |\n" for row in rows)

@@ -47,4 +47,9 @@ def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
 def test_the_commands_of_a_system(page, tmp_path):
     *lines, cluster = re.findall(r"^(pyspec .*?) +#", page.read_text(encoding="utf-8"), re.MULTILINE)
     assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 1, 0]
-    assert cluster.split()[-1] in protocols()
+    assert cluster.split()[3] in protocols()
+
+
+def test_each_page_starts_its_cluster_in_a_folder_of_its_own():
+    lines = [re.search(r"(?m)^pyspec cluster up \w+ --folder (\S+)", page.read_text("utf-8")) for page in PAGES]
+    assert len({line[1] for line in lines}) == len(PAGES)

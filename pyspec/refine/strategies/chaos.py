@@ -113,7 +113,7 @@ def brief_faults(mapping: ProtocolMapping, random: Random, seconds: float) -> Ev
     now = 0.2
     while now < seconds - 0.5:
         node, *others = random.sample(mapping.nodes, len(mapping.nodes))
-        back = round(now + random.uniform(0.1, 0.5), 3)
+        back = round(now + random.uniform(0.1, 0.7), 3)
         if random.random() < 0.25:
             events += [(now, Crash(node)), (back, Restart(node))]
         else:

@@ -35,7 +35,7 @@ class SimulatedFront:
     def __init__(self, simulation: Simulation, node: str) -> None:
         host = simulation.hosts[node]
         self.node = node
-        self.loop = NodeLoop(simulation, host)
+        self.loop = NodeLoop(simulation, host)  # type: ignore[abstract]  # it has no sockets or processes
         self.random = Random(f"{node} {host.incarnation}")
         self.links: list[ClientLink] = []
         self._simulation = simulation
