@@ -97,7 +97,7 @@ class ZooKeeperClient(WireClient):
         """Queues one request or several, behind those that wait for a connection."""
         name, now = command[0], self.conversation.now
         self._observes |= name == "observe"
-        if self._observes and name == "multi":
+        if self._observes and name in ("multi", "set", "delete"):
             name, command = "sync", ("sync", "/a")
         elif self._observes and name not in (*READS, "add_watch", "sleep", "idle"):
             return

@@ -186,6 +186,13 @@ def test_the_command_says_what_it_needs(tmp_path: Path) -> None:
         assert not list((tmp_path / name).glob("n*/data*"))
 
 
+@pytest.mark.processes
+def test_the_dead_primary_of_an_idle_pbft_cluster_is_replaced(tmp_path: Path) -> None:
+    with running(tmp_path, "pbft", 4) as live:
+        live.kill("n1")
+        assert replace(live, "n1") == "n1"
+
+
 def seeded(name: str, *donors: tuple[Any, ...], random: int = 1) -> Any:
     """Return the state of n1 after it was rebuilt from these records."""
     core, setup = protocol.find(name), Setup("n1", NODES)
