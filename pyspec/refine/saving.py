@@ -90,6 +90,8 @@ def as_test(mapping: ProtocolMapping, found: Found, path: Path, own: Reference |
         rows = named_bounds(mapping).items()
         varied = {name: getattr(walked, name) for name in VARIED}
         like = [(n, b) for n, b in rows if replace(b, calls=walked.calls, **varied) == walked]
+        if not like:
+            raise LookupError("the walk has none of the mapping's configurations")
         bounds, named = next((row for row in like if replace(row[1], calls=walked.calls) == walked), like[0])
         others = "".join(f", {name}={value!r}" for name, value in varied.items() if value != getattr(named, name))
         choices = pprint.pformat([repr(choice) for choice in found.walked.choices], width=116)

@@ -156,8 +156,10 @@ class Membership(RaftFeature):
             elif s.commit > before.commit:
                 self._commit(step)
             for entry in (entry for record in step.written(Appended) for entry in record.entries):
-                if (new := self._voters(entry)) not in (None, frozenset(map(self.atom, before.members.voters))):
-                    self.restart(f"{node} changes the voters in entry {entry.index}")
+                if (new := self._voters(entry)) is not None:
+                    if new == frozenset(map(self.atom, before.members.voters)):
+                        new ^= {me}  # a change of learners has to wait like any change of one voter
+                    self.restart(f"{node} changes members in entry {entry.index}")
                     self.assume(me, mode=LEADER, term=s.term, log=self._log(s)[: entry.index - 1], commit=s.commit)
                     self.take("change_config", me, new)
 
@@ -172,7 +174,9 @@ class Membership(RaftFeature):
         have = sorted(node for node, progress in s.progress.items() if progress.match >= s.commit)
         if step.node in have and len(before.members.voters) == len(self.nodes):
             return  # raft.pspec has counted the same majority
-        self.restart(f"{step.node} commits {s.commit} entries, which {have} have, of {before.members.voters}")
+        self.restart(
+            f"{step.node} commits {s.commit} entries, which {have} have, of the voters {before.members.voters}"
+        )
         self.assume(me, mode=LEADER, term=s.term, log=self._log(before), commit=before.commit)
         for node in have:
             self.assume(self.atom(node), term=s.term, log=self.field(step.node, "log"))

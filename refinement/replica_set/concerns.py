@@ -106,7 +106,8 @@ class Concerns(ReplyMapping):
         reply = exchange.reply
         if reply.get("code") == NOT_PRIMARY and logged_at(self.step):
             raise Refused("a write is in the oplog, and its client is told that it was refused", [])
-        if "txnNumber" in exchange.request and not reply["ok"]:
+        if "txnNumber" in exchange.request and reply.get("code") in (NOT_PRIMARY, INTERRUPTED):
             self.same_reply({"errorLabels": ["RetryableWriteError"]}, {"errorLabels": reply.get("errorLabels")})
-        if self.conversation.calm and exchange.states[exchange.link.node].role == PRIMARY:
+        is_primary = exchange.states[exchange.link.node].role == PRIMARY
+        if self.conversation.calm and is_primary and reply.get("code") in UNSERVED:
             raise Refused(f"without a fault, the primary answers {reply}", [])

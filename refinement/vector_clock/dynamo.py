@@ -9,7 +9,7 @@ from impl.vector_clock import Fetched, Store, context, parsed
 from pyspec.refine.mapping import Step
 from pyspec.refine.mapping.whole_run import WholeRunMapping
 from pyspec.refine.specification.abstract import OutOfBounds
-from pyspec.runtime.core.effects import Receive, Request
+from pyspec.runtime.core.effects import Command, Receive, Request
 from refinement.shared.gateway import replies
 from refinement.vector_clock.quorums import request, served
 
@@ -54,10 +54,10 @@ class Quorums(WholeRunMapping):
             for reply in filter(served, replies(step)):
                 for command, result in zip(event.commands, reply.results, strict=True):
                     if command[0] in (b"GET", b"GETSET"):
-                        self._read(command[1], result, earlier, list(dict.fromkeys(readers))[: options.reads])
+                        self._read(command, result, earlier, list(dict.fromkeys(readers))[: options.reads])
                 for write, count in sorted(made.items()):
                     holders = self._assume_write(write, count)
-                    self.subject = f"{step.node} acknowledges a write of {write[0]!r} that {holders} have"
+                    self.subject = f"{step.node} acknowledges a write of {write[0]!r} that only {holders} have"
                     self.take("end_write")
                     ended[write] = max(count, ended.get(write, 0))
 
@@ -67,11 +67,12 @@ class Quorums(WholeRunMapping):
             self.assume(self.atom(node), "Copy", version=int(node in holders))
         return holders
 
-    def _read(self, key: bytes, result: Any, earlier: Writes, readers: list[str]) -> None:
+    def _read(self, command: Command, result: Any, earlier: Writes, readers: list[str]) -> None:
+        key = command[1]
         shown = dict(parsed(result[0]) or ()) if result else {}
         for (written, actor), count in earlier.items():
             if written == key:
-                self.subject = f"a read of {key!r} from {readers}, after write {count} of {actor} was acknowledged"
+                self.subject = f"{command} reads from {readers}, after write {count} of {actor} was acknowledged"
                 self._assume_write((key, actor), count)
                 self.take("read", map(self.atom, readers))
                 self.same("the version that it shows", self.cursor.get("read_once"), int(shown.get(actor, 0) >= count))

@@ -96,8 +96,9 @@ class ZooKeeperClient(WireClient):
     def call(self, node: str, command: Command) -> None:
         """Queues one request or several, behind those that wait for a connection."""
         name, now = command[0], self.conversation.now
-        self._observes |= name == "observe"
-        if self._observes and name in ("multi", "set", "delete"):
+        if name == "observe":  # with this watch, every lost event shows
+            self._observes, command = True, ("add_watch", "/a", 1)
+        elif self._observes and name in ("multi", "set", "delete"):
             name, command = "sync", ("sync", "/a")
         elif self._observes and name not in (*READS, "add_watch", "sleep", "idle"):
             return

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -42,7 +43,7 @@ def test_a_bug_is_reported_with_its_lines_and_saved_as_a_test_that_moves_with_th
     right, wrong = "(Persist((event.message,)),)", "()  # not stored"
     edit(project / "highest.py", right, wrong)
     code, said = run(project, "refine", "campaign", "highest_mapping.py", "--save", "tests/test_it.py", "--jobs", "2")
-    assert code == 1 and "do not restore its state" in said and "step  highest.py:" in said
+    assert code == 1 and "do not restore its state" in said and re.search(r"highest.py:\d+ step", said)
     moved = project.rename(project.with_name("moved"))
     assert "1 failed" in run(moved.parent, "moved/tests", module="pytest")[1]
     edit(moved / "highest.py", wrong, right)

@@ -171,7 +171,7 @@ def test_a_failure_is_reported_where_no_nearest_action_can_be_looked_for(name):
         checked, walked = phased(module.MAPPING, 0, range(50))
         found = Found("walk", "0", walked.rejection, walked, checked)
         assert not walked.rejection.moves or all(move.action is None for move in walked.rejection.moves)
-        assert "written" in report.failure_text(module.MAPPING, found)
+        assert "written" in report.full_text(module.MAPPING, found)
         assert report.failure_data(module.MAPPING, found)["title"] == walked.rejection.title
 
 

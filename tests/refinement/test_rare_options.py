@@ -70,7 +70,7 @@ def test_large_snapshots_are_checked(monkeypatch):
     mapping = raft.MAPPING.with_options(small_bytes=0, keep_entries=0, compact_entries=2)
     scenario = Scenario(0, 2.5, calls=tuple(Call(1.5 + n / 10, 0, "n1", (b"INCR", b"counter")) for n in range(5)))
     assert run(mapping, scenario).rejection is None
-    monkeypatch.setattr(compaction, "pieces", lambda header, whole, rest: PIECES(header, whole, rest[1:]))
+    monkeypatch.setattr(compaction, "pieces", lambda header, whole, rest, kind: PIECES(header, whole, rest[1:], kind))
     assert run(mapping, scenario).rejection.kind == "recovery"
 
 

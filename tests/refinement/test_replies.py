@@ -36,7 +36,7 @@ SEEDS = {
     "restores_children_by_mzxid": 6,
     "restored_watch_repeats": 3,
     "events_ignore_acl": 7,
-    "snapshot_loses_events": 34,
+    "snapshot_loses_events": 16,
     "pings_renew_nothing": 3,
     "local_sync": 7,
     "empty_is_null": 2,
@@ -118,7 +118,7 @@ def test_the_results_of_a_users_functions_are_checked(end: int, tmp_path: Path) 
 
     queue, spec = Replicated([], writes=[push], reads=[peek]), tmp_path / "jobs.pspec"
     spec.write_text(JOBS, encoding="utf-8")
-    rejection = runs.simulations(build_mapping(queue, [(push, 1), (push, 2), (peek,)], spec), range(1, 2), 1.0)
+    rejection = runs.simulations(build_mapping(queue, [(push, 1), (push, 2), (peek,)], spec), range(1), 2.0)
     assert rejection.title.startswith("jobs.pspec: peek()") if end else rejection is None
-    with pytest.raises(LoadError, match=r"no action that takes the call push\(3\)"):
-        build_mapping(queue, [(push, 3)], spec)
+    with pytest.raises(LoadError, match=r"no action that takes the call push\('x'\)"):
+        build_mapping(queue, [(push, "x")], spec)

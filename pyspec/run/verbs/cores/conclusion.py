@@ -90,9 +90,15 @@ def conclude(
     mapping = failure.mapping or mapping
     text = report.failure_text(mapping, failure)
     path = Path(save) if save is not None else _choose_replay_path(text)
-    test = saving.as_test(mapping, failure, path, reference(protocol) if protocol else None)
-    replay = shlex.join(["python", str(path)])
-    text += f"\n\nreplay it with: {replay}\n--json has the whole report"
+    try:
+        test = saving.as_test(mapping, failure, path, reference(protocol) if protocol else None)
+    except LookupError as reason:  # the failure must be reported all the same
+        test = replay = None
+        text += f"\n\nit cannot be replayed: {reason}"
+    else:
+        replay = shlex.join(["python", str(path)])
+        text += f"\n\nreplay it with: {replay}"
+    text += "\n--json has the whole report"
     data = data | {"failure": report.failure_data(mapping, failure) | {"replay": replay}}
     problem = report.headline(failure.rejection)[0]
     if failure.rejection.kind == "unknown":  # inference gave up on a run, which is neither a pass nor a violation
