@@ -13,8 +13,8 @@ from typing import Any
 
 from impl.raft.state import LEADER
 from pyspec.refine.mapping import Exemption, Step
-from pyspec.refine.mapping.clients import WireClient
 from pyspec.refine.mapping.limits import RANDOM
+from pyspec.refine.mapping.wire_clients import WireClient
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.simulator.world import Bounds

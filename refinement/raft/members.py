@@ -16,6 +16,7 @@ from impl.raft.state import CANDIDATE, LEADER, PRECANDIDATE, State
 from pyspec.refine.mapping import Step
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Persist, Receive, Send
+from refinement.raft._released import committed as committed
 
 
 def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
@@ -25,7 +26,7 @@ def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
         return
     yield from kept_in_snapshots(spec, step)
     yield from proposed(step)
-    yield from elected(step)
+    yield from elected(spec, step)
     yield from answered(step)
     yield from left(step)
 
@@ -83,7 +84,7 @@ def proposed(step: Step) -> Iterator[str]:
         last = members
 
 
-def elected(step: Step) -> Iterator[str]:
+def elected(spec: SpecCursor, step: Step) -> Iterator[str]:
     """Checks that candidates are voters or not yet finally removed."""
     before, s = step.before, step.after
     standing = s.role in (CANDIDATE, PRECANDIDATE) and s.role != before.role

@@ -11,6 +11,8 @@ from impl.shared.keys import KEYS
 from pyspec.refine.mapping import Step
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Receive, Request
+from refinement.raft._released import confirmed as confirmed
+from refinement.raft._released import indexed as indexed
 from refinement.shared import gateway
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import bson
 
 from pyspec.refine.mapping import Workload
-from pyspec.refine.mapping.clients import Conversation, Exchange, WireClient
+from pyspec.refine.mapping.wire_clients import Conversation, Exchange, WireClient
 from pyspec.runtime.core.effects import Command
 from refinement.replica_set import requests
 from refinement.replica_set.collection import Collection

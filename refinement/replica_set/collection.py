@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.refine.mapping import Step
-from pyspec.refine.mapping.clients import Exchange, ReplyMapping
+from pyspec.refine.mapping.wire_clients import Exchange, ReplyMapping
 from refinement.replica_set.concerns import is_served, level_of, visible
 from refinement.replica_set.oplogs import entry_at, find_steps, logged_at
 from refinement.replica_set.requests import MALFORMED, Document

@@ -3,7 +3,7 @@
 from impl.replica_set import PRIMARY, OpTime, State
 from pyspec.model.data.values import Atom
 from pyspec.refine.mapping import Step
-from pyspec.refine.mapping.clients import Exchange, ReplyMapping
+from pyspec.refine.mapping.wire_clients import Exchange, ReplyMapping
 from pyspec.refine.specification.cursor import Refused
 from refinement.replica_set.oplogs import entry_at, find_steps, logged_at
 

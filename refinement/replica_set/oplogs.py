@@ -6,7 +6,7 @@ import bson
 
 from impl.replica_set import OpTime, State
 from pyspec.refine.mapping import Step
-from pyspec.refine.mapping.clients import Conversation, Exchange
+from pyspec.refine.mapping.wire_clients import Conversation, Exchange
 from pyspec.runtime.core.effects import Request
 
 

@@ -10,7 +10,7 @@ from random import Random
 from typing import Any
 
 from pyspec.refine.mapping import Step, Workload
-from pyspec.refine.mapping.clients import Exchange, ReplyMapping, WireClient
+from pyspec.refine.mapping.wire_clients import Exchange, ReplyMapping, WireClient
 from pyspec.refine.specification.cursor import Refused
 from pyspec.runtime.core.effects import OK, Command, Failure, Status
 from pyspec.runtime.simulator.fronts import ClientLink

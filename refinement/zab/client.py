@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from pyspec.refine.mapping import Workload
-from pyspec.refine.mapping.clients import Conversation, WireClient
+from pyspec.refine.mapping.wire_clients import Conversation, WireClient
 from pyspec.runtime.core.effects import Command, commands_of
 from refinement.zab import wire
 from refinement.zab.sessions import SessionOrder

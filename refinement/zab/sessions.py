@@ -8,7 +8,7 @@ from bisect import bisect_left
 
 from pyspec.model.data.values import Atom, Rec
 from pyspec.refine.mapping import Step
-from pyspec.refine.mapping.clients import ReplyMapping
+from pyspec.refine.mapping.wire_clients import ReplyMapping
 from pyspec.refine.specification.cursor import Refused
 from refinement.zab.znodes import WITHOUT_ZXID, WRITES
 

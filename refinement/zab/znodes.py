@@ -8,7 +8,7 @@ from collections import defaultdict
 from typing import Any
 
 from pyspec.refine.mapping import Step
-from pyspec.refine.mapping.clients import Exchange, ReplyMapping
+from pyspec.refine.mapping.wire_clients import Exchange, ReplyMapping
 from pyspec.refine.specification.cursor import Refused
 from pyspec.refine.specification.plain import to_plain
 from pyspec.runtime.core.effects import Command

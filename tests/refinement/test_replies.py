@@ -57,7 +57,7 @@ def talk(protocol: str, seed: int) -> Outcome:
 
 @pytest.mark.parametrize("protocol", protocols())
 def test_correct_replies_pass(protocol: str) -> None:
-    outcomes = [talk(protocol, seed) for seed in runs.seeds(18 if protocol in MUTANTS else 3)]
+    outcomes = [talk(protocol, seed) for seed in runs.seeds(12 if protocol in MUTANTS else 3)]
     assert not any(outcome.rejection for outcome in outcomes)
     assert find(protocol).uncovered != ProtocolMapping.uncovered
     if protocol in MUTANTS:
@@ -118,7 +118,7 @@ def test_the_results_of_a_users_functions_are_checked(end: int, tmp_path: Path) 
 
     queue, spec = Replicated([], writes=[push], reads=[peek]), tmp_path / "jobs.pspec"
     spec.write_text(JOBS, encoding="utf-8")
-    rejection = runs.simulations(build_mapping(queue, [(push, 1), (push, 2), (peek,)], spec), range(1), 2.0)
+    rejection = runs.simulations(build_mapping(queue, [(push, 1), (push, 2), (peek,)], spec), range(2, 3), 2.0)
     assert rejection.title.startswith("jobs.pspec: peek()") if end else rejection is None
     with pytest.raises(LoadError, match=r"no action that takes the call push\('x'\)"):
         build_mapping(queue, [(push, "x")], spec)

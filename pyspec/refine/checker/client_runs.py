@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from pyspec.refine.checker.refiner import Rejection
-from pyspec.refine.mapping.clients import Conversation, WireClient
+from pyspec.refine.mapping.wire_clients import Conversation, WireClient
 from pyspec.runtime.core.effects import Command
 from pyspec.runtime.schedule import Order, Schedule
 from pyspec.runtime.simulator import Simulation

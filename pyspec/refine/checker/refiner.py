@@ -19,8 +19,8 @@ from pyspec.model.data.values import Rec, show
 from pyspec.model.traces.explain import explain
 from pyspec.refine.checker.inferred import WithoutState, infer
 from pyspec.refine.mapping import ProtocolMapping, Step, View
-from pyspec.refine.mapping.clients import Exchange
 from pyspec.refine.mapping.whole_run import WholeRunMapping, with_losses
+from pyspec.refine.mapping.wire_clients import Exchange
 from pyspec.refine.specification.abstract import OutOfBounds, at
 from pyspec.refine.specification.cursor import Move, Position, Refused, SpecCursor
 from pyspec.runtime.core.effects import Effect, Persist, Receive, Reply, Rewrite, Send

@@ -13,7 +13,7 @@ from pyspec.refine.checker.client_runs import ClientPool
 from pyspec.refine.checker.programs import Program
 from pyspec.refine.checker.refiner import Refiner, Rejection, stopped, whole_run
 from pyspec.refine.mapping import ProtocolMapping, Step
-from pyspec.refine.mapping.clients import Exchange
+from pyspec.refine.mapping.wire_clients import Exchange
 from pyspec.refine.specification.abstract import OutOfBounds
 from pyspec.refine.specification.cursor import Move
 from pyspec.runtime.core.effects import Command, Effect, Event, Reply, Request, Result, commands_of

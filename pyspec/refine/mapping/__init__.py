@@ -9,9 +9,9 @@ from pyspec.base.lazy import cached_property
 from pyspec.refine.aliases import OTHER_NAME, link_names
 from pyspec.refine.mapping import origin
 from pyspec.refine.mapping.abstraction import Mapping, Step, View
-from pyspec.refine.mapping.clients import WireClient
 from pyspec.refine.mapping.limits import Exemption, Limits
 from pyspec.refine.mapping.whole_run import WholeRunMapping
+from pyspec.refine.mapping.wire_clients import WireClient
 from pyspec.refine.mapping.workload import Workload, saving_at_once
 from pyspec.refine.specification.abstract import Abstract
 from pyspec.runtime.core.signing import Keys

@@ -6,7 +6,7 @@ layers, 1982). That needs the whole run, and knowledge of which steps a crash ha
 
 The specification of one feature, such as reads or snapshots, also models the replication beneath it, which the steps
 have been checked against already. So its mapping `assume`s that part of the state, and takes the feature's actions.
-The specifications of what clients see are checked in the same way: see `clients`.
+The specifications of what clients see are checked in the same way: see `wire_clients`.
 """
 
 import math
