@@ -93,7 +93,7 @@ def conclude(
     try:
         test = saving.as_test(mapping, failure, path, reference(protocol) if protocol else None)
     except LookupError as reason:  # the failure must be reported all the same
-        test = replay = None
+        test, replay = None, ""
         text += f"\n\nit cannot be replayed: {reason}"
     else:
         replay = shlex.join(["python", str(path)])
