@@ -1,7 +1,8 @@
 """Finds messages that may have left before their write, and aims a power loss at each kind of them.
 
 Such a send is only a suspicion: Raft's leader may do it. So it accuses nobody. It gives a schedule, the same run with a
-power loss just after the send, and that run is judged like any other.
+power loss just after the send, and that run is judged like any other. So does a step that saves twice, with a power
+loss before its last save.
 """
 
 from __future__ import annotations
@@ -57,6 +58,21 @@ def find_early_sends(run: Run) -> Iterator[EarlySend]:
             unsaved[node] = frozenset()
 
 
+def find_split_saves(run: Run) -> Iterator[tuple[Step, frozenset[str]]]:
+    """Yields each step that changed several stable variables and wrote again after a sync, with those variables."""
+    checker = run.adapter.checker
+    stable = {var.name for var in checker.spec.vars if var.stable} if checker else set()
+    operations: Counter[str] = Counter()
+    for step, after in zip(run.steps, run.disk_marks):
+        saves_twice = after.last_save > operations[step.node]
+        operations[step.node] = after.operations
+        if saves_twice and step.kind not in ("start", "crash") and (change := run.changes[step.index]):
+            view = run.observations[step.index].view or ()
+            variables = frozenset(shown.name for shown in view if shown.variable in stable and shown.name in change)
+            if len(variables) > 1:
+                yield step, variables
+
+
 def aim_crashes(run: Run) -> dict[Hashable, Event]:
     """Returns a crash for the first suspicion of each kind, within the faults that the adapter allows."""
     faults = run.adapter.faults
@@ -82,6 +98,13 @@ def aim_crashes(run: Run) -> dict[Hashable, Event]:
             time = step.time - margin
             operations = transmission.disk.operations - _count_operations(run, step, time)
             crashes[kind] = Event(time, action, (step.node, operations))
+    if "crash_in_write" in faults:
+        for step, variables in find_split_saves(run):
+            split = (run.adapter.roles[step.node], variables)
+            if split not in crashes and margin < step.time < run.schedule.until:
+                time = step.time - margin
+                operations = run.disk_marks[step.index].last_save - _count_operations(run, step, time)
+                crashes[split] = Event(time, action, (step.node, operations))
     return crashes
 
 

@@ -112,6 +112,7 @@ class Disk:
         self.has_unobserved_writers = False
         self.is_written = False  #: whether a program has changed anything
         self.operations = 0  #: those at which a kill can fall
+        self._last_save = 0
         self._unsynced: set[File] = set()
         self.clock: Callable[[], float] = float  #: the machine's wall clock
         self._journal: deque[Naming] = deque()
@@ -123,7 +124,13 @@ class Disk:
         """Return how far the writes have come."""
         if self._unsynced:
             self._unsynced = {file for file in self._unsynced if file.changes}
-        return DiskMark(self.operations, not self._unsynced and not self._journal)
+        return DiskMark(self.operations, not self._unsynced and not self._journal, self._last_save)
+
+    def count_operation(self) -> None:
+        """Count a file operation that is about to happen."""
+        if not self._journal and not any(file.changes for file in self._unsynced):
+            self._last_save = self.operations
+        self.operations += 1
 
     def find(self, path: str) -> File | None:
         """Return the regular file at a path. One that was made unobserved is recorded as durable."""

@@ -226,7 +226,8 @@ class Process:
     def before_write(self) -> None:
         """Count a file operation that is about to happen, and die here if a kill is due."""
         counts = CURRENT.process is self and not self.quiet and not self.dead
-        self.disk.operations += counts
+        if counts:
+            self.disk.count_operation()
         if self.writes_left is not None and counts:
             if self.writes_left == 0:
                 self.die()

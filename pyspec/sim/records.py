@@ -43,6 +43,7 @@ class DiskMark(NamedTuple):
 
     operations: int
     is_synced: bool
+    last_save: int = 0  #: the operations before the latest one that found the disk synced
 
 
 class Transmission(NamedTuple):

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+import pyspec
 from pyspec.codecheck import campaign
 from pyspec.codecheck.search import prepared
 from tests.codecheck.conftest import checked, plain
@@ -92,3 +93,40 @@ def test_assertions_judge_it_without_a_specification(hasty, verdict):
         writer.close()
 
     assert checked(plain({"start": start, "client": client}, nodes=2, faults=DISK), 10).verdict == verdict
+
+
+PAIR = """protocol pair
+bound MAX: int = 2
+role Node:
+    stable ticks, first, second: 0..MAX = 0
+    action tick: ticks += 1
+    action raise_both:
+        first += 1
+        second += 1
+"""
+
+
+def test_a_crash_is_aimed_between_two_saves_of_a_rare_step(tmp_path):
+    (tmp_path / "pair.pspec").write_text(PAIR)
+
+    @pyspec.implements(tmp_path / "pair.pspec", nodes=1, faults=DISK, timescale=1, then=[])
+    class Pair:
+        def start(self, me):
+            path = Path(me.folder, "journal")
+            saved = path.read_text() if path.exists() else ""
+            counts = {name: saved.count(name[0]) for name in ("ticks", "first", "second")}
+
+            def step():
+                for name in ("first", "second") if counts["ticks"] == 20 and not counts["first"] else ("ticks",):
+                    counts[name] += 1
+                    with path.open("ab", buffering=0) as file:
+                        file.write(name[0].encode())
+                        os.fsync(file.fileno())
+
+            me.every(0.2, step)
+            return counts
+
+        def view(self, counts):
+            return counts
+
+    assert checked(Pair, 3).verdict == "failed"
