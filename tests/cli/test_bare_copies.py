@@ -195,3 +195,18 @@ def test_only_the_model_of_the_protocol_forgets(pyspec_command):
 def test_strict_allows_a_model_to_do_without_a_sort(pyspec_command, size, option, code):
     text = f"{COUNTER}sort P\naction idle(p: P):\n    when x == 4\n    x = 0\nmodel ci: P = {size}\n"
     assert pyspec_command(f"check spec.pspec --strict {option}", text).code == code
+
+
+@pytest.mark.parametrize("flag", ["", "--bare"])
+@pytest.mark.parametrize(
+    ("claims", "purpose"),
+    [
+        ("", "prove only its lemmas, and no guarantee"),
+        ("invariant spec.low", "prove it, except for grows"),
+        ("lemma spec.low\nstep spec.grows", "prove it"),
+    ],
+)
+def test_new_says_which_guarantees_the_proof_lacks(pyspec_command, flag, claims, purpose):
+    Path("spec.pspec").write_text(COUNTER.replace("protocol p", "protocol spec") + "step grows: x' >= x\n")
+    Path("spec_proof.pspec").write_text(f"protocol spec_proof\nimport spec\nlemma small: x <= 3\n{claims}\n")
+    assert f"\n{purpose}: pyspec prove mine_proof.pspec" in pyspec_command(f"new mine --from spec.pspec {flag}").out

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.claims import name_claim
 from pyspec.run.verbs.bare.drawings import find_normal_run, name_run
+from pyspec.run.verbs.bare.sections import list_within, locate_guarantees
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.prove.proof_files import name_proof
 
@@ -26,11 +27,26 @@ def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, 
     if scenario := find_normal_run(run):
         yield "draw a run", f"pyspec diagram {run.path} --scenario {scenario.name}"
     if (proof := name_proof(name)) in files:
-        yield "prove it", _write_proof_command(ParsedText(proof, files[proof]))
+        parsed = ParsedText(proof, files[proof])
+        yield _describe_proof(main, parsed), _write_proof_command(parsed)
     elif any(isinstance(decl, s.PropertyDecl) and decl.kind == "lemma" for decl in main.decls):
         yield "prove it", _write_proof_command(main)
     yield "after an edit", f"pyspec check {path} --larger"
     yield "if you saved it as old.pspec before the edit", f"pyspec diff old.pspec {path}"
+
+
+def _describe_proof(main: ParsedText, proof: ParsedText) -> str:
+    """A proof file proves only the guarantees that it names."""
+    claims = (decl for decl in list_within(main, locate_guarantees(main)) if isinstance(decl, s.PropertyDecl))
+    guarantees = [claim.name for claim in claims if claim.kind in ("invariant", "step")]
+    citations = [decl for decl in proof.decls if isinstance(decl, s.Citation)]
+    lacking = [name for name in guarantees if name not in map(name_claim, citations)]
+    if not lacking:
+        return "prove it"
+    if lacking != guarantees:
+        return f"prove it, except for {', '.join(lacking)}"
+    proved = "refinement" if any(citation.kind == "refines" for citation in citations) else "lemmas"
+    return f"prove only its {proved}, and no guarantee"
 
 
 def _write_proof_command(proof: ParsedText) -> str:
