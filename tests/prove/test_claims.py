@@ -15,6 +15,9 @@ from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import GUIDED, Task, solve
 from pyspec.prove.conditions.solve import QUICK as QUICK_ATTEMPTS
 from pyspec.prove.engine import Options, prove
+from pyspec.run.verbs.copying import copy_specification
+from pyspec.run.verbs.prove.proof_files import find_proofs
+from tests.docs.proof_chain import list_guarantees, list_unclaimed
 from tests.library import library_spec
 
 pytestmark = pytest.mark.solver
@@ -285,6 +288,29 @@ def test_each_safety_flaw_breaks_the_proof(name: str, flaw: str) -> None:
     spec = load_text(text if f"flaw {flaw} " in text else f"{text}\nflaw {flaw} violates {prop}\n", str(path))
     assert _is_proved(spec, (), prop, action)
     assert not _is_proved(spec, (flaw,), prop, action)
+
+
+#: The guarantees of the specifications to program from that their proofs do not state.
+UNSTATED = {
+    "replica_set_nodes": ("no_two_primaries_in_one_term", "commit_points_are_durable", "leader_completeness"),
+    "vector_clock_nodes": ("only_readers_replace", "siblings_have_concurrent_clocks", "same_writes_converge"),
+}
+
+
+@pytest.mark.parametrize("path", sorted(SPECS.glob("*_nodes.pspec")), ids=lambda path: path.stem)
+def test_a_proof_states_the_guarantees_since_a_refinement_covers_only_what_is_mapped(path: Path) -> None:
+    proof = find_proofs(path)[0]  # the one that a copy gets
+    assert list_unclaimed(list_guarantees(path), library_spec(proof)) == UNSTATED.get(path.stem, ())
+
+
+@pytest.mark.slow
+def test_a_wrong_learner_is_not_proved(tmp_path: Path) -> None:
+    files, _ = copy_specification("mine", str(SPECS / "paxos_nodes.pspec"), bare=True)
+    wrong = files["mine.pspec"].replace("when is_chosen(v)", "when exists m in network.Accepted: m.value == v")
+    for text in (files["mine.pspec"], wrong):
+        (tmp_path / "mine.pspec").write_text(text, encoding="utf-8")
+        spec = load_text(files["mine_proof.pspec"], str(tmp_path / "mine_proof.pspec"))
+        assert _is_proved(spec, (), "learned_is_chosen", "learn") == (text != wrong)
 
 
 @pytest.mark.parametrize("name", QUICK)
