@@ -62,7 +62,9 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
     left_open = list_open_properties(checker.spec, totals.reach.gaps)
     for name in checker.evaluated:
         read = checker.messages_read[name]
-        if inferred := [kind for kind in read if not totals.reach.messages[kind]]:
+        if name in checker.turned_off:
+            reasons[name] = "with these constants it reads no variable, so no program could violate it"
+        elif inferred := [kind for kind in read if not totals.reach.messages[kind]]:
             reasons[name] = f"it reads {', '.join(inferred)}, which was only inferred; show it with `view_message`"
         elif partial := [kind for kind in read if kind in totals.reach.partial_messages]:
             reasons[name] = f"it reads {', '.join(partial)}, of which `view_message` leaves out fields"

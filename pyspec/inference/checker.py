@@ -240,6 +240,12 @@ class Checker:
         showable = {var.name for node in self._showable for var, _ in self._views.variables(node).values()}
         return {predicate.name: predicate.reads & showable for predicate in self._models.monitor({}).predicates}
 
+    @cached_property
+    def turned_off(self) -> list[str]:
+        """The properties that the constants alone make true, as in `TIMED implies ...`."""
+        predicates = self._models.monitor({}).predicates
+        return [predicate.name for predicate in predicates if not predicate.reads and not predicate.is_goal]
+
     @property
     def messages_read(self) -> dict[str, list[str]]:
         """The types of message that each property reads."""
