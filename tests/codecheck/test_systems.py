@@ -35,6 +35,8 @@ GUARANTEES = {
     "xdcr_cluster": "only_winners_replace",
     "zab_server": "agreement",
 }
+#: These need a crash or an election at the right moment, and must still be found early.
+MOST_RUNS = {"zab_server": 10, "redlock_node": 50, "raft_server": 10}
 QUICK_FAILURES = ("galera_node", "binlog_server")
 
 
@@ -64,12 +66,17 @@ def test_an_example_passes(load_example, program, runs):
     assert GUARANTEES[program] in {claim.claim for claim in result.scope.checked}
 
 
+def test_a_guarantee_that_a_constant_turns_off_is_not_checked(load_example):
+    scope = checked(load_example("redlock_node"), 1).scope
+    assert "mutual_exclusion" in {claim.claim for claim in scope.skipped} - {claim.claim for claim in scope.checked}
+
+
 @pytest.mark.mutants
 @pytest.mark.parametrize(
     "program", [pytest.param(name, marks=[] if name in QUICK_FAILURES else pytest.mark.slow) for name in GUARANTEES]
 )
 def test_its_known_failure_is_found(load_example, program):
-    assert checked(load_example(program, KNOWN_FAILURES[program]), 1000).verdict == "failed"
+    assert checked(load_example(program, KNOWN_FAILURES[program]), MOST_RUNS.get(program, 1000)).verdict == "failed"
 
 
 def test_each_page_has_a_plain_example_to_which_its_failure_applies():

@@ -1,13 +1,14 @@
 """Redlock: masters that keep one key in memory, and their clients."""
 
 import asyncio
+import random
 import time
 import uuid
 
 from udp_peer import Peer
 
 MASTERS = ["m1", "m2", "m3"]
-TTL = 2
+TTL, ATTEMPTS = 2, 8
 
 
 class Master(Peer):
@@ -32,17 +33,23 @@ class Client(Peer):
         self.token, self.granted, self.valid_until = None, set(), 0
 
     async def work(self, seconds):
-        """Try once to hold the lock for so long."""
-        if self.token:
-            return
+        """Hold the lock for so long, if one of several attempts gets it."""
+        for _ in range(ATTEMPTS):
+            if self.token or await self.attempt(seconds):
+                return
+            await asyncio.sleep(random.uniform(0, TTL / 10))
+
+    async def attempt(self, seconds):
         self.token, started = uuid.uuid4().hex, time.time()
         self.send(MASTERS, "set", token=self.token)
         await asyncio.sleep(TTL / 10)
-        if 2 * len(self.granted) > len(MASTERS):
+        has_majority = 2 * len(self.granted) > len(MASTERS)
+        if has_majority:
             self.valid_until = started + TTL
             await asyncio.sleep(seconds)
         self.send(MASTERS, "delete", token=self.token)
         self.recover()
+        return has_majority
 
     def holds(self):
         return time.time() < self.valid_until

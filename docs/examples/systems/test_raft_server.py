@@ -1,3 +1,5 @@
+import json
+
 from raft_server import BATCH, Server
 
 import pyspec
@@ -24,3 +26,15 @@ class TestRaft:
 
     def client(self, node, random):
         node.propose(random.choice("xy"))
+
+    def view_message(self, sender, receiver, data):
+        kind, _, term, *fields = json.loads(data.read(int.from_bytes(data.read(4))))
+        if kind == "request":
+            return {"_": "RequestVote", "term": term, "last": fields[0], "last_term": fields[1]}
+        if kind == "append":
+            return {"_": "Append", "term": term, **dict(zip(("prev", "prev_term", "entries", "commit"), fields))}
+        if not fields[0]:
+            return None  # a refusal
+        if kind == "vote":
+            return {"_": "Vote", "term": term}
+        return {"_": "Reply", "term": term, "success": True, "match": fields[1]}

@@ -27,7 +27,11 @@ class TestRedlock:
 
     async def client(self, node, random):
         if isinstance(node, Client):
-            await node.work(random.uniform(0, 3))
+            await node.work(random.uniform(1, 3))
 
     def check(self, nodes):
-        assert sum(node.holds() for node in nodes.values() if isinstance(node, Client)) <= 1, "two hold the lock"
+        holders = [node for node in nodes.values() if isinstance(node, Client) and node.holds()]
+        assert len(holders) <= 1, "two hold the lock"
+        for holder in holders:
+            keys = {nodes[name].key for name in holder.granted if name in nodes}
+            assert keys <= {holder.token, None}, "a master has granted the lock again too early"
