@@ -523,6 +523,7 @@ class Walk:
         elif span := self.word(d.claim, d.span, after="."):
             self._others((s.Name(d.claim, span=span),), here, d)
         self._others(d.premises, here, d)
+        self._visit(d.rank, here)
 
     def _refines(self, d: s.RefinesDecl, here: Scope) -> None:
         for pair in d.mapping:

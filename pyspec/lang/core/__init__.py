@@ -72,6 +72,7 @@ from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.identity import Binder
 from pyspec.lang.core.machines import StateMachine
 from pyspec.lang.core.processes import Process, ProcessStep
+from pyspec.lang.core.ranks import RankArgument
 from pyspec.lang.core.scenarios import DeclaredLane, ScenarioLine, StepPattern
 from pyspec.lang.core.statements import (
     Any,
@@ -218,6 +219,10 @@ class Property:
     assumes_only_fairness: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Whether nobody wrote it: the `terminal` for the end of all processes.
     is_implicit: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: For a liveness property with a rank: what proves it.
+    rank: RankArgument | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: For an obligation of a rank: the name of its liveness property.
+    serves: str | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: The message types whose forged messages all count as sent in it, where they may be what makes it true.
     counted_as_sent: tuple[str, ...] = field(default=(), compare=False, repr=False)
 

@@ -74,9 +74,9 @@ class Completion:
         """The condition under which some run of the statements reaches their end."""
         return self._block(self._slice_block(stmts, set()), {}, REACHES_END)
 
-    def changes(self, stmts: c.Block, span: Span) -> c.Expr:
-        """The condition under which some run reaches the end with a changed state."""
-        written = _written(stmts)
+    def changes(self, stmts: c.Block, span: Span, ignored: frozenset[str] = frozenset()) -> c.Expr:
+        """The condition under which some run reaches the end, and has changed a variable that is not `ignored`."""
+        written = [name for name in _written(stmts) if name not in ignored]
 
         def differs(values: Values) -> c.Expr:
             changed = [v for v in written if v in values]

@@ -179,6 +179,10 @@ def _run_phases(
         models = with_silence_in_views(models, out)
     spec = with_fairness(_assemble_spec(linked, out, models, flaws), fairness)
     spec = replace(spec, scenarios=scenarios, machines=machines)
+    if out.ranks:
+        from pyspec.lang.desugar.ranks.rule import add_rank_obligations
+
+        spec = add_rank_obligations(spec, out)
     refuse_equal_names(spec)
     check_ghosts(spec)
     if linked.imported_models:
@@ -387,6 +391,11 @@ def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lower
         elif type(d) in _TOP and d not in temporal:
             out.attempt(partial(_TOP[type(d)], d, out))
     out.names.hides_locals = False
+    for d in decls:
+        if isinstance(d, s.LivenessDecl) and d.rank is not None:
+            from pyspec.lang.desugar.ranks.clauses import type_rank
+
+            out.attempt(partial(type_rank, d.name, d.rank, out))
     allow_end(out)
     for d in decls:
         if isinstance(d, s.ScenarioDecl):

@@ -13,6 +13,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import yield_spellings
 from pyspec.lang.core.forging_costs import ForgingCause, UnfilteredCertificate
 from pyspec.lang.core.typeops import BOOL, INT, value_type
+from pyspec.lang.desugar.typed_ranks import TypedRank
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
@@ -52,6 +53,7 @@ class Lowered:
     init_where: list[c.Expr] = field(default_factory=list)
     refines: list[c.Refines] = field(default_factory=list)
     assumptions: dict[str, c.Expr] = field(default_factory=dict)  # the temporal ones
+    ranks: list[TypedRank] = field(default_factory=list)
     mapped: list[c.Expr] = field(default_factory=list)  # what the refinement mappings read of this protocol
     ticking: c.Expr | None = None  # whether clocks tick, which is constant; None without a `clocks` line
     rates: tuple[c.Expr, c.Expr] | None = None  # the least and the most that a clock gains in a tick

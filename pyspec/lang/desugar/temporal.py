@@ -57,7 +57,7 @@ def put_under(claim: c.Property, assumptions: Mapping[str, c.Expr]) -> c.Propert
         # The fixed forms have no place for assumptions, so the property stays a general formula.
         assumed = op(ASSUMING, BOOL, claim.span, *assumptions.values())
         return replace(claim, second=assumed, premises=tuple(assumptions))
-    kind, first, second = _classify(claim.body)
+    kind, first, second = classify_formula(claim.body)
     return replace(claim, kind=kind, body=first, second=second)
 
 
@@ -72,7 +72,7 @@ def build_formula(prop: c.Property) -> c.Expr:
     return formula
 
 
-def _classify(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
+def classify_formula(e: c.Expr) -> tuple[str, c.Expr, c.Expr | None]:
     """The kind of a property and its parts. The common shapes have kinds that are decided without an automaton."""
     for kind, chain in _CHAINS.items():
         if (inner := _under(e, *chain)) and not is_temporal(inner[0]):

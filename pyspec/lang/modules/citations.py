@@ -44,13 +44,14 @@ def _find_claim(citation: s.Citation, decls: Decls) -> s.Decl:
             message = f"{citation.protocol} does not refine `{name}`"
             raise error("E0203", message, citation.span, closest(name, refinements))
         return refinements[name]
-    properties = {d.name: d for d in decls if isinstance(d, s.PropertyDecl)}
+    properties = {d.name: d for d in decls if isinstance(d, s.PropertyDecl | s.LivenessDecl)}
     missing = f"{citation.protocol} has no {citation.kind} `{name}`"
     if name not in properties:
         raise error("E0203", missing, citation.span, closest(name, properties))
     claim = properties[name]
-    if claim.kind != citation.kind and {claim.kind, citation.kind} != _INVARIANTS:
-        raise error("E0203", missing, citation.span, f"it is declared there with `{claim.kind}`")
+    kind = claim.kind if isinstance(claim, s.PropertyDecl) else "liveness"
+    if kind != citation.kind and {kind, citation.kind} != _INVARIANTS:
+        raise error("E0203", missing, citation.span, f"it is declared there with `{kind}`")
     return claim
 
 
@@ -74,6 +75,8 @@ def move_cited(own: Decls, imported: Decls, cited: Mapping[Span, s.Decl]) -> tup
         claim = claims[places[d.span]]
         if isinstance(claim, s.PropertyDecl):
             return replace(claim, kind=d.kind, premises=d.premises)
+        if isinstance(claim, s.LivenessDecl):
+            return replace(claim, rank=d.rank)
         assert isinstance(claim, s.RefinesDecl)
         return replace(claim, premises=d.premises)
 

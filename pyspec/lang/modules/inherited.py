@@ -32,7 +32,7 @@ def with_claims(a: Abstract) -> Abstract:
     mentioned = _list_names(scenarios)  # a condition may name a goal
     stated = (d for d in a.written if isinstance(d, s.PropertyDecl) and d.kind != "assume")
     claims: list[s.PropertyDecl | s.LivenessDecl] = [d for d in stated if d.kind in INHERITED or d.name in mentioned]
-    claims += (d for d in a.written if isinstance(d, s.LivenessDecl))
+    claims += (replace(d, rank=None) for d in a.written if isinstance(d, s.LivenessDecl))
     visible = (*a.written, *scenarios, *_list_declarations(above))
     change = build_renaming(a.alias, visible, a.given, a.shared)
     properties = {

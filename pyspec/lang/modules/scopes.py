@@ -91,6 +91,7 @@ NAMES: Final[Mapping[type[s.Node], Mapping[str, str]]] = {
     s.PropertyDecl: {"kind": WORD, "name": DECLARES, "premises": OTHER},
     s.Citation: {"kind": WORD, "protocol": WORD, "claim": WORD, "premises": OTHER},
     s.LivenessDecl: {"name": DECLARES, "doc": WORD, "assuming": OTHER},
+    s.RankClause: {"premises": OTHER},
     s.SettingDecl: {"kind": WORD, "name": SETTING, "words": EXPECTED},
     s.FlawDecl: {"name": DECLARES, "violates": OTHER, "model": OTHER, "doc": WORD},
     # Edits are applied before anything is renamed.
@@ -125,6 +126,7 @@ NAMESPACES: Final[Mapping[tuple[type, str], Namespace]] = {
     (s.PropertyDecl, "name"): "property",
     (s.PropertyDecl, "premises"): "property",
     (s.RefinesDecl, "premises"): "property",
+    (s.RankClause, "premises"): "property",
     (s.Citation, "premises"): "property",
     (s.LivenessDecl, "name"): "property",
     (s.LivenessDecl, "assuming"): "property",

@@ -51,6 +51,8 @@ from pyspec.lang.syntax.processes import (
     VarStmt,
     WhileStmt,
 )
+from pyspec.lang.syntax.ranks import RankClause as RankClause
+from pyspec.lang.syntax.ranks import RankPart as RankPart
 from pyspec.lang.syntax.scenarios import (
     ScenarioCondition,
     ScenarioGap,
@@ -360,6 +362,7 @@ class Citation(Decl):
     protocol: str
     claim: str
     premises: tuple[Name, ...]
+    rank: RankClause | None = None
 
 
 @tree_node
@@ -371,6 +374,7 @@ class LivenessDecl(Decl):
     body: Expr
     doc: str | None
     assuming: tuple[Name, ...] | None = None
+    rank: RankClause | None = None
 
 
 @tree_node

@@ -13,6 +13,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.text.edit_syntax import EDIT_RULES
 from pyspec.lang.text.machine_syntax import list_machine_rules
 from pyspec.lang.text.process_syntax import PROCESS_RULES
+from pyspec.lang.text.rank_syntax import RANK_RULES
 from pyspec.lang.text.scenario_syntax import list_scenario_rules
 from pyspec.lang.text.timer_syntax import list_timer_rules
 
@@ -290,10 +291,10 @@ def _message(sp: Span, c: Items) -> s.Decl:
 
 
 def _liveness(sp: Span, c: Items) -> s.Decl:
-    name, params, assuming, doc, body = c
+    name, params, assuming, doc, body, rank = c
     if not _may_be_temporal(body):
         raise error("E0110", "a liveness property needs a temporal operator", body.span, "write `eventually ...`")
-    return s.LivenessDecl(name.name, params or (), body, unquote(doc), assuming, span=sp)
+    return s.LivenessDecl(name.name, params or (), body, unquote(doc), assuming, rank, span=sp)
 
 
 def _may_be_temporal(node: object) -> bool:
@@ -450,6 +451,7 @@ DECLARATIONS: dict[str, Rule] = {
     "claim": lambda sp, c: tuple(c),
     **list_scenario_rules(unquote),
     "refines": lambda sp, c: s.RefinesDecl(c[0], c[1] or (), span=sp),
+    **RANK_RULES,
     "citation": lambda sp, c: s.Citation(c[0], c[1].name, c[2].name, tuple(c[3:]), span=sp),
     "cited_refinement": lambda sp, c: s.Citation("refines", c[1].name, c[0], tuple(c[2:]), span=sp),
     "mapping": lambda sp, c: tuple(c),

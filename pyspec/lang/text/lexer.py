@@ -25,6 +25,7 @@ from pyspec.lang.text.process_syntax import (
     find_step_words,
     opens_steps,
 )
+from pyspec.lang.text.rank_syntax import continues_with_rank, find_rank_words
 from pyspec.lang.text.scenario_syntax import begins_drawing_line
 from pyspec.lang.text.timer_syntax import find_timer_words
 
@@ -411,6 +412,8 @@ def lex(source: Source, first: int = 1) -> Lexed:
         for at in () if is_scenario_line or head == "model" else find_timer_words(line.tokens):
             line.tokens[at] = Token(line.tokens[at].text, line.tokens[at].text, line.tokens[at].span)
         line.tokens = _mark_places(line.tokens)
+        for at in list(find_rank_words(line.tokens, _ENDS_OPERAND)) if head == "liveness" else ():
+            line.tokens[at] = Token(line.tokens[at].text, line.tokens[at].text, line.tokens[at].span)
     return Lexed(source, result, found)
 
 
@@ -458,6 +461,6 @@ def _continues(line: Line, indent: int, raw: list[Token]) -> bool:
     """Whether a physical line belongs to the logical line before it."""
     word = raw[0].text if raw[0].kind == "name" else ""
     operator = word in ("and", "implies") or (word == "or" and not (len(raw) > 1 and raw[1].kind == ":"))
-    if operator and line.indent <= indent and not line.opens:
+    if (operator or continues_with_rank(line.tokens, raw)) and line.indent <= indent and not line.opens:
         return True
     return indent > line.indent and not line.opens

@@ -438,7 +438,7 @@ class Obligations:
         """The step properties as hypotheses. This is sound because they are proved from the pre-state alone."""
         hypotheses = []
         for part in self.step_parts:
-            if part.prop.kind == "step":
+            if part.prop.kind == "step" and not part.prop.serves:  # those of a rank are large, and help nothing
                 with self.encoder.u.collecting() as facts:
                     formula = self._premise(part, steps)
                 hypotheses.append((part.label, conj((*facts, formula))))

@@ -101,9 +101,9 @@ class ProcessScheduling:
     def _can_idle(self, chosen: ChosenSteps) -> c.Expr:
         if not may_idle(chosen.action):
             return FALSE
-        return self.tests.exists(chosen, self._is_idle_turn)
+        return self.tests.exists(chosen, self.is_idle_turn)
 
-    def _is_idle_turn(self, action: c.Action) -> c.Expr:
+    def is_idle_turn(self, action: c.Action) -> c.Expr:
         """To receive one message with no effect is no turn while another would have one."""
         tests = self.tests
         if action.message is None:

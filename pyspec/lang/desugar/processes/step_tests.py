@@ -69,19 +69,19 @@ class StepTests:
         """Whether the body can reach its end."""
         return self._completion.completes(renew_binders(action.body))
 
-    def can_change(self, action: c.Action) -> c.Expr:
-        """Whether the body can change the state."""
-        return self._completion.changes(renew_binders(action.body), action.span)
+    def can_change(self, action: c.Action, ignored: frozenset[str] = frozenset()) -> c.Expr:
+        """Whether the body can change a variable that is not `ignored`."""
+        return self._completion.changes(renew_binders(action.body), action.span, ignored)
 
     def can_stay(self, action: c.Action) -> c.Expr:
         """Whether the body can end in the state in which it began."""
         same = {name: self.variables[name] for name in sorted(variables_written(action.body))}
         return self._completion.leads_to(renew_binders(action.body), same, action.span)
 
-    def is_taken(self, action: c.Action) -> c.Expr:
-        """Whether the body can lead to the next state."""
+    def is_taken(self, action: c.Action, ignored: frozenset[str] = frozenset()) -> c.Expr:
+        """Whether the body can lead to the next state, apart from the `ignored` variables."""
         written = variables_written(action.body)
-        after = {name: c.Prime(var.type, var) for name, var in self.variables.items() if name in written}
+        after = {name: c.Prime(var.type, var) for name, var in self.variables.items() if name in written - ignored}
         arrives = self._completion.leads_to(renew_binders(action.body), after, action.span)
         return connect("and", self.is_unchanged(self.variables.keys() - written), arrives)
 

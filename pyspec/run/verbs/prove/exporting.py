@@ -54,7 +54,8 @@ def add_recheck(report: ProofReport, results: Sequence[ObligationResult], outcom
             entry |= {"recheck": RECHECKED[outcome.status], "recheck_options": outcome.by}
     doubted = {one["property"] for one in report["obligations"] if one.get("recheck", "confirmed") != "confirmed"}
     for prop in report["properties"]:
-        if prop["name"] in doubted and prop["verdict"] == "proved":
+        is_doubted = bool(doubted) if prop["kind"] == "liveness" else prop["name"] in doubted  # it rests on the others
+        if is_doubted and prop["verdict"] == "proved":
             prop["verdict"] = "unconfirmed"
     if doubted and report["verdict"] in ("proved", "inductive"):
         report["verdict"] = "undecided"

@@ -34,9 +34,21 @@ def provable(spec: core.Spec) -> list[core.Property]:
 
 def search_model(spec: core.Spec, asked: Asked, seconds: float = math.inf) -> CheckResult | None:
     """Model-checks the properties to be proved, in the flaw's model if it names one. None without a model."""
+    names = tuple(prop.name for prop in provable(spec) if not asked.only or prop.name in asked.only)
+    return _search(spec, asked, names, seconds)
+
+
+def holds_in_model(spec: core.Spec, asked: Asked, until: float, name: str) -> bool:
+    """Whether the checker confirms a liveness property. It does not if no fair behaviour satisfies the assumptions."""
+    from pyspec.prove.conditions.limits import cpu_time
+
+    searched = _search(spec, asked, (name,), until - cpu_time())
+    return searched is not None and any((prop.name, prop.verdict) == (name, "holds") for prop in searched.properties)
+
+
+def _search(spec: core.Spec, asked: Asked, names: tuple[str, ...], seconds: float) -> CheckResult | None:
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 
-    names = tuple(prop.name for prop in provable(spec) if not asked.only or prop.name in asked.only)
     if not spec.models or not names:
         return None
     limits = Request("", only=names, threads=asked.threads, use_cache=False)

@@ -19,10 +19,11 @@ from pyspec.run.reports.schema import ClaimVerdict
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.reports.untried import write_check_command
 from pyspec.run.search import cache, tla
-from pyspec.run.search.runner import Request, load
+from pyspec.run.search.runner import load
 from pyspec.run.verbs.prove import explaining, exporting, needed
-from pyspec.run.verbs.prove.falsifying import break_line, mark_false, search_model, violated
+from pyspec.run.verbs.prove.falsifying import break_line, holds_in_model, mark_false, search_model, violated
 from pyspec.run.verbs.prove.interim import SolverNews
+from pyspec.run.verbs.prove.reaching import AFTERWARDS, add_reached
 from pyspec.run.verbs.prove.request import Asked as Asked
 from pyspec.run.verbs.prove.schema import ClaimProofReport, InvalidFileReport, ObligationReport, ProofReport
 from pyspec.run.verbs.prove.scope import (
@@ -41,21 +42,15 @@ from pyspec.run.verbs.prove.scope import (
     write_lists,
     write_wrapped,
 )
-from pyspec.run.verbs.prove.searching import search_for
 from pyspec.run.verbs.prove.support import explain_breaks, name_supporting, search_guarantees
 
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.model.instances.instance import Instance
-    from pyspec.prove.counterexamples.induction import Cti
     from pyspec.prove.engine import Options, Progress
     from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof
     from pyspec.prove.unfinished import ProofWatcher
 
-#: States and seconds of a search for the first state of a counterexample to induction.
-REACH_STATES, REACH_SECONDS = 2_000_000, 4.0
-#: Seconds beyond --max-seconds for explaining a result.
-AFTERWARDS = 0.7
 #: More claims than this that were not tried would bury the false one, so they are only listed as skipped.
 MOST_UNTRIED = 8
 
@@ -69,6 +64,7 @@ def prove_file(
     """Proves one file and returns its report, from the cache if possible. `on_news` feeds an `InterimReport`."""
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.conditions.solve import solver_version
+    from pyspec.prove.liveness import name_obligations
     from pyspec.prove.unfinished import ProofWatcher
 
     until = cpu_time() + asked.max_seconds
@@ -80,6 +76,7 @@ def prove_file(
     before = {path: cache.digest(path)}
     whole = load(path)
     spec = _asked_for(whole, asked)
+    asked = replace(asked, only=name_obligations(spec, asked.only))
     require_claims(spec, asked.only)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
     warnings, unsought = list_proof_warnings(path, asked)
@@ -181,6 +178,7 @@ def _prove(
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
+    from pyspec.prove.liveness import conclude_liveness
     from pyspec.prove.recheck import recheck
 
     searched = None if asked.no_search else search_model(spec, asked, (until - cpu_time()) / 2)
@@ -196,11 +194,13 @@ def _prove(
     result = _untried(spec, asked) if false else _proof(asked, spec, options, progress, watcher)
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
+    if not false and asked.model is None and not asked.consts:
+        result = conclude_liveness(spec, result, partial(holds_in_model, spec, asked, until))
     report = _report(result, path)
     if searched is not None:
         report["searched"] = {"model": searched.model, "verdict": searched.verdict, "distinct": searched.distinct}
     mark_false(report, false)
-    _add_reached(result, report, until)
+    add_reached(_listed(result), report, until)
     if supporting and (hints := list(explain_breaks(report, searched, again))):
         report["hints"] = hints
     if asked.needed and report["verdict"] in ("proved", "inductive"):
@@ -313,55 +313,6 @@ def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
     if asked.model is not None or asked.consts:
         setting = describe_constants(instantiate(spec, asked.model, dict(asked.consts), asked.flaws))
     return untried(spec, setting, asked.flaws)
-
-
-def _add_reached(result: ProofResult, report: ProofReport, until: float) -> None:
-    """Records whether the first state of each counterexample to induction is reachable: one search per instance."""
-    from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-
-    shown = [
-        (prop.cti, found)
-        for prop, found in zip(_listed(result), report["properties"], strict=True)
-        if prop.cti is not None and found["verdict"] == "not inductive"
-    ]
-    instances: dict[object, list[tuple[Cti, ClaimProofReport]]] = {}
-    for cti, found in shown:
-        if cti.target.kind in ("initial", "law") or not cti.trace.steps:
-            found["reachable"] = "yes"
-        else:
-            instances.setdefault(cti.sizes, []).append((cti, found))
-    for several in instances.values():
-        answers = ["unknown"] * len(several)
-        if cpu_time() < until:
-            with suppress(OutOfTime), cpu_limit(until + AFTERWARDS):
-                answers = _reached([cti for cti, _ in several], min(REACH_SECONDS, until - cpu_time()))
-        for (_, found), answer in zip(several, answers, strict=True):
-            found["reachable"] = answer
-
-
-def _reached(ctis: list[Cti], seconds: float) -> list[str]:
-    """Returns, for each counterexample to induction, whether its first state is reachable in its instance: "yes", "no",
-    or "unknown" if the search did not finish.
-    """
-    from pyspec.lang import core
-    from pyspec.lang.core import types as ty
-    from pyspec.prove.counterexamples.induction import is_state
-
-    watched = []
-    for number, cti in enumerate(ctis, 1):
-        first = cti.trace.steps[0].state
-        assert first is not None
-        body = core.Op(ty.Bool(), "not", (is_state(cti.instance, first),))
-        watched.append(core.Property("invariant", f"(state {number})", body))
-    made = ctis[0].instance
-    spec = replace(made.spec, properties=tuple(watched), refines=())
-    instance = replace(made, spec=spec, symmetric=(), limits=(), view=None)
-    limits = Request("", max_states=REACH_STATES, symmetry=False, keep_going=True)
-    if not made.capped:  # it may have infinitely many states, so the search ends as soon as it can
-        limits = replace(limits, engine="python", keep_going=len(ctis) > 1)
-    result = search_for(seconds, limits, instance)
-    complete = not result.stopped_by and not result.limited and result.verdict in ("holds", "violated")
-    return ["yes" if p.verdict == "violated" else "no" if complete else "unknown" for p in result.properties]
 
 
 # ---------------------------------------------------------------------------------------------------- report
@@ -609,5 +560,7 @@ def _conclusion(report: ProofReport) -> Line:
     if report["verdict"] == "proved":
         laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])
         what = "every law" if laws else "every invariant, lemma and step property"
+        if live := [prop["name"] for prop in report["properties"] if prop["kind"] == "liveness"]:
+            what += f", and liveness {name_first(live, 40)}"
         return Line(f"PROVED for {plain(report['setting'])}: {what}{cached}", "bold green")
     return Line(f"INDUCTIVE at {plain(report['setting'])}: every invariant and lemma{cached}", "bold green")

@@ -56,8 +56,9 @@ def explain_breaks(report: ProofReport, searched: CheckResult | None, again: Che
         for prop in false[:_MOST_EXPLAINED]:
             where = f"after {prop['breaks']['action']}" if prop["breaks"] else "from the start"
             yield f"{prop['name']} is false in {model}: the proof breaks {where}"
-        if violated(again):
-            yield f"the guarantee {name_first(list(violated(again)))} is false there too, so no other lemma can help"
+        if broken := list(violated(again)):
+            noun, verb = ("guarantee", "is") if len(broken) == 1 else ("guarantees", "are")
+            yield f"the {noun} {name_first(broken)} {verb} false there too, so no other lemma can help"
         else:
             outcome = "hold in" if _has_passed(again) else "were not decided in"
             yield f"the guarantees {outcome} {model}"
