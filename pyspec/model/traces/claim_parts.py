@@ -137,7 +137,7 @@ class ClaimSplitter:
 
     def split(self, prop: core.Property) -> Parts:
         """The parts of a property, from left to right. Lemmas, goals and refinements have none."""
-        if prop.kind in _MOMENTS:
+        if prop.kind in _MOMENTS and not prop.serves:  # an obligation of a rank is like a lemma
             yield from self._walk(prop.body, True, PartContext(_MOMENTS[prop.kind], is_direct=prop.kind != "initially"))
         elif prop.kind in core.LIVENESS:
             context = PartContext("start")
