@@ -309,6 +309,8 @@ class _Proof:
         self._refine(QUICK[:1])
         if not self.lacks_lemmas:
             self._follow_after_all(BRIEF)
+        if any(prop.serves for prop in self.spec.properties):  # what a rank needs nearly always follows in one state
+            self._follow_after_all(self.quick[:6])
         self._again(BRIEF)
         if self.is_first_try:
             self._follow_after_all((self.quick[0], LIKELY[0]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from pyspec.base.origin import Origin
@@ -139,7 +140,10 @@ def explanation(trace: TraceData) -> list[str]:
         return [*_liveness_lines(prop, trace.failing), *advice(trace, prop)]
     from pyspec.model.traces.explain import explain
 
-    return explain(prop, trace.states(), trace.instance)
+    lines = explain(prop, trace.states(), trace.instance)
+    if prop.serves:  # nobody wrote this formula, so only the values of its outer names mean something to the reader
+        return [*takewhile(lambda line: line.startswith("with "), lines), f"the proof by rank needs that {prop.doc}"]
+    return lines
 
 
 LIVENESS = {

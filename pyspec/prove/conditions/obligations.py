@@ -73,6 +73,9 @@ class Obligations:
         self.parts = self._parts(INDUCTIVE)
         self.step_parts = self._parts(STEPS)
         self.law_parts = self._parts(("law",))
+        # That some action is enabled helps no other proof, and its witnesses lead the solver astray.
+        of_ranks = (part for part in self.parts if part.prop.serves and not finite)
+        self._distracting = {part.label for part in of_ranks if _has_exists(part.body)}
         self.unsupported: dict[str, Diagnostic] = {}  # by property; "" for the evaluation of the initial state
         self._encoded: dict[str, Truth] = {}
         self._reads: dict[int, tuple[core.Expr, frozenset[str]]] = {}  # the expression keeps its id from being reused
@@ -222,7 +225,8 @@ class Obligations:
         self, kind: ObligationKind, action: str | None, part: Part | None, given: Given, goal: Truth, span: Span
     ) -> Obligation:
         named = [*self.encoder.opaque.definitions(), *self._axioms(kind, part), *given]
-        kept = tuple((label, formula) for label, formula in named if formula is not True)
+        unwanted = self._distracting - {part.label} if part else self._distracting
+        kept = tuple((label, formula) for label, formula in named if formula is not True and label not in unwanted)
         claimed = {EVALUATION, *(conjunct.label for conjunct in (*self.parts, *self.step_parts, *self.law_parts))}
         granted = frozenset(label for label, _ in kept if label not in claimed)
         return Obligation(kind, action, part, kept, goal, span, granted=granted)
@@ -514,6 +518,10 @@ def has_initial_value(var: core.Var) -> core.Expr | None:
 
 def _has_majority(expr: core.Expr) -> bool:
     return any(isinstance(node, core.Op) and node.op == "set.majority" for node in descendants(expr))
+
+
+def _has_exists(expr: core.Expr) -> bool:
+    return any(isinstance(node, core.Quant) and node.kind == "exists" for node in descendants(expr))
 
 
 def _name_of(action: core.Action, run: int) -> str:

@@ -9,9 +9,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from pyspec.lang import core as c
+from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import renew_binders
-from pyspec.lang.core.typeops import BOOL
-from pyspec.lang.core.walk import descendants, variables_read, variables_written
+from pyspec.lang.core.typeops import BOOL, value_type
+from pyspec.lang.core.walk import descendants, rewritten, variables_read, variables_written
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.processes.scheduling import ProcessScheduling, may_idle
 from pyspec.lang.desugar.processes.step_tests import connect
@@ -102,7 +103,13 @@ class HelpfulGroup:
     def _can_change(self, action: c.Action) -> c.Expr:
         if action.step is not None and not may_idle(action):  # its place changes
             return self._tests.can_run(action)
-        return self._without_loops(action, self._tests.can_change)
+        can_change = _compare_cells(self._without_loops(action, self._tests.can_change))
+        # This alternative adds nothing, but lets a lemma about `enabled` spare the solver the action's choices.
+        for function in self._tests.functions:
+            if function.enabled == action.name and function.params == tuple((p.name, p.type) for p in action.params):
+                is_enabled = c.Call(BOOL, function.name, tuple(c.Local(of, name) for name, of in function.params))
+                return connect("or", conjoin(is_enabled, connect("not", self._tests.can_stay(action))), can_change)
+        return can_change
 
     def _is_taken(self, action: c.Action) -> c.Expr:
         return self._without_loops(action, self._tests.is_taken)
@@ -137,3 +144,28 @@ class HelpfulGroup:
         for name, (_, value) in zip(names, pins, strict=True):
             body = c.LetExpr(BOOL, name.name, value, body)
         return guarded(steps.guard, body)
+
+
+def _compare_cells(test: c.Expr) -> c.Expr:
+    """An equivalent test that compares only what an update touches, which needs no quantifier."""
+    test = renew_binders(test)  # so that each name has one value
+    values = {node.name: node.value for node in descendants(test) if isinstance(node, c.LetExpr)}
+
+    def compare(part: c.Expr) -> c.Expr | None:
+        match part:
+            case c.Op(op="ne", args=(c.Local(name=name), c.StateVar() as old)) if name in values:
+                return _differs(values[name], old)
+        return None
+
+    return rewritten(test, compare)
+
+
+def _differs(new: c.Expr, old: c.Expr) -> c.Expr:
+    match new:
+        case c.Op(op="map.update", type=t.Map(value=of), args=(whole, key, cell)) if whole == old:
+            return _differs(cell, c.Op(value_type(of), "map.at", (old, key)))
+        case c.Op(op="set.union", args=(whole, added)) if whole == old:
+            return connect("not", connect("set.subset", added, old))
+        case c.Op(op="bag.diff", args=(whole, c.BagLit(items=(item,)))) if whole == old:
+            return connect("bag.in", item, old)
+    return connect("ne", new, old)

@@ -17,6 +17,7 @@ from dataclasses import replace
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
+from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.ranks import RankArgument
 from pyspec.lang.core.typeops import INT
@@ -35,13 +36,13 @@ from pyspec.lang.text.messages import closest
 
 #: The kind of each obligation, and what it says.
 _OBLIGATIONS = {
-    "starts": ("invariant", "The condition after `while` holds when the wait begins."),
-    "keeps_waiting": ("step", "The wait ends only with the goal."),
-    "bounded": ("invariant", "The rank stays within its type, or is not negative."),
-    "never_back": ("step", "No step moves the rank back."),
-    "not_stuck": ("invariant", "Until the goal holds, fairness forces some helpful step that changes the state."),
-    "advances": ("step", "Each helpful step advances the rank."),
-    "stays_enabled": ("step", "A step that keeps the rank disables no helpful action."),
+    "starts": ("invariant", "the condition after `while` holds when the wait begins"),
+    "keeps_waiting": ("step", "the wait ends only with the goal; `while` can name a condition that lasts"),
+    "bounded": ("invariant", "the rank stays within its type, or is not negative"),
+    "never_back": ("step", "no step moves the rank back"),
+    "not_stuck": ("invariant", "fairness forces some helpful step that changes the state, until the goal holds"),
+    "advances": ("step", "each helpful step advances the rank"),
+    "stays_enabled": ("step", "a step that keeps the rank disables no helpful action"),
 }
 #: The faults that have no limit in a model without their budget.
 _OPTIONAL_BUDGETS = {"lose": "losses", "duplicate": "duplications"}
@@ -183,7 +184,9 @@ class _RankRule:
         is_due = connect("or", *(group.is_any_due() for group in self._helpful))
         yield "not_stuck", given(conjoin(self._in_state(assumed), self._is_pending()), is_due)
 
-        changes = connect("not", self._tests.is_unchanged(self._tests.variables))
+        # With `never_back`, such a set is unchanged if the rank is. The solver misses that if its elements have maps.
+        kept = {part.name for _, part in rank.parts if isinstance(part, c.StateVar) and isinstance(part.type, t.Set)}
+        changes = connect("not", self._tests.is_unchanged(self._tests.variables.keys() - kept))
         keeps_rank = conjoin(goes_on, *(is_at_most(high, low) for low, high in pairs), changes)
         yield "advances", given(keeps_rank, conjoin(*(group.is_none_taken() for group in self._helpful)))
         yield "stays_enabled", given(keeps_rank, conjoin(*(group.stays_due() for group in self._helpful)))
