@@ -19,6 +19,7 @@ from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, bounded_variables
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, WRITTEN_OUT
@@ -39,8 +40,11 @@ def discharge_capacities(
         return result
     started = cpu_time()
     until = started + options.max_seconds
+    proved_spec = with_facts_of_locals(
+        instance.spec if instance else without_crashes(spec), finite=instance is not None
+    )
     problem = Obligations(
-        in_canonical_order(instance.spec if instance else without_crashes(spec)),
+        in_canonical_order(proved_spec),
         finite=instance is not None,
         flaws=result.flaws,
     )

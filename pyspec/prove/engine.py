@@ -32,6 +32,7 @@ from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import assumed, not_covered, skipped
 from pyspec.prove.conditions.faults import excluded_faults, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.parts import EVALUATION, keep_claims
@@ -158,6 +159,11 @@ def _run_until_closed(
     until = started + options.max_seconds
     earlier: ProofResult | None = None
     added: tuple[str, ...] = ()
+    spec = with_facts_of_locals(spec, finite=instance is not None)
+    if instance is not None and spec is not instance.spec:
+        instance = replace(instance, spec=spec)
+    if options.only:
+        options = replace(options, only=options.only | {prop.name for prop in spec.properties if prop.is_implicit})
     while True:
         proof = _Proof(spec, flaws, options, instance, progress, watcher)
         result = proof.run()
@@ -182,7 +188,8 @@ def untried(
             return PropertyProof(prop.name, prop.kind, "refuted", cti=cti, span=prop.span)
         return PropertyProof(prop.name, prop.kind, "untried", span=prop.span)
 
-    properties = tuple(of(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
+    written = (prop for prop in spec.properties if not prop.is_implicit)
+    properties = tuple(of(prop) for prop in written if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
 
 
@@ -202,6 +209,10 @@ class _Item:
 def _of_a_conjunct(one: Obligation) -> bool:
     """Whether an obligation states that a conjunct of an invariant or lemma is defined."""
     return one.kind == "defined" and one.part is not None and one.action is None
+
+
+def _name_lemmas(spec: core.Spec) -> list[str]:
+    return [prop.name for prop in spec.properties if prop.kind == "lemma" and not prop.is_implicit]
 
 
 class _Proof:
@@ -233,9 +244,10 @@ class _Proof:
         if instance is None and any(prop.premises for prop in spec.properties):
             self.quick = (*GUIDED, *self.quick)
         self.attempts: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
-        self.lacks_lemmas = instance is None and not any(prop.kind == "lemma" for prop in spec.properties)
+        self.lacks_lemmas = instance is None and not _name_lemmas(spec)
         # Among many invariants, some usually serve as lemmas.
-        self.is_first_try = self.lacks_lemmas and len({part.prop.name for part in self.problem.parts}) <= FEW_INVARIANTS
+        invariants = {part.prop.name for part in self.problem.parts if not part.prop.is_implicit}
+        self.is_first_try = self.lacks_lemmas and len(invariants) <= FEW_INVARIANTS
         self.finder = Finder(spec, flaws, instance, options.cti_seconds)
 
     def run(self) -> ProofResult:
@@ -383,7 +395,7 @@ class _Proof:
         results = [item.result for item in self._as_written()]
         properties = of_properties(self.goals, results, self.ctis, self.problem.unsupported, self.complete)
         used = used_properties(properties) | self.options.only
-        lemmas = [prop.name for prop in self.goals.properties if prop.kind == "lemma"]
+        lemmas = _name_lemmas(self.goals)
         verdict = of_proof(properties, any_size=self.instance is None, satisfiable=bool(satisfiable))
         complete = verdict in ("proved", "inductive")  # otherwise the missing proofs might use any lemma
         omissions = skipped(self.spec, finite=self.instance is not None)

@@ -1,12 +1,14 @@
 """Searches for lemmas that strengthen a specification's invariants until they are inductive.
 
-Three sources add candidates to one pool (`lemmas.pool`): the text (`lemmas.derived`), counterexamples to induction
-(`lemmas.strengthening`), and circuits (`lemmas.relational`). The last two take turns, or run in two processes.
+Four sources add candidates to one pool (`lemmas.pool`): equations (`lemmas.balances`), the text (`lemmas.derived`),
+counterexamples to induction (`lemmas.strengthening`), and circuits (`lemmas.relational`).
+The last two take turns, or run in two processes.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
@@ -15,13 +17,16 @@ from pyspec.base.lazy import cached_property
 from pyspec.base.processes import can_fork
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions, rewritten
+from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.free import changed
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.lemmas import formulas as f
+from pyspec.prove.lemmas.balances.guesses import guess_balances
 from pyspec.prove.lemmas.brief import BriefProofs
 from pyspec.prove.lemmas.derived.rounds import derive
 from pyspec.prove.lemmas.flows import is_number
@@ -43,6 +48,7 @@ from pyspec.prove.lemmas.suggestions import (
     SuggestionStatus,
     add_counterexample,
 )
+from pyspec.prove.lemmas.tidying import tidy
 from pyspec.prove.lemmas.vocabulary import has_hints
 from pyspec.prove.lemmas.worlds import list_growing_sizes
 from pyspec.prove.result import ProofResult
@@ -57,6 +63,8 @@ Turn = tuple[LemmaSource, float]
 
 #: The fraction of the budget for deriving lemmas, and the most seconds unless there are processes.
 DERIVE_SHARE, DERIVE_SECONDS = 0.5, 8.0
+#: The same for balances.
+BALANCE_SHARE, BALANCE_SECONDS = 0.25, 8.0
 #: The candidates and seconds for finding out which are inductive: after each turn, and at the end.
 SECURED_MEANWHILE, SECURED_AT_LAST = (20, 1.5), (50, 7.0)
 
@@ -87,8 +95,8 @@ def suggest(
     """
     options = options or Options()
     began = cpu_time()
-    found = _LemmaSources(_without_flaws(without_crashes(spec)), options, told or _ignore).run()
-    found = replace(found, lemmas=name_lemmas(spec, found.lemmas))
+    found = _LemmaSources(with_facts_of_locals(_without_flaws(without_crashes(spec))), options, told or _ignore).run()
+    found = replace(found, lemmas=name_lemmas(spec, (replace(lemma, body=tidy(lemma.body)) for lemma in found.lemmas)))
     return replace(add_counterexample(spec, found, options.seconds), seconds=cpu_time() - began)
 
 
@@ -128,10 +136,13 @@ class _LemmaSources:
         self._has_subjects = self._can_sample and any((spec.roles, spec.processes, spec.messages, list_sequences(spec)))
         self._circuits: dict[int, CircuitSource] = {}
         self._reasons: list[str] = []
+        self._balances: Lemmas = ()
 
     def run(self) -> Suggestions:
         """The result of the first process that succeeds, or else the inductive lemmas of all."""
         opening: list[Turn] = [(self._resume, 0.3)] if self._options.known else []
+        if self._can_sample:
+            opening.append((self._balance, BALANCE_SHARE))
         if self._has_subjects:  # on plain relations, further quantifiers would only slow the prover
             opening.append((self._derive, DERIVE_SHARE))
         self._take_turns(opening)
@@ -222,8 +233,23 @@ class _LemmaSources:
         if (needed := BriefProofs(self._spec, pool.promising, until).find_needed()) is not None:
             pool.submit(needed)
 
+    def _balance(self, until: float) -> None:
+        pool = self._pool
+        until = min(until, cpu_time() + BALANCE_SECONDS)
+        needed = None
+        with suppress(OutOfTime), cpu_limit(until):
+            guessed = guess_balances(self._spec)
+            if guessed.balances:
+                offered = [*pool.offer(guessed.bounds), *pool.offer(guessed.balances, relates_any=True)]
+                self._balances = pool.keep_printable(offered)
+                for lemma in self._balances:
+                    pool.report(f"{lemma.name} holds in the samples: {expr_text(lemma.body)}")
+                needed = BriefProofs(self._spec, self._balances, until).find_needed()
+        if needed is not None:
+            pool.submit(needed, BALANCE_SECONDS)
+
     def _derive(self, until: float) -> None:
-        derive(self._pool, until if self._spec.processes else min(until, cpu_time() + DERIVE_SECONDS))
+        derive(self._pool, until if self._spec.processes else min(until, cpu_time() + DERIVE_SECONDS), self._balances)
 
     @cached_property
     def _strengthening(self) -> Strengthening:

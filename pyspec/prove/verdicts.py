@@ -8,6 +8,7 @@ ran out.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import NOWHERE
@@ -28,6 +29,8 @@ def of_properties(
     """The verdict of each property, then that of evaluation if it has obligations. `complete` says whether all
     obligations were made."""
     sound = resting(results)
+    implicit = {prop.name for prop in spec.properties if prop.is_implicit}
+    results = [replace(result, prop=EVALUATION) if result.prop in implicit else result for result in results]
 
     def verdict(prop: core.Property | None) -> PropertyProof:
         key = prop.name if prop is not None else EVALUATION
@@ -49,7 +52,8 @@ def of_properties(
             prop.span if prop is not None else NOWHERE,
         )
 
-    found = [verdict(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law")]
+    written = (prop for prop in spec.properties if not prop.is_implicit)
+    found = [verdict(prop) for prop in written if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law")]
     evaluated = not complete or EVALUATION in unsupported or any(one.prop == EVALUATION for one in results)
     return [*found, verdict(None)] if evaluated else found
 

@@ -217,7 +217,7 @@ class Property:
     premises: tuple[str, ...] = field(default=(), compare=False, repr=False)  # premises that the prover tries first
     #: Whether its assumptions are known to be fairness, although they do not have that form.
     assumes_only_fairness: bool = field(default=False, compare=False, repr=False, kw_only=True)
-    #: Whether nobody wrote it: the `terminal` for the end of all processes.
+    #: Whether nobody wrote it: the `terminal` for the end of all processes, or the prover's lemma about their locals.
     is_implicit: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: For a liveness property with a rank: what proves it.
     rank: RankArgument | None = field(default=None, compare=False, repr=False, kw_only=True)

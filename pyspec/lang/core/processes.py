@@ -1,4 +1,4 @@
-"""What is left of a process in the core, for output. No engine reads it."""
+"""What is left of a process in the core, for output and for lemmas. No verdict trusts it."""
 
 from __future__ import annotations
 
@@ -25,6 +25,15 @@ class ProcessPlace:
     span: Span
 
 
+@dataclass(frozen=True)
+class LocalLifetime:
+    """The variable of a local is blank except at these places. If it `is_wrapped`, it is never blank there."""
+
+    var: str
+    places: tuple[str, ...]
+    is_wrapped: bool
+
+
 @dataclass(frozen=True, eq=False)
 class Process:
     """`var` holds its place, and `locals` are the variables of its locals. In a role each is a map from the nodes."""
@@ -40,6 +49,7 @@ class Process:
     quotes: Mapping[tuple[str, int], str]
     #: The conditions on constants without which it never ends.
     ends_if: tuple[Expr, ...] = ()
+    lifetimes: tuple[LocalLifetime, ...] = ()
 
     def quote(self, span: Span) -> str:
         """The line on which a statement stands."""

@@ -226,6 +226,8 @@ class Obligations:
     ) -> Obligation:
         named = [*self.encoder.opaque.definitions(), *self._axioms(kind, part), *given]
         unwanted = self._distracting - {part.label} if part else self._distracting
+        if part is not None and part.prop.is_implicit:  # so that it never depends on a claim that fails
+            unwanted = {other.label for other in (*self.parts, *self.step_parts) if not other.prop.is_implicit}
         kept = tuple((label, formula) for label, formula in named if formula is not True and label not in unwanted)
         claimed = {EVALUATION, *(conjunct.label for conjunct in (*self.parts, *self.step_parts, *self.law_parts))}
         granted = frozenset(label for label, _ in kept if label not in claimed)

@@ -17,11 +17,12 @@ class LoopWrite(NamedTuple):
     """What each iteration does to the collections that lie `depth` keys of maps below a variable.
 
     "key": it uses only the entry of its element; a number: only entries with its element at that place of a tuple key;
-    "member": it only adds, removes or looks for its element; "added": it adds anything, and reads nothing.
+    "member": it only adds, removes or looks for its element; "added": it adds anything, and reads nothing;
+    "addressed": it adds records to a bag whose last field is its element, as `send` does, and reads nothing.
     """
 
     depth: int
-    how: int | Literal["key", "member", "added"]
+    how: int | Literal["key", "member", "added", "addressed"]
 
 
 def classify_writes(loop: core.For, spec: core.Spec, functions: Mapping[str, core.Function]) -> dict[str, LoopWrite]:
@@ -63,13 +64,15 @@ def _list_ways_to_write(element: str, write: core.Assign, kind: ty.Type) -> Iter
         items = change.args[1]
         if change.op == "set.union":
             yield LoopWrite(len(keys), "added")
+        if isinstance(items, core.BagLit) and all(_is_addressed(item, element) for item in items.items):
+            yield LoopWrite(len(keys), "addressed")
         if isinstance(items, core.SetLit) and all(_is_local(item, element) for item in items.items):
             yield LoopWrite(len(keys), "member")
 
 
 def _match_set_change(write: core.Assign) -> core.Op | None:
     """The value of `cell += items` or `cell -= items`."""
-    if not isinstance(write.value, core.Op) or write.value.op not in ("set.union", "set.diff"):
+    if not isinstance(write.value, core.Op) or write.value.op not in ("set.union", "set.diff", "bag.add"):
         return None
     root, keys = _split_cell(write.value.args[0])
     is_target = root is not None and (root.name, tuple(map(core.IndexStep, keys))) == (write.var, write.path)
@@ -109,6 +112,10 @@ def _list_own_keys(element: str, keys: Sequence[core.Expr]) -> Iterator[LoopWrit
             yield LoopWrite(depth, "key")
         if isinstance(key, core.TupleExpr):
             yield from (LoopWrite(depth, at) for at, part in enumerate(key.items) if _is_local(part, element))
+
+
+def _is_addressed(value: core.Expr, name: str) -> bool:
+    return isinstance(value, core.RecordExpr) and bool(value.fields) and _is_local(value.fields[-1], name)
 
 
 def _is_local(value: core.Expr, name: str) -> bool:

@@ -20,7 +20,7 @@ from pyspec.prove.encoding.logic import Truth, conj, disj, implies
 from pyspec.prove.encoding.loop_writes import HINT as HINT
 from pyspec.prove.encoding.loop_writes import LoopWrite, classify_writes
 from pyspec.prove.encoding.structure import choice, literal_set
-from pyspec.prove.encoding.values import MapVal, SeqVal, SetVal, Val
+from pyspec.prove.encoding.values import BagVal, MapVal, SeqVal, SetVal, Val
 
 if TYPE_CHECKING:
     from pyspec.prove.encoding.execute import Run
@@ -109,6 +109,10 @@ def _combine(e: Encoder, old: Val, domain: SetVal, write: LoopWrite, after: Call
         return MapVal(old.key, lambda key: _combine(e, old.at(key), domain, below, lambda x: after(x).at(key)))
     if write.how == "added":
         return _added(e, old, domain, after)
+    if write.how == "addressed":  # only the iteration of its receiver can add a message
+        return BagVal(
+            old.item, lambda m: choice(e.u, domain.contains(m.items[-1]), after(m.items[-1]).count(m), old.count(m))
+        )
     if write.how == "member":
         return e.u.predicate(old.item, lambda x: choice(e.u, domain.contains(x), after(x).contains(x), old.contains(x)))
     return _cells(e, old, domain, write.how, after)

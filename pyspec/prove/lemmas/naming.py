@@ -53,6 +53,10 @@ def _describe(lemma: core.Property) -> str:
     subject, *others = dict.fromkeys(given + stated or ["value"])
     new = _join(noun for noun in stated if noun != subject)
     match claim:
+        case core.Op(op="eq", args=sides) if stated and any(getattr(side, "op", "") == "add" for side in sides):
+            return f"{stated[0]}_adds_up"
+        case core.Op(op="ge", args=(_, core.Lit(value=0))) if stated:
+            return f"{stated[0]}_is_not_negative"
         case core.Op(op="eq") if given.count(subject) > 1 and not new:
             return f"{subject}_is_unique"
         case core.Op(op="ne", args=(_, core.Lit(type=ty.Enum(), value=member))):
@@ -132,11 +136,12 @@ def name_variables(spec: core.Spec, guess: core.Expr) -> core.Expr:
     for node in descendants(guess):
         if isinstance(node, core.Quant | core.Gen) and isinstance(node.domain.type, ty.Set):
             taken = {*declared, *map(str, names.values())}
-            names[node.var] = core.Binder(name_apart(_abbreviate(node.domain.type.item), taken))
+            names[node.var] = core.Binder(name_apart(abbreviate(node.domain.type.item), taken))
     return spell_binders(replace_binders(guess, names))
 
 
-def _abbreviate(of: ty.Type) -> str:
+def abbreviate(of: ty.Type) -> str:
+    """A letter for a value of a type."""
     if isinstance(of, ty.Record) and of.message:
         return "m"
     if isinstance(of, ty.Record | ty.Sort | ty.Enum):

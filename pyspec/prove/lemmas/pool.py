@@ -48,13 +48,16 @@ class LemmaPool:
         self._can_print: dict[str, bool] = {}
         self._flows = Flows(self.spec)
 
-    def offer(self, bodies: Iterable[core.Expr]) -> list[core.Property]:
-        """Adds candidates. Returns them under their names, but not those that are rejected, now or earlier."""
+    def offer(self, bodies: Iterable[core.Expr], *, relates_any: bool = False) -> list[core.Property]:
+        """Adds candidates. Returns them under their names, but not those that are rejected, now or earlier.
+
+        Unless it `relates_any`, a candidate may compare only numbers that the specification relates.
+        """
         offered = {}
         for body in bodies:
             if body not in self._offered:
                 lemma = self._offered[body] = core.Property("lemma", next(self._names), body)
-                if self._flows.is_coherent(body):
+                if relates_any or self._flows.is_coherent(body):
                     self.candidates[lemma.name] = lemma
             offered[self._offered[body].name] = self._offered[body]
         return [lemma for name, lemma in offered.items() if name in self.candidates]

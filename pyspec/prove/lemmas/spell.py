@@ -11,6 +11,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.prove.encoding.counting import match_sum
 from pyspec.prove.lemmas.formulas import imply
 from pyspec.prove.lemmas.orders import fold_orders
 
@@ -60,6 +61,7 @@ def _with_members(spec: core.Spec, body: core.Expr) -> core.Expr:
     """Writes fields, functions and timers of roles, and queues, as a user does. The result can only be printed."""
     declared = {var.name: var for var in spec.vars}
     roles = {role.name for role in spec.roles}
+    has_byzantine = any(var.kind == "byzantine" for var in spec.vars)  # `_from_correct_nodes` cannot look into a text
 
     def write(expr: core.Expr) -> str:
         return expr_text(rewritten(expr, respell))
@@ -80,6 +82,16 @@ def _with_members(spec: core.Spec, body: core.Expr) -> core.Expr:
         if places := _with_labels(spec, expr, write):
             return places
         match expr:
+            case core.Op(
+                op="set.size", args=(core.SetComp(gens=(gen,), cond=core.Expr() as cond, body=core.Local() as item),)
+            ):
+                if item.name == gen.var and isinstance(gen.domain, core.Domain) and not has_byzantine:
+                    return core.Local(expr.type, f"count({gen.var} in {write(gen.domain)} where {write(cond)})")
+            case core.Fold(init=core.Lit(value=0)) if (addend := match_sum(expr)) is not None:
+                clause = f"for {expr.var} in {write(expr.domain)}"
+                if isinstance(addend, core.IfExpr) and addend.other == expr.init:
+                    return core.Local(expr.type, f"sum({write(addend.then)} {clause} if {write(addend.cond)})")
+                return core.Local(expr.type, f"sum({write(addend)} {clause})")
             case core.IsCase(item=core.Op(op="seq.at", args=(entry, at))) if queue := write_queue(entry, expr.case):
                 return core.Local(BOOL, f"({queue}[{write(at)}] != none)")
             case core.CaseField(item=core.Op(op="seq.at", args=(entry, at))) if queue := write_queue(entry, expr.case):

@@ -11,6 +11,7 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
+from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.conditions.parts import parts_of
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.induction import Cti, Places, first_of
@@ -46,7 +47,7 @@ def add_counterexample(spec: core.Spec, found: Suggestions, budget: float) -> Su
     if found.status == "inductive":
         return found
     asked = tuple(prop for prop in spec.properties if prop.kind not in ("refines", "law"))
-    whole = without_crashes(replace(spec, properties=(*asked, *found.lemmas)))
+    whole = with_facts_of_locals(without_crashes(replace(spec, properties=(*asked, *found.lemmas))))
     parts = [part for prop in asked if prop.kind in ("invariant", "lemma", "step") for part in parts_of(prop)]
     actions = [action.name for action in whole.actions]
     targets = [Target(action, part.label, part.prop.name, "step") for part in parts for action in actions]

@@ -18,7 +18,7 @@ from pyspec.run.verbs.prove.suggesting import suggest_file
 
 DESIGNS = sorted((Path(__file__).parent / "production").glob("*.pspec"))
 #: For each source of lemmas, the method that gives it a turn.
-SOURCES = {"text": "_derive", "subjects": "_strengthen", "circuits": "_use_circuits"}
+SOURCES = {"balances": "_balance", "text": "_derive", "subjects": "_strengthen", "circuits": "_use_circuits"}
 
 
 def measure(path: Path, seconds: float, without: str | None) -> str:

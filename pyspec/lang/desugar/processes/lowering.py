@@ -12,7 +12,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import name_apart, renew_binders
-from pyspec.lang.core.processes import DONE, Process, ProcessPlace, ProcessStep
+from pyspec.lang.core.processes import DONE, LocalLifetime, Process, ProcessPlace, ProcessStep
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import locals_in, rewritten, variables_named, variables_written
 from pyspec.lang.desugar.lower import Lowered, choose_name, node_guards, op, role_env
@@ -78,7 +78,12 @@ class _ProcessLowering:
             d.span,
             out.names.lines,
             ends_if,
+            tuple(map(self._find_lifetime, self._cells)),
         )
+
+    def _find_lifetime(self, local: str) -> LocalLifetime:
+        places = tuple(place.name for node, place in self._places.items() if local in self._live[node])
+        return LocalLifetime(self._cells[local], places, self._storage.is_wrapped(self._cells[local]))
 
     def _refuse_taken_name(self) -> None:
         names, d = self._out.names, self._decl

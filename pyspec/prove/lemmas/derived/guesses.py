@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 
 from pyspec.lang import core
@@ -54,11 +54,11 @@ def _exclude_forged(spec: core.Spec, trigger: Trigger) -> core.Expr:
     return f.TRUE
 
 
-def guard_options(fact: core.Expr) -> core.Expr:
-    """Claims a fact only where the options that it unwraps have a value."""
+def guard_options(fact: core.Expr, present: Container[core.Expr] = ()) -> core.Expr:
+    """Claims a fact only where the options that it unwraps have a value. Those in `present` are known to."""
     free = set(f.list_free(fact))
     options = [part.args[0] for part in expressions(fact) if isinstance(part, core.Op) and part.op == "unwrap"]
-    outer = (option for option in reversed(options) if free.issuperset(f.list_free(option)))
+    outer = (option for option in reversed(options) if free.issuperset(f.list_free(option)) and option not in present)
     return f.imply(f.connect("and", (op("ne", option, core.Lit(option.type, None)) for option in outer)), fact)
 
 

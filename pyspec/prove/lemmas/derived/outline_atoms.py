@@ -8,9 +8,11 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.processes import Process
 from pyspec.lang.core.typeops import BOOL, INT, same, value_type
 from pyspec.lang.core.walk import expressions, variables_named
+from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.vocabulary import op
 
@@ -100,6 +102,23 @@ def _read_target(var: core.Var, assign: core.Assign) -> core.Expr | None:
             return None
         target = op("map.at", target, step.key, of=value_type(target.type.value))
     return target
+
+
+def vary_invariants(spec: core.Spec, runner: ProcessRunner, terms: Iterable[core.Expr]) -> Iterator[core.Expr]:
+    """Each invariant about a value that the process will assign to one of its variables, or about a part of that."""
+    invariants = [
+        part
+        for prop in spec.properties
+        if prop.kind == "invariant" and not prop.serves
+        for part in conjuncts(prop.body)
+    ]
+    for assignment in list_conditions(spec, runner):
+        match assignment:
+            case core.Op(op="eq", args=(core.StateVar() as target, value)) if not isinstance(value, core.Lit):
+                sources = [term for term in terms if term != target and term in expressions(value)]
+                for invariant, source in itertools.product(invariants, dict.fromkeys((*sources, value))):
+                    if target in expressions(invariant) and same(source.type, target.type):
+                        yield f.substitute(renew_binders(invariant), {target: source})
 
 
 def describe_term(term: core.Expr) -> Iterator[core.Expr]:

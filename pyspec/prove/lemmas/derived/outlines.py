@@ -29,6 +29,7 @@ from pyspec.prove.lemmas.derived.outline_atoms import (
     describe_term,
     list_conditions,
     list_terms,
+    vary_invariants,
 )
 from pyspec.prove.lemmas.samples import Values
 from pyspec.prove.lemmas.vocabulary import op
@@ -78,6 +79,16 @@ class _Outline:
         terms = list(dict.fromkeys(term for runner in runners for term in list_terms(spec, runner)))
         atoms = [*self._conditions, *(atom for term in terms for atom in describe_term(term))]
         atoms += compare_terms(itertools.combinations(terms, 2))
+        atoms += vary_invariants(spec, runners[0], terms) if len(runners) == 1 else ()
+        #: The prover knows at which places of which runner each of these options has a value.
+        self._lifetimes = {
+            runner.read(variables[local.var]): (side, local.places)
+            for side, runner in enumerate(runners)
+            for local in runner.process.lifetimes
+            if local.is_wrapped
+        }
+        known = {op("eq", option, core.Lit(option.type, None)) for option in self._lifetimes}
+        atoms = [atom for atom in atoms if atom not in known]
         #: The rows at each tuple of places, and those in which each atom, or its negation, is defined and true.
         self._at: dict[Places, int] = defaultdict(int)
         self._true: dict[core.Expr, int] = defaultdict(int)
@@ -139,7 +150,8 @@ class _Outline:
             if not region.issuperset(place.type.members):
                 members = (member for member in place.type.members if member in region)
                 premises.append(f.connect("or", (op("eq", place, core.Lit(place.type, member)) for member in members)))
-        body = f.imply(f.connect("and", premises), guard_options(fact))
+        present = [option for option, (side, live) in self._lifetimes.items() if regions[side].issubset(live)]
+        body = f.imply(f.connect("and", premises), guard_options(fact, present))
         used = [node for node in self._nodes if node in f.list_free(body)]
         return fact, f.quantify((core.Gen(node.name, core.Domain(ty.Set(node.type), node.type)) for node in used), body)
 

@@ -9,13 +9,14 @@ from pyspec.prove.conditions.limits import cpu_limit
 from pyspec.prove.lemmas.brief import BriefProofs
 from pyspec.prove.lemmas.derived.sifting import Sieve
 from pyspec.prove.lemmas.pool import LemmaPool
+from pyspec.prove.lemmas.suggestions import Lemmas
 
 #: Three rounds carry a fact from a reply, over the set that collects the replies, to the decision.
 ROUNDS = 3
 
 
-def derive(pool: LemmaPool, until: float) -> None:
-    """Stops early if the guesses of a round complete the proof."""
+def derive(pool: LemmaPool, until: float, beside: Lemmas = ()) -> None:
+    """Stops early if the guesses of a round complete the proof, alone or with the candidates `beside`."""
     needed = None
     with suppress(OutOfTime), cpu_limit(until):
         sieve = Sieve(pool.spec)
@@ -27,7 +28,10 @@ def derive(pool: LemmaPool, until: float) -> None:
                 break
             pool.report(f"{len(bodies)} lemmas were read off the text")
             guesses = pool.keep_printable(pool.offer(bodies))
-            if (needed := BriefProofs(pool.spec, guesses, until).find_needed()) is not None:
+            needed = BriefProofs(pool.spec, guesses, until).find_needed()
+            if needed is None and (more := [lemma for lemma in beside if lemma not in guesses]):
+                needed = BriefProofs(pool.spec, [*more, *guesses], until).find_needed()
+            if needed is not None:
                 break
     if needed is not None:
         pool.submit(needed)
