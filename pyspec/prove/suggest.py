@@ -17,7 +17,6 @@ from pyspec.base.lazy import cached_property
 from pyspec.base.processes import can_fork
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions, rewritten
-from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove import engine
@@ -37,6 +36,7 @@ from pyspec.prove.lemmas.relational.circuit import GaveUp
 from pyspec.prove.lemmas.relational.predicates import applies, list_sequences, stored_types
 from pyspec.prove.lemmas.relational.source import CircuitSource
 from pyspec.prove.lemmas.samples import has_many_starts
+from pyspec.prove.lemmas.spell import spelled
 from pyspec.prove.lemmas.strengthening import Strengthening
 from pyspec.prove.lemmas.suggestions import (
     GRACE,
@@ -197,6 +197,8 @@ class _LemmaSources:
             return Suggestions("inductive", tuple(pool.solution), pool.proof, (), max(1, pool.rounds), 0.0)
         reason = "time ran out" if cpu_time() > self._until else "; ".join(dict.fromkeys(self._reasons))
         self._secure(*SECURED_AT_LAST)
+        if pool.inductive:
+            pool.trim(cpu_time() + GRACE)
         status: SuggestionStatus = "partial" if pool.inductive else "nothing"
         return Suggestions(status, tuple(pool.inductive), pool.proof, (), pool.rounds, 0.0, reason)
 
@@ -239,11 +241,11 @@ class _LemmaSources:
         needed = None
         with suppress(OutOfTime), cpu_limit(until):
             guessed = guess_balances(self._spec)
-            if guessed.balances:
-                offered = [*pool.offer(guessed.bounds), *pool.offer(guessed.balances, relates_any=True)]
-                self._balances = pool.keep_printable(offered)
+            offered = pool.keep_printable(pool.offer(guessed.balances, relates_any=True))
+            if offered and (news := BriefProofs(self._spec, offered, until).list_news()):
+                self._balances = [*pool.keep_printable(pool.offer(guessed.bounds)), *news]
                 for lemma in self._balances:
-                    pool.report(f"{lemma.name} holds in the samples: {expr_text(lemma.body)}")
+                    pool.report(f"{lemma.name} holds in the samples: {spelled(self._spec, lemma.body)}")
                 needed = BriefProofs(self._spec, self._balances, until).find_needed()
         if needed is not None:
             pool.submit(needed, BALANCE_SECONDS)

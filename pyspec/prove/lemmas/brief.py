@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 import z3
@@ -80,6 +81,21 @@ class BriefProofs:
                 kept |= needed
             yield [lemma for lemma in self.lemmas.values() if lemma.name in kept]
 
+    def list_news(self) -> list[core.Property]:
+        """The lemmas that do not plainly follow from the specification's own."""
+        return [lemma for name, lemma in self.lemmas.items() if not self._follows(name, set())]
+
+    def list_support(self, goals: Set[str]) -> list[core.Property]:
+        """Of lemmas that are inductive together: these, and what they rest on, but none that the others imply."""
+        closures = [self._close(self.lemmas.keys(), name) for name in self.lemmas if name in goals]
+        kept = set(self.lemmas)
+        if closures and not any(failed for _, failed in closures):
+            kept = {name for needed, _ in closures for name in needed}
+        for name in reversed(self.lemmas):
+            if name in kept and self._follows(name, kept - {name}):
+                kept.remove(name)
+        return [lemma for name, lemma in self.lemmas.items() if name in kept]
+
     def _follows(self, name: str, others: Set[str]) -> bool:
         parts = (part for part in self._problem.parts if part.prop.name == name)
         goals = (goal for part in parts for goal in self._problem.implied(part, frozenset()))
@@ -93,11 +109,12 @@ class BriefProofs:
                 return None
             del self.lemmas[failed[0]]
             needed, failed = self._close(self.lemmas.keys())
-        for name in reversed(self.lemmas):
-            if name in needed:
-                fewer, failed = self._close(needed - {name})
-                if not failed:
-                    needed = fewer
+        with suppress(OutOfTime):  # a longer proof is still a proof
+            for name in reversed(self.lemmas):
+                if name in needed:
+                    fewer, failed = self._close(needed - {name})
+                    if not failed:
+                        needed = fewer
         return [lemma for name, lemma in self.lemmas.items() if name in needed]
 
     def _close(self, allowed: Set[str], goal: str | None = None) -> tuple[set[str], list[str | None]]:

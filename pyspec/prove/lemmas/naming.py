@@ -113,6 +113,8 @@ def _list_nouns(node: object) -> Iterator[str]:
         case core.Op(op="eq", args=(left, core.Lit(type=ty.Enum(), value=member))) if variables_named(left):
             is_line = NUMBERED.match(str(member))
             yield from _list_nouns(left) if is_line else (str(member),)
+        case core.Op(op="or", args=(core.Op(op="eq", args=(_, core.Lit(type=ty.Enum()))), _, _, *_)):
+            pass  # none of many places names them all
         case core.StateVar(name=name) if name.endswith(".byzantine"):
             pass
         case core.Op(op="set.in" | "bag.in", args=(_, whole)) if variables_named(whole):

@@ -100,6 +100,12 @@ class LemmaPool:
         if len(self.inductive) > len(known):
             self.on_inductive(self.inductive)
 
+    def trim(self, until: float) -> None:
+        """Keeps of the inductive lemmas those that the latest attempt at a proof used, if there is time to find out."""
+        with suppress(OutOfTime), cpu_limit(until):
+            used = {lemma.name for lemma in self.promising}
+            self.inductive = BriefProofs(self.spec, self.inductive, until).list_support(used)
+
     def shorten(self, until: float) -> None:
         """Removes from the solution what it does not need, as far as there is time to find out."""
         assert self.solution is not None

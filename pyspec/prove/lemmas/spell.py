@@ -8,6 +8,8 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.operators import SIGNS
+from pyspec.lang.core.processes import NUMBERED
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.lang.queries.unparse import expr_text
@@ -31,7 +33,8 @@ def spelled(spec: core.Spec, body: core.Expr) -> str:
         bound.append(f"{body.var} in {expr_text(body.domain)}")
         body = body.body
     text = (f"all {', '.join(bound)}: " if bound else "") + expr_text(body).replace("bag()", "{}")
-    text = re.sub(r"\bset\((network\.\w+)\)", r"\1", text)
+    # A sum over a bag would count each copy.
+    text = re.sub(r"(\) for \w+ in )?\bset\((network\.\w+)\)", lambda match: match[0] if match[1] else match[2], text)
     for role in spec.roles:
         text = re.sub(rf"\bnot ([\w.]+) in {role.name}\.byzantine\b", rf"\1 in correct({role.name})", text)
         text = re.sub(rf"\b{role.name}\.byzantine\b", f"byzantine({role.name})", text)
@@ -87,6 +90,14 @@ def _with_members(spec: core.Spec, body: core.Expr) -> core.Expr:
             ):
                 if item.name == gen.var and isinstance(gen.domain, core.Domain) and not has_byzantine:
                     return core.Local(expr.type, f"count({gen.var} in {write(gen.domain)} where {write(cond)})")
+            case core.Op(op="not", args=(core.Op(op="set.in", args=(element, whole)),)) if not has_byzantine:
+                if isinstance(element.type, ty.Sort | ty.Int):
+                    sides = (expr_text(rewritten(side, respell), SIGNS["in"] + 1) for side in (element, whole))
+                    return core.Local(BOOL, " not in ".join(sides))
+            case core.Op(op="eq" | "ne", args=(core.Expr(type=ty.Bool()), _)) if any(
+                getattr(side, "op", "") == "not" for side in expr.args
+            ):
+                return replace(expr, args=tuple(core.Local(BOOL, f"({write(side)})") for side in expr.args))
             case core.Fold(init=core.Lit(value=0)) if (addend := match_sum(expr)) is not None:
                 clause = f"for {expr.var} in {write(expr.domain)}"
                 if isinstance(addend, core.IfExpr) and addend.other == expr.init:
@@ -134,6 +145,9 @@ def _with_labels(spec: core.Spec, test: core.Expr, write: Callable[[core.Expr], 
     who = write(node[0] if node and is_alone else entry)
     inside, outside = (process.name_region(region) for region in (names, set(members) - names))
     is_negated = not inside or 0 < len(outside) < len(inside) - 1
+    has_lines = [any(map(NUMBERED.match, region)) for region in (inside, outside)]
+    if inside and outside and has_lines[0] != has_lines[1]:  # labels survive an edit of the file
+        is_negated = has_lines[0]
     tests = tuple(core.Local(BOOL, f"{who} at {name}") for name in (outside if is_negated else inside))
     either = core.Op(BOOL, "or", tests) if len(tests) > 1 else tests[0]
     return core.Op(BOOL, "not", (either,)) if is_negated else either

@@ -6,6 +6,7 @@ from collections import Counter
 from functools import reduce
 
 from pyspec.lang import core
+from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import INT
 from pyspec.lang.core.walk import rewritten
 from pyspec.prove.lemmas import formulas as f
@@ -15,9 +16,15 @@ _ZERO = core.Lit(INT, 0)
 
 
 def tidy(body: core.Expr) -> core.Expr:
-    """Cancels the terms that both sides of a comparison have, and avoids `implies false`."""
+    """Cancels the terms that both sides of a comparison have, and avoids `implies false` and needless names."""
     body = rewritten(body, lambda part: None if part is body else tidy(part))
     match body:
+        case core.Quant(
+            kind="all", domain=core.Domain(of=ty.Sort()), body=core.Op(op="implies", args=(premise, claim))
+        ):
+            match premise:
+                case core.Op(op="eq", args=(core.Local(name=body.var), core.StateVar() as only)):
+                    return f.bind(claim, {body.var: only})
         case core.Op(op="implies", args=(premise, core.Lit(value=False))):
             *others, last = f.list_operands("and", premise)
             denial = op("not", last) if len(f.list_operands("or", last)) > 1 else f.negate(last)

@@ -16,6 +16,7 @@ from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.balances.elimination import list_dependencies
 from pyspec.prove.lemmas.balances.quantities import ONE, ZERO, Quantity, QuantityLister, range_over
 from pyspec.prove.lemmas.balances.tables import SampleTable
+from pyspec.prove.lemmas.flows import Flows
 from pyspec.prove.lemmas.vocabulary import op
 
 #: Equations with more terms or larger factors are nearly always accidents of the samples.
@@ -45,11 +46,10 @@ def guess_balances(spec: core.Spec) -> GuessedBalances:
     with_faults = table if len(own) == len(spec.actions) else SampleTable(spec)
     for node in (None, *map(lister.name_element, lister.sorts)):
         finder = _BalanceFinder(lister, table, node, variables_named(operations))
-        scope = [] if node is None else [range_over(node)]
         balances = itertools.islice(finder.list_balances(), MOST_GUESSES)
         for lemmas, claims in ((guessed.balances, list(balances)), (guessed.bounds, list(finder.list_bounds()))):
             kept = claims if with_faults is table else _weaken(claims, with_faults, node)
-            lemmas += (f.quantify(scope, claim) for claim in kept)
+            lemmas += (f.quantify(finder.scope, claim) for claim in kept)
     return guessed
 
 
@@ -96,6 +96,8 @@ class _BalanceFinder:
 
     def __init__(self, lister: QuantityLister, table: SampleTable, node: core.Local | None, computed: set[str]) -> None:
         self._node = node
+        self.scope = [] if node is None else [range_over(node)]
+        self._flows = Flows(lister.spec)
         places = dict.fromkeys((None, node))
         numbers = [number for place in places for number in lister.list_numbers(place)]
         #: An equation is of interest only if it has one of these, or a sum.
@@ -143,17 +145,12 @@ class _BalanceFinder:
 
     def _is_balance(self, factors: Mapping[Quantity, int]) -> bool:
         """Whether an equation says more than how the cases of each single element are related."""
-        last = list(factors)[-1]
-        if last.test != f.TRUE and last.weight != ONE and not last.among:
+        *_, last = factors
+        if any(isinstance(quantity.weight, core.Const) for quantity in factors) and last.among:
+            return True
+        if last.test != f.TRUE or (_has_default(last.weight) and any(q.test != f.TRUE for q in factors)):
             return False
-        if any(quantity.build() in self._numbers for quantity in factors):
-            return (
-                len({name for quantity in factors for name in variables_named(quantity.weight)}) > 1
-                or (last.build() in self._numbers and not _has_default(last.weight))
-                or any(quantity.among for quantity in factors)
-            )
-        weights = {quantity.weight for quantity in factors}
-        return any(q.among and q.weight != ONE for q in factors) and len(weights - {ONE}) > 1
+        return any(q.build() in self._numbers or (q.among and q.weight != ONE) for q in factors)
 
     def _list_joins(self, rows: Sequence[int]) -> Iterator[core.Expr]:
         """That two sequences together are a third, or its beginning."""
@@ -176,7 +173,9 @@ class _BalanceFinder:
             rows = set(zip(first, second, limit, strict=True))
             is_tight = any(x and y and x + y == z for x, y, z in rows)
             if is_tight and any(x + y < z for x, y, z in rows) and all(x + y <= z for x, y, z in rows):
-                yield op("le", op("add", a, b, of=INT), c)
+                claim = op("le", op("add", a, b, of=INT), c)
+                if self._flows.is_coherent(f.quantify(self.scope, claim)):
+                    yield claim
 
     def list_bounds(self) -> Iterator[core.Expr]:
         """That a number is not negative, or at most another that it sometimes equals."""
@@ -184,7 +183,7 @@ class _BalanceFinder:
         claims = [op("le", ZERO, n) for n, column in numbers if not _is_size(n) and min(column, default=-1) >= 0]
         for (low, lows), (high, highs) in itertools.permutations(numbers, 2):
             pairs = set(zip(lows, highs, strict=True))
-            if all(x <= y for x, y in pairs) and any(0 != x == y for x, y in pairs):
+            if not _has_default(low) and all(x <= y for x, y in pairs) and any(0 != x == y for x, y in pairs):
                 claims.append(op("le", low, high))
         return filter(self._is_own, claims)
 

@@ -79,7 +79,7 @@ class QuantityLister:
     """The vocabulary of balances for one specification. A `node` of None stands for the whole state."""
 
     def __init__(self, spec: core.Spec) -> None:
-        self._spec = spec
+        self.spec = spec
         self._declared = list_declared(spec)
         kinds = ("var", "field", "pool")
         self._roots: list[core.Expr] = [
@@ -126,7 +126,8 @@ class QuantityLister:
                 flags += _list_cases(value)
         if node is not None:
             flags += (op("set.in", node, root) for root in self._roots if root.type == ty.Set(node.type))
-        return [*((test, f.TRUE) for test in (*stages, *flags)), *itertools.product(stages, flags)]
+        lasting = (flag for flag in flags if not variables_named(flag) & self._wrapped)
+        return [*((test, f.TRUE) for test in (*stages, *lasting)), *itertools.product(stages, flags)]
 
     def list_totals(self, node: core.Local | None) -> Iterator[Quantity]:
         """Counts and sums over all elements, or over those that refer to a node."""
@@ -163,11 +164,11 @@ class QuantityLister:
         among = core.Gen(item.name, domain)
         weights = self.list_numbers(item)
         yield from (Quantity(weight, among, detail=link) for weight in weights)
-        if link != f.TRUE:
-            yield Quantity(ONE, among, detail=link)
         if isinstance(domain, core.Domain):
             for (test, detail), weight in itertools.product(self.list_tests(item), (ONE, *weights)):
                 yield Quantity(weight, among, test, f.connect("and", (detail, link)))
+        if link != f.TRUE:
+            yield Quantity(ONE, among, detail=link)
 
     def _list_links(self, item: core.Local, node: core.Local) -> Iterator[core.Expr]:
         for value in self.list_values(item):
@@ -180,10 +181,10 @@ class QuantityLister:
 
     def list_sizes(self) -> Iterator[core.Expr]:
         """The size of each sort, and its product with a constant that each element starts with."""
-        for sort in (self._spec.types[name] for name in self._spec.sorts):
+        for sort in (self.spec.types[name] for name in self.spec.sorts):
             size = op("set.size", core.Domain(ty.Set(sort), sort), of=INT)
             yield size
-            starts = (var.init for var in self._spec.vars if isinstance(var.type, ty.Map) and var.type.key == sort)
+            starts = (var.init for var in self.spec.vars if isinstance(var.type, ty.Map) and var.type.key == sort)
             for start in starts:
                 if isinstance(start, core.MapComp) and start.body in self.constants:
                     yield op("mul", start.body, size, of=INT)
@@ -191,7 +192,7 @@ class QuantityLister:
     def list_guards(self, node: core.Local | None) -> Iterable[core.Expr]:
         """The equations that actions test and that are about this node alone, such as that its epoch is current."""
         guards = []
-        for part in expressions(self._spec.actions):
+        for part in expressions(self.spec.actions):
             is_equation = isinstance(part, core.Op) and part.op in ("eq", "ne") and len(variables_named(part)) > 0
             if is_equation and node is not None and [name.type for name in f.list_free(part)] == [node.type]:
                 assert isinstance(part, core.Op)

@@ -121,6 +121,19 @@ def vary_invariants(spec: core.Spec, runner: ProcessRunner, terms: Iterable[core
                         yield f.substitute(renew_binders(invariant), {target: source})
 
 
+def separate_ranges(conditions: Iterable[core.Expr], terms: Iterable[core.Expr]) -> Iterator[core.Expr]:
+    """If a node tests `low < high` of its own: that this range is apart from another node's, and from each set."""
+    tests = (test for test in map(f.simplify, conditions) if isinstance(test, core.Op) and test.op in ("lt", "eq"))
+    pairs = [test.args for test in tests if all(side.type == INT and f.list_free(side) for side in test.args)]
+    ranges = list(dict.fromkeys(pairs))
+    for (low, high), (start, end) in itertools.combinations(ranges, 2):
+        if f.list_free(low) != f.list_free(start):
+            yield op("or", op("le", high, start), op("le", end, low))
+    for (low, high), whole in itertools.product(ranges, (term for term in terms if term.type == ty.Set(INT))):
+        item = f.make_member(whole)
+        yield core.Quant(BOOL, "all", item.name, whole, op("or", op("lt", item, low), op("le", high, item)))
+
+
 def describe_term(term: core.Expr) -> Iterator[core.Expr]:
     """The facts about one value."""
     match term.type:

@@ -15,7 +15,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.processes import Process
-from pyspec.lang.core.walk import variables_named, variables_read
+from pyspec.lang.core.walk import expressions, variables_named, variables_read
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -29,6 +29,7 @@ from pyspec.prove.lemmas.derived.outline_atoms import (
     describe_term,
     list_conditions,
     list_terms,
+    separate_ranges,
     vary_invariants,
 )
 from pyspec.prove.lemmas.samples import Values
@@ -79,6 +80,7 @@ class _Outline:
         terms = list(dict.fromkeys(term for runner in runners for term in list_terms(spec, runner)))
         atoms = [*self._conditions, *(atom for term in terms for atom in describe_term(term))]
         atoms += compare_terms(itertools.combinations(terms, 2))
+        atoms += separate_ranges(self._conditions, terms)
         atoms += vary_invariants(spec, runners[0], terms) if len(runners) == 1 else ()
         #: The prover knows at which places of which runner each of these options has a value.
         self._lifetimes = {
@@ -194,7 +196,9 @@ class _Outline:
                 if not is_new or variables_named(literal) <= variables_named(cond):
                     continue
                 if all(self._find_region(self._true.get(other, 0) | unmet) != region for other in _strengthen(literal)):
-                    yield self._claim(f.imply(cond, literal), {place for (place,) in region})
+                    fact = f.imply(cond, literal)
+                    lives = (live for option, (_, live) in self._lifetimes.items() if option in expressions(fact))
+                    yield self._claim(fact, {place for (place,) in region}.intersection(*lives))
 
 
 def _group_alike(states: Sequence[Values], reads: frozenset[str]) -> Iterator[tuple[Values, int]]:

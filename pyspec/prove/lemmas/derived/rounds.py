@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from pyspec.base.deadline import OutOfTime
-from pyspec.prove.conditions.limits import cpu_limit
+from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.lemmas.brief import BriefProofs
 from pyspec.prove.lemmas.derived.sifting import Sieve
 from pyspec.prove.lemmas.pool import LemmaPool
@@ -13,6 +13,7 @@ from pyspec.prove.lemmas.suggestions import Lemmas
 
 #: Three rounds carry a fact from a reply, over the set that collects the replies, to the decision.
 ROUNDS = 3
+BESIDE_SHARE = 0.35
 
 
 def derive(pool: LemmaPool, until: float, beside: Lemmas = ()) -> None:
@@ -30,7 +31,9 @@ def derive(pool: LemmaPool, until: float, beside: Lemmas = ()) -> None:
             guesses = pool.keep_printable(pool.offer(bodies))
             needed = BriefProofs(pool.spec, guesses, until).find_needed()
             if needed is None and (more := [lemma for lemma in beside if lemma not in guesses]):
-                needed = BriefProofs(pool.spec, [*more, *guesses], until).find_needed()
+                with suppress(OutOfTime):  # the later rounds must get their time
+                    pause = cpu_time() + BESIDE_SHARE * (until - cpu_time())
+                    needed = BriefProofs(pool.spec, [*guesses, *more], pause).find_needed()
             if needed is not None:
                 break
     if needed is not None:
