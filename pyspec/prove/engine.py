@@ -319,10 +319,10 @@ class _Proof:
         self._again(self.quick, _of_a_conjunct)  # what these proofs use decides what may be derived
         is_guided = self.quick[0] in GUIDED
         self._refine(QUICK[:1])
+        if any(prop.serves for prop in self.spec.properties):  # what a rank needs nearly always follows in one state
+            self._follow_after_all(self.quick[: len(GUIDED)], from_premises=True)
         if not self.lacks_lemmas:
             self._follow_after_all(BRIEF)
-        if any(prop.serves for prop in self.spec.properties):  # what a rank needs nearly always follows in one state
-            self._follow_after_all(self.quick[:6])
         self._again(BRIEF)
         if self.is_first_try:
             self._follow_after_all((self.quick[0], LIKELY[0]))
@@ -621,14 +621,22 @@ class _Proof:
         for item, again in zip(unknown, solved, strict=True):
             item.result = again.result
 
-    def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
+    def _following(
+        self, attempts: tuple[Attempt, ...], only: Container[str], from_premises: bool = False
+    ) -> list[_Item]:
         """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses half of the
-        remaining time, since they can still be proved by induction."""
+        remaining time, since they can still be proved by induction.
+        With `from_premises`, the named premises are first tried alone."""
         until = cpu_time() + self._left() / 2
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         known = [item.result for item in self.items if item.result.kind == "follows" or _of_a_conjunct(item.obligation)]
         labels = frozenset(part.label for part in self.problem.parts)
         left = {label: frozenset[str]() for label in labels if label in only}  # with the hypotheses to avoid
+        for part in self.problem.parts if from_premises else ():
+            if part.label in left and (named := part.prop.premises):
+                left[part.label] = frozenset(
+                    other.label for other in self.problem.parts if other.prop.name not in named
+                )
         found = []
         while left:
             derived = derived_from(known)
@@ -647,11 +655,11 @@ class _Proof:
                     left[item.result.part] = labels.difference(item.result.core)
         return found
 
-    def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
+    def _follow_after_all(self, attempts: tuple[Attempt, ...], from_premises: bool = False) -> None:
         """Tries again, with other attempts, to derive from the lemmas what induction left open."""
         left = {item.result.part for item in self.items if self._derivable(item, ("step", "initial"))}
         if left:
-            found = self._following(attempts, left)
+            found = self._following(attempts, left, from_premises)
             follow = {item.result.part for item in found}
             self.items = [*found, *(item for item in self.items if not self._follows(item.obligation, follow))]
 

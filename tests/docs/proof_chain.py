@@ -29,7 +29,15 @@ _UNIMPLEMENTED = (
 #: For a system whose proof is too long for `make verify`, a more abstract specification that it proves instead.
 _ABSTRACTIONS = {"raft": "raft_core", "multi_paxos": "multi_voting", "pbft": "pbft_core", "replica_set": "replica_set"}
 #: These are too long for `make prove`.
-_NIGHTLY = ("proofs/raft_safety", "proofs/zab_agreement", "proofs/multi_paxos_safety", "proofs/replica_set_safety")
+_NIGHTLY = (
+    "proofs/raft_safety",
+    "proofs/zab_agreement",
+    "proofs/multi_paxos_safety",
+    "proofs/replica_set_safety",
+    "liveness/paxos_rank",
+    "liveness/causal_crdt_rank",
+    "liveness/vector_clock_rank",
+)
 #: Their own refinements are only model checked. No guarantee depends on those.
 _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock", "galera", "crdt_register")
 #: What a reader of the guarantees must also know.
@@ -135,11 +143,28 @@ def read_proofs() -> list[str]:
     return re.findall(r"(?m)^[\w/]+", (SPECS / "proofs" / "chain.txt").read_text(encoding="utf-8"))
 
 
+def list_ranked() -> dict[str, list[str]]:
+    """The files that prove liveness, each with the names of those properties."""
+    files = map(_name_file, sorted(SPECS.glob("liveness/*.pspec")))
+    ranked = {name: [prop.name for prop in load_named(name).properties if prop.rank] for name in files}
+    return {name: properties for name, properties in ranked.items() if properties}
+
+
+def _list_liveness_chains(tested: Iterable[str]) -> list[ProofChain]:
+    """The proofs of liveness about these specifications."""
+    return [
+        ProofChain("", name, proof, tuple(f"liveness {prop}" for prop in properties), ())
+        for name in dict.fromkeys(tested)
+        for proof, properties in list_ranked().items()
+        if SPECS / f"{name}.pspec" in (Path(file).resolve() for file in load_named(proof).files)
+    ]
+
+
 def list_proofs() -> list[str]:
     """Every file that is proved for any size, those of the implementations first."""
     names = [derive_chain(system).proof for system in protocols()]
     names += map(_name_file, sorted(SPECS.glob("proofs/*.pspec")))
-    return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED]))
+    return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED, *list_ranked()]))
 
 
 def write_table() -> str:
@@ -162,7 +187,8 @@ def write_table() -> str:
 def write_markdown(chains: Iterable[ProofChain]) -> str:
     """These chains as a table of the manual."""
     table = _MARKDOWN_HEAD + "|---|---|---|---|\n"
-    for chain in chains:
+    chains = list(chains)
+    for chain in (*chains, *_list_liveness_chains(chain.tested for chain in chains)):
         command = f"pyspec prove {chain.proof}"
         if chain.proof in _SEARCHED_REFINEMENTS:
             command += " --no-refinement"
@@ -173,7 +199,7 @@ def write_markdown(chains: Iterable[ProofChain]) -> str:
             guarantees += f"; **only model checked:** {', '.join(chain.unproved)}"
         if chain.system in _CAVEATS:
             guarantees += f". {_CAVEATS[chain.system]}"
-        system = f"`{chain.system}`" if chain.system else "none"
+        system = f"`{chain.system}`" if chain.system else "none" if chain in chains else ""
         table += f"| `{chain.tested}` | {system} | `{command}` | {guarantees} |\n"
     return table
 

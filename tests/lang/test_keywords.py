@@ -68,6 +68,10 @@ LATER_WORDS = [
     "show",
     "stage",
     "while",
+    "fairness",
+    "falling",
+    "rising",
+    "using",
 ]
 #: In each, `run` takes x from 0 to 1.
 USES = (

@@ -31,6 +31,7 @@ EXCUSED_CONSTRUCTS = {
     **dict.fromkeys(("rule citation", "rule cited_refinement"), "written by the change `cite_imported_claims`"),
     **dict.fromkeys(("rule set_forget", "word forget"), "added by the change `forget_messages`"),
     **dict.fromkeys(("rule keep_settings", "word keep"), "written by the change `hunt_in_larger`"),
+    "rule cited_liveness": "only moves a rank to another file: tests/prove/test_liveness.py",
     "rule slash": _SLASH,
     "rule assign_slash": _SLASH,
     "word /": _SLASH,

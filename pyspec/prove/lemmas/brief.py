@@ -16,7 +16,7 @@ from pyspec.prove.conditions.obligations import Obligation, Obligations
 from pyspec.prove.conditions.together import SwitchedSolver
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.encoding.logic import Truth, neg
-from pyspec.prove.lemmas.formulas import has_witnesses
+from pyspec.prove.lemmas.formulas import has_sum, has_witnesses
 from pyspec.prove.lemmas.induct import Duty
 
 #: The seconds of work for one question, and in addition for each lemma in it.
@@ -48,6 +48,7 @@ class BriefProofs:
         self._trackers = {label: z3.Bool(label, self._problem.encoder.u.ctx) for label in self._owners}
         #: These are given to z3 last, since their witnesses may lead to further witnesses without end.
         self._existential = {lemma.name for lemma in lemmas if has_witnesses(lemma.body)}
+        self._counting = {lemma.name for lemma in lemmas if has_sum(lemma.body)}
         #: By lemma; those of the specification are under None.
         self._questions: dict[str | None, list[_Question]] = {name: [] for name in (None, *self.lemmas)}
         self._solvers: dict[object, tuple[SwitchedSolver, dict[int, tuple[int, Truth]]]] = {}
@@ -138,10 +139,21 @@ class BriefProofs:
                 used = self._ask(obligation, allowed)
             if used is None and question.used is None:
                 used = self._ask(obligation, allowed & {owner})
+            if used is None and owner is None:
+                used = self._derive(obligation, allowed)
             if used is None:
                 return False
             question.used = used
         return True
+
+    def _derive(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
+        """The lemmas from which an invariant follows in one state. With sums that is far easier than across a step."""
+        part = obligation.part
+        if part is None or part.prop.kind != "invariant" or obligation.kind != "step" or not allowed & self._counting:
+            return None
+        others = frozenset(other.label for other in self._problem.parts if other.prop.kind == "invariant")
+        goal = next(self._problem.implied(part, others), None)
+        return None if goal is None else self._ask(goal, allowed)
 
     def _match(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
         """Like `_ask`, but only by matching, in a solver that the obligations of an action share."""

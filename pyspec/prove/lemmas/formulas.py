@@ -260,3 +260,8 @@ def has_witnesses(expr: core.Expr) -> bool:
     return any(
         isinstance(part, core.SetComp) or (isinstance(part, core.Quant) and part.kind == "exists") for part in parts
     )
+
+
+def has_sum(expr: core.Expr) -> bool:
+    """Whether a formula adds up a collection."""
+    return any(isinstance(part, core.Fold) for part in descendants(expr))

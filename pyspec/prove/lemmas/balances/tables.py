@@ -16,12 +16,12 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, starting
+from pyspec.prove.counterexamples.sizes import Sizes, larger, starting
 from pyspec.prove.lemmas import rows, samples
 
 #: For each instance: the most seconds, the states that are reached, and those that are kept.
 SAMPLE_SECONDS, MOST_REACHED, MOST_KEPT = 0.08, 400, 120
-MOST_INSTANCES = 7
+MOST_INSTANCES = 8
 #: The value in each row; None where there is none.
 Column = list[Any]
 
@@ -32,6 +32,7 @@ def _list_settings(spec: core.Spec) -> Iterator[tuple[Sizes, samples.Values]]:
     if first is None:
         return
     yield first, {}
+    yield from ((sizes, {}) for sizes in larger(first, spec, ())[-1:])  # so that a product does not look linear
     if any(isinstance(decl.type, ty.Map) for decl in spec.consts):
         yield from ((first, chosen) for chosen in samples.choose_constants(spec, replace(first, free=True))[:2])
     numbers = {decl.name for decl in spec.consts if isinstance(decl.type, ty.Int | ty.Range)}

@@ -7,18 +7,21 @@ sample refutes it. So one lemma says `w at critical implies lock == w`, however 
 from __future__ import annotations
 
 import itertools
+import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache, reduce
+from operator import and_
+from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.processes import Process
-from pyspec.lang.core.walk import expressions, variables_named, variables_read
+from pyspec.lang.core.walk import children, expressions, variables_named, variables_read
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import formulas as f
@@ -111,19 +114,20 @@ class _Outline:
         choices = [
             args for args in itertools.product(*map(values_of, sorts)) if not self._are_distinct or args[0] != args[1]
         ]
-        groups: dict[frozenset[str], list[tuple[State, int]]] = {}
+        prepared = cache(lambda number: machine.state(states[number]))
+        divide = _RowDivider(states).divide
 
         def tabulate(test: core.Function) -> dict[object, int]:
             """The rows for each value. States that agree on what it reads are evaluated once."""
-            reads = variables_read(test, functions)
-            if reads not in groups:
-                groups[reads] = [(machine.state(values), rows) for values, rows in _group_alike(states, reads)]
+            reads = set(_list_reads(test.body, [name for name, _ in test.params], functions))
             table: dict[object, int] = defaultdict(int)
-            for (number, args), (state, rows) in itertools.product(enumerate(choices), groups[reads]):
-                try:
-                    table[machine.call(test.name, state, args)] |= rows << (self._count + number * len(states))
-                except EvaluationError:
-                    continue
+            for number, args in enumerate(choices):
+                for rows in divide(frozenset((name, None if at is None else args[at]) for name, at in reads)):
+                    try:
+                        value = machine.call(test.name, prepared(rows.bit_length() - 1), args)
+                    except EvaluationError:
+                        continue
+                    table[value] |= rows << (self._count + number * len(states))
             return table
 
         tables = list(map(tabulate, tests))
@@ -201,12 +205,41 @@ class _Outline:
                     yield self._claim(fact, {place for (place,) in region}.intersection(*lives))
 
 
-def _group_alike(states: Sequence[Values], reads: frozenset[str]) -> Iterator[tuple[Values, int]]:
-    """One state for each combination of the values of some variables, with the bits of all states that have it."""
-    groups: dict[tuple[object, ...], int] = defaultdict(int)
-    for number, values in enumerate(states):
-        groups[tuple(map(values.get, reads))] |= 1 << number
-    return ((states[rows.bit_length() - 1], rows) for rows in groups.values())
+def _list_reads(
+    part: object, nodes: list[str], functions: Mapping[str, core.Function]
+) -> Iterator[tuple[str, int | None]]:
+    """The variables that an atom reads, each with the number of the node if it reads only that node's entry."""
+    match part:
+        case core.Op(op="map.at", args=(core.StateVar(name=name), core.Local(name=node))) if node in nodes:
+            yield name, nodes.index(node)
+        case core.StateVar() | core.Call():
+            yield from ((name, None) for name in variables_read(part, functions))
+        case _:
+            for child in children(part):
+                yield from _list_reads(child, nodes, functions)
+
+
+class _RowDivider:
+    """Groups states by the values of some cells. A cell is a variable, with a key or None."""
+
+    def __init__(self, states: Sequence[Values]) -> None:
+        self._states: Sequence[Mapping[str, Any]] = states
+        self._known: dict[frozenset[tuple[str, object]], list[int]] = {}
+
+    def divide(self, cells: frozenset[tuple[str, object]]) -> list[int]:
+        """The bits of the states of each group."""
+        if cells not in self._known:
+            parts = [self.divide(frozenset({cell})) for cell in cells] if len(cells) > 1 else []
+            if parts and math.prod(map(len, parts)) < len(self._states):
+                self._known[cells] = list(filter(None, (reduce(and_, sets) for sets in itertools.product(*parts))))
+            else:
+                groups: dict[tuple[object, ...], int] = defaultdict(int)
+                for number, values in enumerate(self._states):
+                    groups[tuple(values.get(name) if key is None else values[name][key] for name, key in cells)] |= (
+                        1 << number
+                    )
+                self._known[cells] = list(groups.values())
+        return self._known[cells]
 
 
 def _strengthen(literal: core.Expr) -> Iterator[core.Expr]:

@@ -42,6 +42,7 @@ from pyspec.run.verbs.prove.scope import (
     write_lists,
     write_wrapped,
 )
+from pyspec.run.verbs.prove.single_nodes import suggest_single_nodes
 from pyspec.run.verbs.prove.support import explain_breaks, name_supporting, search_guarantees
 
 if TYPE_CHECKING:
@@ -202,6 +203,12 @@ def _prove(
     mark_false(report, false)
     add_reached(_listed(result), report, until)
     if supporting and (hints := list(explain_breaks(report, searched, again))):
+        report["hints"] = hints
+    if (
+        not false
+        and result.setting == "any size"
+        and (hints := list(suggest_single_nodes(spec, result, _limits(asked, until))))
+    ):
         report["hints"] = hints
     if asked.needed and report["verdict"] in ("proved", "inductive"):
         small = None if asked.model or asked.consts or not spec.models else partial(_proof_in_model, asked)
