@@ -43,7 +43,8 @@ The tables use these terms:
 
 - **searched**: `make check` searches each model whose name begins with `ci`, and checks that every flaw is caught.
 - **live**: the liveness properties, which those searches decide. Each one's description states what it assumes.
-- **proved**: `make prove` proves its safety properties, and liveness with a rank, for any number of nodes (the longest proofs: `make nightly`).
+- **proved**: `make prove` proves its safety properties, and liveness with a rank, for any number of nodes
+  (the longest proofs: `make nightly`).
   [Proofs of the library](decisions/proofs.md) lists the claims, their assumptions, and the proved laws.
 - **implemented**: it runs as a [cluster](clusters.md), and [refinement testing](refinement.md) checks that code.
 - **inductive**: how many invariants, lemmas and step properties `pyspec prove -m ci` proves at the sizes of the `ci`
@@ -54,8 +55,8 @@ CHAIN = """## From the code to a proof
 
 [Refinement testing](refinement.md) compares the steps of each implementation with a specification, whose guarantees are
 proved for any number of nodes. The code itself is therefore tested, not proved. The guarantees are the
-invariants and step properties in the specification's section "guarantees". Liveness is [proved by a rank](proving-liveness.md)
-where a row says so, and otherwise only model checked."""
+invariants and step properties in the specification's section "guarantees". Liveness is
+[proved by a rank](proving-liveness.md) where a row says so, and otherwise only model checked."""
 SUMMARY = ("system", "searched", "live", "proved", "implemented")
 COLUMNS = ("specification", "what it is", "properties", "flaws", "models", "inductive")
 

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.solver
 
 _BLOCK = re.compile(r"^```([a-z-]*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 #: The page, the protocol and the reason.
-REFUSED: list[tuple[str, str, str]] = []
+REFUSED = [("language", "example", "no proof for any size: a filtered sequence cannot be encoded")]
 
 
 def list_examples() -> Iterator[tuple[str, core.Spec]]:

@@ -160,6 +160,27 @@ def pause_for_safety(session: Session, question: Question) -> None:
         raise NotCompared("no search with symmetry")
 
 
+def add_rank(session: Session, question: Question) -> None:
+    """A rank changes no verdict of its property. If that is violated, then so is an obligation of the rank."""
+    random, subject = session.random, session.subject
+    fair = re.findall(r"(?m)^ *(?:strongly )?fair +action (\w+)", "\n".join(subject.declarations))
+    start, goal, first, second = (f"({random.choice(subject.atoms)})" for _ in range(4))
+    formula = f"{random.choice(['eventually', 'always eventually', f'{start} leads to'])} {goal}"
+    rank = random.choice(["fairness", f"rising {first}, falling {second}"])
+    rank += random.choice(["", *(f" using {name} where {second}" for name in fair)])
+    rank += random.choice(["", f" while {first} or {start}", f" from {ANCHOR}"])
+    claims = (Claim("plain", f"liveness plain: {formula}"), Claim("ranked", f"liveness ranked: {formula} by {rank}"))
+    subject = replace(subject, claims=(*subject.claims, *claims))
+    options = session.complete({**question.options, "keep_going": True})
+    report = session.call("check", session.write(subject), **options).to_json()
+    verdicts = {prop["name"]: prop["verdict"] for prop in report.get("properties", ())}
+    if subject.limited or not {verdicts.get("plain"), verdicts.get("ranked")} <= {"holds", "violated"}:
+        raise NotCompared("the property is not decided, or can have no rank")
+    obligations = {verdict for name, verdict in verdicts.items() if name.startswith("ranked.")}
+    if verdicts["plain"] != verdicts["ranked"] or (verdicts["plain"], obligations) == ("violated", {"holds"}):
+        raise Disagreement(f"the rank disagrees with the search for fair cycles: {verdicts}")
+
+
 def _choose_provable(session: Session) -> Subject:
     """Keeps one property that `prove` covers: with several, a false one would hide a wrong proof of another."""
     claims = [claim for claim in session.subject.claims if claim.provable]

@@ -23,6 +23,7 @@ _OF_MACHINES = (
     "state_names",
     "quoted_state",
 )
+_RANK = "written by the change `add_rank`"
 EXCUSED_CONSTRUCTS = {
     **{f"rule {rule}": _MACHINE for rule in (*_OF_MACHINES, "arrow_line", "fault_line", "arrow_cause", "arrow_causes")},
     **dict.fromkeys(("word machine", "word fault", "word by"), _MACHINE),
@@ -32,6 +33,9 @@ EXCUSED_CONSTRUCTS = {
     **dict.fromkeys(("rule set_forget", "word forget"), "added by the change `forget_messages`"),
     **dict.fromkeys(("rule keep_settings", "word keep"), "written by the change `hunt_in_larger`"),
     "rule cited_liveness": "only moves a rank to another file: tests/prove/test_liveness.py",
+    **{f"rule {rule}": _RANK for rule in ("rank", "rank_parts", "rank_using", "rank_premises", "helpful")},
+    **{f"{kind} {word}": _RANK for kind in ("rule", "word") for word in ("rising", "falling")},
+    **dict.fromkeys(("word using", "word fairness"), _RANK),
     "rule slash": _SLASH,
     "rule assign_slash": _SLASH,
     "word /": _SLASH,

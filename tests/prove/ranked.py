@@ -1,4 +1,4 @@
-"""Random specifications with ranks. Each choice is mostly its first, with which the rank is right, so many are near misses."""
+"""Random specifications with ranks. Most choices take their first form, which is right, so many are near misses."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ action storm: calm = not calm
 <<~fair work(n), other(n)~fair work~strongly fair work, other>>
 <<~assume a: eventually always calm~assume a: always eventually calm~assume a: always open~assume a: always false>>
 <<~assume b: exists n in Node: weakly_fair(taken(work(n)))~assume b(n: Node): weakly_fair(open and taken(work(n)))>>
-liveness live(t: Node): <<eventually~eventually always~always eventually~left[t] == 2 leads to~not open leads to>> left[t] == 0
+liveness live(t: Node): <<eventually~eventually always~always eventually~left[t] == 2 leads to~not open leads to>>
+    left[t] == 0
     by <<falling left~falling left[t]~rising left~fairness~falling left, rising open~falling left[t] - 1>>
     <<using work~~using work(t)~using work where open>> <<~~while left[t] > 0~while left[t] == 1>>
 model ci: Node = 2
