@@ -96,7 +96,7 @@ class QuantityLister:
 
     def name_element(self, of: ty.Type, beside: core.Local | None = None) -> core.Local:
         """A name for a value of a type, other than that of `beside`."""
-        return core.Local(of, name_apart(abbreviate(of), {*self._declared, beside and beside.name}))
+        return core.Local(of, name_apart(abbreviate(of), self._declared | ({beside.name} if beside else set())))
 
     def list_values(self, node: core.Expr | None) -> list[core.Expr]:
         """The global variables, or what belongs to one element: its entries of maps, or its fields."""
