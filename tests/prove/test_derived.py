@@ -144,7 +144,7 @@ action three: c = b
 invariant in_order: c implies a
 """
     given = load_text(text + "lemma useful: all m in network.Go: a\nlemma useless: not idle\n").properties[-2:]
-    monkeypatch.setattr(suggest, "derive", lambda pool, _: pool.offer(lemma.body for lemma in given))
+    monkeypatch.setattr(suggest, "derive", lambda pool, _, beside: pool.offer(lemma.body for lemma in given))
     spec, found = lemma_table.searched(text, 100)
     assert [lemma.body == given[0].body for lemma in found.lemmas] == [False, True]
     assert is_proved(text, [lemma_line(spec, lemma) for lemma in found.lemmas])
