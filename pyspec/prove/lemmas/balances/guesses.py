@@ -11,7 +11,7 @@ from typing import NamedTuple
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import INT
-from pyspec.lang.core.walk import descendants_through_calls, variables_named
+from pyspec.lang.core.walk import descendants_through_calls, expressions, variables_named
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.balances.elimination import list_dependencies
 from pyspec.prove.lemmas.balances.quantities import ONE, ZERO, Quantity, QuantityLister, range_over
@@ -50,7 +50,13 @@ def guess_balances(spec: core.Spec) -> GuessedBalances:
         for lemmas, claims in ((guessed.balances, list(balances)), (guessed.bounds, list(finder.list_bounds()))):
             kept = claims if with_faults is table else _weaken(claims, with_faults, node)
             lemmas += (f.quantify(finder.scope, claim) for claim in kept)
-    return guessed
+    # The other sources find plain equations, and further candidates would only change their course.
+    return guessed if any(map(_adds_up, expressions(tuple(guessed.balances)))) else GuessedBalances([], [])
+
+
+def _adds_up(part: core.Expr) -> bool:
+    is_sum = isinstance(part, core.Op) and part.op in ("add", "seq.concat", "set.size", "bag.size")
+    return is_sum or isinstance(part, core.IfExpr)
 
 
 def _weaken(claims: Sequence[core.Expr], table: SampleTable, node: core.Local | None) -> Iterator[core.Expr]:
@@ -146,6 +152,8 @@ class _BalanceFinder:
     def _is_balance(self, factors: Mapping[Quantity, int]) -> bool:
         """Whether an equation says more than how the cases of each single element are related."""
         *_, last = factors
+        if last.among and len(factors) == 2 and all(quantity.among == last.among for quantity in factors):
+            return False
         if any(isinstance(quantity.weight, core.Const) for quantity in factors) and last.among:
             return True
         if last.test != f.TRUE or (_has_default(last.weight) and any(q.test != f.TRUE for q in factors)):
