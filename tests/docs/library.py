@@ -21,7 +21,7 @@ SYSTEMS = {
     "PBFT": r"pbft.*",
     "Tendermint": r"tendermint",
     "HotStuff": r"hotstuff",
-    "Locks in Redis": r"redis_lock|redlock.*",
+    "Locks in Redis": r"redis_lock.*|redlock.*",
     "Leases": r"lease",
     "MongoDB": r"replica_set.*|raft_mongo|mongodb.*",
     "MySQL": r"binlog.*",
