@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 import z3
@@ -15,7 +16,7 @@ from pyspec.prove.conditions.obligations import Obligation, Obligations
 from pyspec.prove.conditions.together import SwitchedSolver
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.encoding.logic import Truth, neg
-from pyspec.prove.lemmas.formulas import has_witnesses
+from pyspec.prove.lemmas.formulas import has_sum, has_witnesses
 from pyspec.prove.lemmas.induct import Duty
 
 #: The seconds of work for one question, and in addition for each lemma in it.
@@ -47,6 +48,7 @@ class BriefProofs:
         self._trackers = {label: z3.Bool(label, self._problem.encoder.u.ctx) for label in self._owners}
         #: These are given to z3 last, since their witnesses may lead to further witnesses without end.
         self._existential = {lemma.name for lemma in lemmas if has_witnesses(lemma.body)}
+        self._counting = {lemma.name for lemma in lemmas if has_sum(lemma.body)}
         #: By lemma; those of the specification are under None.
         self._questions: dict[str | None, list[_Question]] = {name: [] for name in (None, *self.lemmas)}
         self._solvers: dict[object, tuple[SwitchedSolver, dict[int, tuple[int, Truth]]]] = {}
@@ -80,6 +82,21 @@ class BriefProofs:
                 kept |= needed
             yield [lemma for lemma in self.lemmas.values() if lemma.name in kept]
 
+    def list_news(self) -> list[core.Property]:
+        """The lemmas that do not plainly follow from the specification's own."""
+        return [lemma for name, lemma in self.lemmas.items() if not self._follows(name, set())]
+
+    def list_support(self, goals: Set[str]) -> list[core.Property]:
+        """Of lemmas that are inductive together: these, and what they rest on, but none that the others imply."""
+        closures = [self._close(self.lemmas.keys(), name) for name in self.lemmas if name in goals]
+        kept = set(self.lemmas)
+        if closures and not any(failed for _, failed in closures):
+            kept = {name for needed, _ in closures for name in needed}
+        for name in reversed(self.lemmas):
+            if name in kept and self._follows(name, kept - {name}):
+                kept.remove(name)
+        return [lemma for name, lemma in self.lemmas.items() if name in kept]
+
     def _follows(self, name: str, others: Set[str]) -> bool:
         parts = (part for part in self._problem.parts if part.prop.name == name)
         goals = (goal for part in parts for goal in self._problem.implied(part, frozenset()))
@@ -93,11 +110,12 @@ class BriefProofs:
                 return None
             del self.lemmas[failed[0]]
             needed, failed = self._close(self.lemmas.keys())
-        for name in reversed(self.lemmas):
-            if name in needed:
-                fewer, failed = self._close(needed - {name})
-                if not failed:
-                    needed = fewer
+        with suppress(OutOfTime):  # a longer proof is still a proof
+            for name in reversed(self.lemmas):
+                if name in needed:
+                    fewer, failed = self._close(needed - {name})
+                    if not failed:
+                        needed = fewer
         return [lemma for name, lemma in self.lemmas.items() if name in needed]
 
     def _close(self, allowed: Set[str], goal: str | None = None) -> tuple[set[str], list[str | None]]:
@@ -121,10 +139,21 @@ class BriefProofs:
                 used = self._ask(obligation, allowed)
             if used is None and question.used is None:
                 used = self._ask(obligation, allowed & {owner})
+            if used is None and owner is None:
+                used = self._derive(obligation, allowed)
             if used is None:
                 return False
             question.used = used
         return True
+
+    def _derive(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
+        """The lemmas from which an invariant follows in one state. With sums that is far easier than across a step."""
+        part = obligation.part
+        if part is None or part.prop.kind != "invariant" or obligation.kind != "step" or not allowed & self._counting:
+            return None
+        others = frozenset(other.label for other in self._problem.parts if other.prop.kind == "invariant")
+        goal = next(self._problem.implied(part, others), None)
+        return None if goal is None else self._ask(goal, allowed)
 
     def _match(self, obligation: Obligation, allowed: Set[str]) -> frozenset[str] | None:
         """Like `_ask`, but only by matching, in a solver that the obligations of an action share."""

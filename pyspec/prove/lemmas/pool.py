@@ -48,13 +48,16 @@ class LemmaPool:
         self._can_print: dict[str, bool] = {}
         self._flows = Flows(self.spec)
 
-    def offer(self, bodies: Iterable[core.Expr]) -> list[core.Property]:
-        """Adds candidates. Returns them under their names, but not those that are rejected, now or earlier."""
+    def offer(self, bodies: Iterable[core.Expr], *, relates_any: bool = False) -> list[core.Property]:
+        """Adds candidates. Returns them under their names, but not those that are rejected, now or earlier.
+
+        Unless it `relates_any`, a candidate may compare only numbers that the specification relates.
+        """
         offered = {}
         for body in bodies:
             if body not in self._offered:
                 lemma = self._offered[body] = core.Property("lemma", next(self._names), body)
-                if self._flows.is_coherent(body):
+                if relates_any or self._flows.is_coherent(body):
                     self.candidates[lemma.name] = lemma
             offered[self._offered[body].name] = self._offered[body]
         return [lemma for name, lemma in offered.items() if name in self.candidates]
@@ -96,6 +99,12 @@ class LemmaPool:
                 self.inductive = list({lemma.name: lemma for lemma in (*known, *found)}.values())
         if len(self.inductive) > len(known):
             self.on_inductive(self.inductive)
+
+    def trim(self, until: float) -> None:
+        """Keeps of the inductive lemmas those that the latest attempt at a proof used, if there is time to find out."""
+        with suppress(OutOfTime), cpu_limit(until):
+            used = {lemma.name for lemma in self.promising}
+            self.inductive = BriefProofs(self.spec, self.inductive, until).list_support(used)
 
     def shorten(self, until: float) -> None:
         """Removes from the solution what it does not need, as far as there is time to find out."""

@@ -8,9 +8,11 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.processes import Process
 from pyspec.lang.core.typeops import BOOL, INT, same, value_type
 from pyspec.lang.core.walk import expressions, variables_named
+from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.vocabulary import op
 
@@ -100,6 +102,36 @@ def _read_target(var: core.Var, assign: core.Assign) -> core.Expr | None:
             return None
         target = op("map.at", target, step.key, of=value_type(target.type.value))
     return target
+
+
+def vary_invariants(spec: core.Spec, runner: ProcessRunner, terms: Iterable[core.Expr]) -> Iterator[core.Expr]:
+    """Each invariant about a value that the process will assign to one of its variables, or about a part of that."""
+    invariants = [
+        part
+        for prop in spec.properties
+        if prop.kind == "invariant" and not prop.serves
+        for part in conjuncts(prop.body)
+    ]
+    for assignment in list_conditions(spec, runner):
+        match assignment:
+            case core.Op(op="eq", args=(core.StateVar() as target, value)) if not isinstance(value, core.Lit):
+                sources = [term for term in terms if term != target and term in expressions(value)]
+                for invariant, source in itertools.product(invariants, dict.fromkeys((*sources, value))):
+                    if target in expressions(invariant) and same(source.type, target.type):
+                        yield f.substitute(renew_binders(invariant), {target: source})
+
+
+def separate_ranges(conditions: Iterable[core.Expr], terms: Iterable[core.Expr]) -> Iterator[core.Expr]:
+    """If a node tests `low < high` of its own: that this range is apart from another node's, and from each set."""
+    tests = (test for test in map(f.simplify, conditions) if isinstance(test, core.Op) and test.op in ("lt", "eq"))
+    pairs = [test.args for test in tests if all(side.type == INT and f.list_free(side) for side in test.args)]
+    ranges = list(dict.fromkeys(pairs))
+    for (low, high), (start, end) in itertools.combinations(ranges, 2):
+        if f.list_free(low) != f.list_free(start):
+            yield op("or", op("le", high, start), op("le", end, low))
+    for (low, high), whole in itertools.product(ranges, (term for term in terms if term.type == ty.Set(INT))):
+        item = f.make_member(whole)
+        yield core.Quant(BOOL, "all", item.name, whole, op("or", op("lt", item, low), op("le", high, item)))
 
 
 def describe_term(term: core.Expr) -> Iterator[core.Expr]:

@@ -7,18 +7,21 @@ sample refutes it. So one lemma says `w at critical implies lock == w`, however 
 from __future__ import annotations
 
 import itertools
+import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache, reduce
+from operator import and_
+from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.processes import Process
-from pyspec.lang.core.walk import variables_named, variables_read
+from pyspec.lang.core.walk import children, expressions, variables_named, variables_read
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.counterexamples.sizes import Sizes, instance
 from pyspec.prove.lemmas import formulas as f
@@ -29,6 +32,8 @@ from pyspec.prove.lemmas.derived.outline_atoms import (
     describe_term,
     list_conditions,
     list_terms,
+    separate_ranges,
+    vary_invariants,
 )
 from pyspec.prove.lemmas.samples import Values
 from pyspec.prove.lemmas.vocabulary import op
@@ -78,6 +83,17 @@ class _Outline:
         terms = list(dict.fromkeys(term for runner in runners for term in list_terms(spec, runner)))
         atoms = [*self._conditions, *(atom for term in terms for atom in describe_term(term))]
         atoms += compare_terms(itertools.combinations(terms, 2))
+        atoms += separate_ranges(self._conditions, terms)
+        atoms += vary_invariants(spec, runners[0], terms) if len(runners) == 1 else ()
+        #: The prover knows at which places of which runner each of these options has a value.
+        self._lifetimes = {
+            runner.read(variables[local.var]): (side, local.places)
+            for side, runner in enumerate(runners)
+            for local in runner.process.lifetimes
+            if local.is_wrapped
+        }
+        known = {op("eq", option, core.Lit(option.type, None)) for option in self._lifetimes}
+        atoms = [atom for atom in atoms if atom not in known]
         #: The rows at each tuple of places, and those in which each atom, or its negation, is defined and true.
         self._at: dict[Places, int] = defaultdict(int)
         self._true: dict[core.Expr, int] = defaultdict(int)
@@ -98,19 +114,20 @@ class _Outline:
         choices = [
             args for args in itertools.product(*map(values_of, sorts)) if not self._are_distinct or args[0] != args[1]
         ]
-        groups: dict[frozenset[str], list[tuple[State, int]]] = {}
+        prepared = cache(lambda number: machine.state(states[number]))
+        divide = _RowDivider(states).divide
 
         def tabulate(test: core.Function) -> dict[object, int]:
             """The rows for each value. States that agree on what it reads are evaluated once."""
-            reads = variables_read(test, functions)
-            if reads not in groups:
-                groups[reads] = [(machine.state(values), rows) for values, rows in _group_alike(states, reads)]
+            reads = set(_list_reads(test.body, [name for name, _ in test.params], functions))
             table: dict[object, int] = defaultdict(int)
-            for (number, args), (state, rows) in itertools.product(enumerate(choices), groups[reads]):
-                try:
-                    table[machine.call(test.name, state, args)] |= rows << (self._count + number * len(states))
-                except EvaluationError:
-                    continue
+            for number, args in enumerate(choices):
+                for rows in divide(frozenset((name, None if at is None else args[at]) for name, at in reads)):
+                    try:
+                        value = machine.call(test.name, prepared(rows.bit_length() - 1), args)
+                    except EvaluationError:
+                        continue
+                    table[value] |= rows << (self._count + number * len(states))
             return table
 
         tables = list(map(tabulate, tests))
@@ -139,7 +156,8 @@ class _Outline:
             if not region.issuperset(place.type.members):
                 members = (member for member in place.type.members if member in region)
                 premises.append(f.connect("or", (op("eq", place, core.Lit(place.type, member)) for member in members)))
-        body = f.imply(f.connect("and", premises), guard_options(fact))
+        present = [option for option, (side, live) in self._lifetimes.items() if regions[side].issubset(live)]
+        body = f.imply(f.connect("and", premises), guard_options(fact, present))
         used = [node for node in self._nodes if node in f.list_free(body)]
         return fact, f.quantify((core.Gen(node.name, core.Domain(ty.Set(node.type), node.type)) for node in used), body)
 
@@ -182,15 +200,46 @@ class _Outline:
                 if not is_new or variables_named(literal) <= variables_named(cond):
                     continue
                 if all(self._find_region(self._true.get(other, 0) | unmet) != region for other in _strengthen(literal)):
-                    yield self._claim(f.imply(cond, literal), {place for (place,) in region})
+                    fact = f.imply(cond, literal)
+                    lives = (live for option, (_, live) in self._lifetimes.items() if option in expressions(fact))
+                    yield self._claim(fact, {place for (place,) in region}.intersection(*lives))
 
 
-def _group_alike(states: Sequence[Values], reads: frozenset[str]) -> Iterator[tuple[Values, int]]:
-    """One state for each combination of the values of some variables, with the bits of all states that have it."""
-    groups: dict[tuple[object, ...], int] = defaultdict(int)
-    for number, values in enumerate(states):
-        groups[tuple(map(values.get, reads))] |= 1 << number
-    return ((states[rows.bit_length() - 1], rows) for rows in groups.values())
+def _list_reads(
+    part: object, nodes: list[str], functions: Mapping[str, core.Function]
+) -> Iterator[tuple[str, int | None]]:
+    """The variables that an atom reads, each with the number of the node if it reads only that node's entry."""
+    match part:
+        case core.Op(op="map.at", args=(core.StateVar(name=name), core.Local(name=node))) if node in nodes:
+            yield name, nodes.index(node)
+        case core.StateVar() | core.Call():
+            yield from ((name, None) for name in variables_read(part, functions))
+        case _:
+            for child in children(part):
+                yield from _list_reads(child, nodes, functions)
+
+
+class _RowDivider:
+    """Groups states by the values of some cells. A cell is a variable, with a key or None."""
+
+    def __init__(self, states: Sequence[Values]) -> None:
+        self._states: Sequence[Mapping[str, Any]] = states
+        self._known: dict[frozenset[tuple[str, object]], list[int]] = {}
+
+    def divide(self, cells: frozenset[tuple[str, object]]) -> list[int]:
+        """The bits of the states of each group."""
+        if cells not in self._known:
+            parts = [self.divide(frozenset({cell})) for cell in cells] if len(cells) > 1 else []
+            if parts and math.prod(map(len, parts)) < len(self._states):
+                self._known[cells] = list(filter(None, (reduce(and_, sets) for sets in itertools.product(*parts))))
+            else:
+                groups: dict[tuple[object, ...], int] = defaultdict(int)
+                for number, values in enumerate(self._states):
+                    groups[tuple(values.get(name) if key is None else values[name][key] for name, key in cells)] |= (
+                        1 << number
+                    )
+                self._known[cells] = list(groups.values())
+        return self._known[cells]
 
 
 def _strengthen(literal: core.Expr) -> Iterator[core.Expr]:
