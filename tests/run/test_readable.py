@@ -64,6 +64,15 @@ def test_a_long_pass_names_each_claim_once_and_no_constant_that_is_off(check):
     assert "WILD = true" in failed and "invariant claim_0  VIOLATED" in failed
 
 
+@pytest.mark.solver
+def test_a_long_proof_names_each_claim_once(tmp_path):
+    claims = [f"invariant claim_{n}: x < 2 + {n}" for n in range(9)]
+    (tmp_path / "p.pspec").write_text("protocol p\nvar x: 0..20 = 0\naction a: x = 1\n" + "\n".join(claims))
+    text = run.prove(tmp_path / "p.pspec").text
+    assert [text.count(f"claim_{n}") for n in range(9)] == [1] * 9
+    assert len(text.splitlines()) <= 8
+
+
 def test_several_files_have_a_line_each_and_a_total(tmp_path):
     for name in "pq":
         text = f"protocol {name}\nvar x: 0..2 = 0\naction a: x = 1\ninvariant low: x < 2\n"

@@ -16,6 +16,7 @@ from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimVerdict
+from pyspec.run.reports.scope import MAX_ROWS
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.reports.untried import write_check_command
 from pyspec.run.search import cache, tla
@@ -123,8 +124,7 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
     skipped += left_out(spec, _keep_tried(spec, result), NOT_NAMED)
     skipped += [*of_translation(spec), *list_unimported(whole)]
-    command = " ".join(["pyspec check SPEC", *(f"--property {scenario.name}" for scenario in whole.scenarios)])
-    skipped += list_unchecked_scenarios(whole, f"a scenario is about one model: run `{command}`")
+    skipped += list_unchecked_scenarios(whole, "only `pyspec check` decides this")
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
@@ -427,6 +427,8 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     settled = VerdictScope.from_json(report).settled
     untried = [prop for prop in report["properties"] if prop["verdict"] == "not tried"]
     unlisted = untried if len(untried) > MOST_UNTRIED else []
+    if _is_long_pass(report):
+        unlisted = report["properties"]
     for prop in report["properties"]:
         if prop not in unlisted and (prop["verdict"] != "proved" or prop["name"] not in settled):
             out.print(_line(prop, min(60, width)))
@@ -449,6 +451,11 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
 
 
 tell = write  # the name in earlier releases
+
+
+def _is_long_pass(report: ProofReport) -> bool:
+    """Whether the line `checked` names the claims, in place of a table. A report of 0.2.0 has no such line."""
+    return report["exit_code"] == exits.OK and len(report["properties"]) > MAX_ROWS and "checked" in report
 
 
 def _numbers(report: ProofReport) -> str:
@@ -531,7 +538,7 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
         flaws = [word for flaw in report["flaws"] for word in ("--flaw", flaw)]
         out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
     needed.write(out, report)
-    write_lists(out, VerdictScope.from_json({"assumed": report["axioms"], **report}))
+    write_lists(out, VerdictScope.from_json({"assumed": report["axioms"], **report}), names_all=_is_long_pass(report))
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
         write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
     exporting.write(out, report)

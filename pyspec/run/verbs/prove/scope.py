@@ -114,9 +114,10 @@ def unexcused_claims(report: FileFields) -> list[str]:
     return list(dict.fromkeys(omission.claim for omission in VerdictScope.from_json(report).unexcused))
 
 
-def write_lists(out: Printer, scope: VerdictScope) -> None:
+def write_lists(out: Printer, scope: VerdictScope, *, names_all: bool = False) -> None:
     """Writes the three lists. A claim with a counterexample has been reported above them."""
-    write_scope(out, replace(scope, checked=tuple(claim for claim in scope.checked if claim.evidence != "bounded")))
+    proved = tuple(claim for claim in scope.checked if claim.evidence != "bounded")
+    write_scope(out, replace(scope, checked=proved), names_all=names_all)
 
 
 def write_wrapped(out: Printer, text: str, style: str = "") -> None:
