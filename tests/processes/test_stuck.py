@@ -224,7 +224,10 @@ POOL = "var free: 0..2 = 2\nvar served: 0..2 = 0\nmodel ci: Worker = 2\n" + HEAR
 TAKE = ("atomic:", "    await free > 0", "    free -= 1")
 STORE = "import lib.store(bool, bool, false) as db\nmodel ci: Worker = 2\n" + HEARTBEAT
 RING = f"message Token to Worker\n{POOL}process boot:\n    any w in Worker\n    send Token to w\n"
+CREDITS = POOL + JOBS + loop(*TAKE, "jobs += 1").replace("run", "sender")
+CONSUME = ("atomic:", "    await jobs > 0", "    jobs -= 1", "either: free += 1")
 IDLE = {
+    "jobs that a reviewer sends back": CREDITS + loop(*CONSUME, "or: served += 1", role="Worker"),
     "jobs that are tried again": POOL + loop(*TAKE, "either: free += 1", "or: served += 1", role="Worker"),
     "supplied jobs that are tried again": POOL.replace("2 = 2", "2 = 0")
     + "process produce: free = 2\n"
@@ -267,6 +270,9 @@ IDLE = {
     + loop("await dirty", "dirty = false", "either: dirty = true", "or: pass"),
 }
 STUCK = {
+    "a credit that the receiver keeps": CREDITS + loop(*CONSUME, "or: pass", role="Worker"),
+    "a retry that only a timeout ends": STORE
+    + "role Worker:\n    process add:\n        while db.swap(true, false, true) == db.refused: pass\n",
     "a leaked permit": POOL + loop(*TAKE, "either: free += 1", "or: pass", role="Worker"),
     "a leaked permit, with jobs left": f"{POOL}var jobs: 0..3 = 3\n"
     + loop(

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.lazy import cached_property
+from pyspec.base.library import name_in_library
 from pyspec.check.claims import list_bounds
 from pyspec.check.stuck.goals import ProgressGoal, list_declared_terminals, with_goals
 from pyspec.model.data.errors import EvaluationError
@@ -24,6 +25,13 @@ from pyspec.model.traces.trace import Trace
 RAISE = 3
 #: The states that all trials together may visit: a few seconds of the interpreter.
 MOST_STATES = 20_000
+
+
+def _list_excusing_bounds(instance: Instance) -> dict[str, int]:
+    """`TIMEOUTS` in the library's modules is a budget of faults. One more fault is no way out: it need not come."""
+    bundled = (const.name for const in instance.spec.consts if name_in_library(const.span.file))
+    budgets = {name for name in bundled if name.endswith(".TIMEOUTS")}
+    return {name: value for name, value in list_bounds(instance).items() if name not in budgets}
 
 
 class RaisedBounds:
@@ -41,7 +49,7 @@ class RaisedBounds:
     @cached_property
     def _machines(self) -> dict[tuple[str, ...], Machine]:
         """Each bound is also raised alone, since raising another may change the run."""
-        recipe, bounds = self._instance.recipe, list_bounds(self._instance)
+        recipe, bounds = self._instance.recipe, _list_excusing_bounds(self._instance)
         if recipe is None or not bounds:
             return {}
         machines = {}

@@ -159,7 +159,7 @@ class _GoalWriter:
         return connect("or", *(tests.exists(ChosenSteps(action), tests.can_run) for action in looking))
 
     def _is_untaken(self, resource: SharedResource) -> c.Expr:
-        if resource.message:
+        if resource.is_passed_on:
             return FALSE
         assert resource.var.init is not None
         return connect("eq", self.tests.variables[resource.var.name], resource.var.init)

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from pyspec.base.lazy import cached_property
 from pyspec.check.stuck.rounds import RoundFlow, list_next, list_steps
+from pyspec.check.stuck.waits import list_first_waits
 from pyspec.check.temporal.liveness import Graph, components
 from pyspec.lang import core as c
 from pyspec.lang.core.processes import Process
@@ -35,14 +36,49 @@ class SharedResource:
     message: str | None
     #: Whether a user assigns the initial value. No result of the work then makes up for keeping it.
     is_lock: bool
+    #: Whether one user takes it and another gives it back, as with the credits of flow control.
+    is_credit: bool = False
 
     @property
     def name(self) -> str:
         """As the user wrote it."""
         return self.message or self.var.name
 
+    @property
+    def is_passed_on(self) -> bool:
+        """Whether it goes from user to user, so that no value of the variable says that it is free."""
+        return self.is_credit or self.message is not None
+
 
 def list_resources(spec: c.Spec) -> list[SharedResource]:
+    """At most one for each variable."""
+    return list({resource.var.name: resource for resource in (*_list_credits(spec), *_list_held(spec))}.values())
+
+
+def _list_credits(spec: c.Spec) -> Iterator[SharedResource]:
+    """A variable for each ring of endless processes that wait only for each other, so that no work can come in."""
+    waits = {process: list_first_waits(spec, process) for process in spec.processes}
+    functions = {function.name: function for function in spec.functions}
+    seen: set[Process] = set()
+    for process in spec.processes:
+        ring: list[Process | None] = [process]
+        for member in ring:
+            suppliers = [action for wait in waits[member] for action in wait.suppliers] if member else []
+            if not suppliers or member in seen:
+                break
+            owners = (action.step.process if action.step else None for action in suppliers)
+            ring.extend(owner for owner in owners if owner not in ring)
+        else:
+            awaited = variables_read(tuple(action for wait in waits[process] for action in wait.steps), functions)
+            taken = awaited & {name for action in list_steps(spec, process) for name in variables_written(action.body)}
+            declared = (var for var in spec.vars if var.kind in ("var", "field") and not var.control)
+            if var := next((var for var in declared if var.name in taken), None):
+                users = tuple(filter(None, ring))
+                seen.update(users)
+                yield SharedResource(var, users, None, is_lock=False, is_credit=True)
+
+
+def _list_held(spec: c.Spec) -> list[SharedResource]:
     """The variables that a round reads and writes twice, and the messages that it receives and passes on."""
     messages = {message.var: message.type.name for message in spec.messages}
     resources = []
@@ -93,7 +129,7 @@ class TwinSearch:
         spec = machine.instance.spec
         own = tuple(action for user in resource.users for action in list_steps(spec, user))
         touched = {name for action in own for name in variables_written(action.body)}
-        if resource.message:  # the token itself is gone, so a reason to stop is all that can differ
+        if resource.is_passed_on:  # the token itself is gone, so a reason to stop is all that can differ
             touched |= variables_read(own, {function.name: function for function in spec.functions})
         data = [v.name for v in spec.vars if v.name in touched and v.kind in ("var", "field") and not v.control]
         self._compared = [resource.var.name] if resource.is_lock else data
@@ -101,7 +137,7 @@ class TwinSearch:
     def is_lost(self, trapped: State) -> bool:
         """Whether the trap of this state has a twin."""
         twins = self._by_data.get(self._read_data(trapped), [])
-        if self._resource.message:
+        if self._resource.is_passed_on:
             return not self._circling.isdisjoint(twins)
         visited = self._list_places(self._reach([trapped], self._list_all))
         if not visited <= self._free_places:  # somebody does have it, as a leader has its lease
