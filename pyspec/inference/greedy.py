@@ -445,6 +445,8 @@ class Greedy:
             if restart and not self._owes(self._outgoing, change.node, restart):
                 return restart
             searches[:0] = [(self._best_first, most // 16), (self._end_and_restart, share)]
+        elif change.received and len(self.messages.list_backlog(change.node)) > 1:
+            searches.insert(0, (self._handle_in_order, share))
         own = self.owns[change.node]
         for (search, tries), crash in itertools.product(searches, crashes):
             start = _Path(
@@ -490,6 +492,17 @@ class Greedy:
             restart = self._find_restart(self._stepper.position(change.node, last.own, last.shared), target)
             if restart and not self._owes(self._outgoing, change.node, [*ending, *restart]):
                 return [*ending, *restart]
+        return None
+
+    def _handle_in_order(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
+        """Try the backlog from its oldest message. Best first takes the newest, which discards all before it."""
+        path = start
+        for sent in self.messages.list_backlog(change.node)[:tries]:
+            options = filter(None, self._handle_each(self._position_after(path, change.node), iter([sent])))
+            longer = filter(None, (self._extend(path, option, change, target, set()) for option in options))
+            path = min(longer, key=lambda each: each.rank, default=path)._replace(wasted=0)
+            if path.arrived and path.taken:
+                return path.taken
         return None
 
     def _level_by_level(self, start: _Path, change: Change, target: Target, tries: int) -> Sequence[Taken] | None:
@@ -656,21 +669,24 @@ class Greedy:
                 for owed in self._outgoing.owed:
                     yield from ([(node, move, None)] for move in stepper.each_move(position, rule, aim_at(owed, rule)))
         guesses = self._guess_steps(actors, lambda rule: bool(rule.writes & wrong), wrong)
-        yield from self._prefer_receivers(guesses, change.receivers)
+        yield from self._prefer_receivers(guesses, change)
         yield from handled
         yield from self._guess_steps(
             actors, lambda rule: not rule.writes & wrong and bool(rule.writes & self._hidden), wrong
         )
 
-    def _prefer_receivers(
-        self, options: Iterator[Sequence[Taken]], receivers: Sequence[str]
-    ) -> Iterator[Sequence[Taken]]:
+    def _prefer_receivers(self, options: Iterator[Sequence[Taken]], change: Change) -> Iterator[Sequence[Taken]]:
         """Yield last the steps that send to other nodes than the program did. No view may ever correct that choice."""
         misdirected = []
         for option in options:
             actor, move, _ = option[0]
             addressed = set(map(self._stepper.network.receiver, move.sent)) - {None, ENVIRONMENT, actor}
-            if receivers and addressed and addressed.isdisjoint(receivers):
+            if change.receivers:
+                is_misdirected = bool(addressed) and addressed.isdisjoint(change.receivers)
+            else:  # the message may wait in an outbox
+                withheld = (self.messages.deliveries.is_withheld(actor, sent, change.index) for sent in move.sent)
+                is_misdirected = bool(move.sent) and all(withheld)
+            if is_misdirected:
                 misdirected.append(option)
             else:
                 yield option

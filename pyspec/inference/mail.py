@@ -74,6 +74,8 @@ class MessageHistory:
         self._outbox: dict[str, list[SentMessage]] = {actor: [] for actor in stepper.private}
         self._posted: dict[int, list[SentMessage]] = defaultdict(list)  # by observation
         self._recent: dict[str, tuple[int, ...]] = dict.fromkeys(stepper.private, ())
+        #: For each node, the messages of fifo channels that have arrived and may still be unhandled, the oldest first.
+        self._backlog: dict[str, list[SentMessage]] = defaultdict(list)
         self._consumed: set[int] = set()
         self._channels: dict[tuple[object, ...], int] = {}
         self._serials = 0
@@ -102,6 +104,15 @@ class MessageHistory:
         """Note what a node has received."""
         if change.received:
             self._recent[change.node] = (self._recent[change.node] + change.received)[-RECENT_DELIVERIES:]
+            if ordered := self._network.ordered:
+                # A message that can be sent again is never used up, so it counts only in its own event.
+                kept = [old for old in self._backlog[change.node] if old.serial is not None and self.available(old, ())]
+                fresh = self.list_arrivals(change.node, change.received)
+                self._backlog[change.node] = kept + [sent for sent in fresh if sent.message._name in ordered]
+
+    def list_backlog(self, node: str) -> Sequence[SentMessage]:
+        """Return what waited in a node's fifo channels after its last delivery."""
+        return self._backlog[node]
 
     def list_recent(self, node: str) -> tuple[int, ...]:
         """Return the causes of a node's likely deliveries."""

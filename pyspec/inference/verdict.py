@@ -387,6 +387,8 @@ class RunCheck:
         if change.crash or change.unseen:
             return []
         expected = [f"on_{message.name}({text(message.pattern)})" for message in self._list_fresh(change)]
+        if len(expected) > MOST_QUOTED:
+            expected[MOST_QUOTED:] = [plural(len(expected) - MOST_QUOTED, "more handler")]
         unnamed = list_arrived(self._observations, observation).count(None)
         if steps := unnamed + observation.count_events():
             may_handle = self._stepper.handlers[change.node] and (unnamed or observation.causes is None)

@@ -40,6 +40,8 @@ class Deliveries:
         #: For each receiver and channel, or type in a bag: the observation, pattern and bit of each copy, in order.
         self._copies: dict[tuple[str, ...], list[tuple[int, Any, int]]] = defaultdict(list)
         self._copy_count = 0
+        #: For each sender and type: the last observation that sent each pattern.
+        self._last_sent: dict[tuple[str, str], dict[object, int]] = defaultdict(dict)
         self._nodes = {atom: node for node, atom in stepper.nodes.items() if atom is not None}
         self._first_seen: dict[str, int] = dict.fromkeys(stepper.network.tracked, -1) if shows_all else {}
         self._stepper = stepper
@@ -52,6 +54,7 @@ class Deliveries:
         for index, observation in enumerate(observations):
             for message in observation.messages:
                 self._first_seen.setdefault(message.name, index if rules.then is None else -1)
+                self._last_sent[observation.node, message.name][message.pattern] = index
             for message in observation.messages + observation.begun:
                 if message.name in stepper.network.single:
                     self._note_copy(observation.node, message, index)
@@ -122,6 +125,13 @@ class Deliveries:
     def is_shown(self, name: str) -> bool:
         """Return whether the program showed a message of this type."""
         return name in self._first_seen
+
+    def is_withheld(self, actor: str, message: Rec, now: int) -> bool:
+        """Return whether an actor shows messages of this type, but not this one from an observation on."""
+        last = self._last_sent.get((actor, message._name))
+        if not last or last.get(message, -1) >= now:
+            return False
+        return not any(index >= now and matches(message, pattern) for pattern, index in last.items())
 
     def may_answer(self, actor: str, message: Rec, now: int) -> bool:
         """Return whether an actor may answer a message without changing its state."""

@@ -93,3 +93,37 @@ def test_a_delivery_may_be_answered_after_other_steps(tmp_path, winners, verdict
         *(Observation(winner, checker.snapshot(winner, {"phase": 3}), causes=(4,)) for winner in winners),
     ]
     assert checker.check(run, effort=0).verdict == verdict
+
+
+OUTBOX = """protocol outbox
+network fifo
+message Add(n: int) from Node to Node
+role Node:
+    count: int = 0
+    total: int = 0
+    action add(peer: Node):
+        count += 1
+        send Add(count) to peer
+    on Add(n): total += n
+"""
+
+
+@pytest.mark.parametrize(("is_queued", "reads"), [(True, range(1, 31)), (False, [30]), (False, [14, 30])])
+def test_the_fast_search_follows_an_outbox_and_a_burst(tmp_path, is_queued, reads):
+    (tmp_path / "outbox.pspec").write_text(OUTBOX)
+    checker = Checker(tmp_path / "outbox.pspec", {"Node": ["b", "a"]}, then=[])
+
+    def observe(node, count, total, **fields):
+        return Observation(node, checker.snapshot(node, {"count": count, "total": total}), **fields)
+
+    run = [observe("a", n, 0) for n in range(1, 31) if is_queued]
+    first = unread = len(run)
+    for n in range(1, 31):
+        message = checker.read_message("a", "b", {"_": "Add", "n": n})
+        run.append(observe("a", 30 if is_queued else n, 0, sent=True, receivers=("b",), messages=(message,)))
+    for read in reads:
+        handled = read - read % 3  # in batches of three
+        run.append(observe("b", 0, sum(range(handled + 1)), causes=tuple(range(unread, first + read))))
+        unread = first + read
+    outcome = checker.check(run, effort=0, tries=200)
+    assert outcome.verdict == "accepted" and not outcome.leniencies.counts["skipped_messages"]
