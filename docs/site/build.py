@@ -36,8 +36,8 @@ DRAWING = ("base", "lang", "model", "check", "native", "draw", "explorer", "run"
 #: A name without a page is left out.
 NAVIGATION = {
     "From a design to tested code": [
-        "tutorial", "tutorial-2", "copies", "processes", "finding-a-bug", "deep-bugs", "diagrams", "proving",
-        "finding-lemmas", "your-code", "checking-in-ci",
+        "tutorial", "tutorial-2", "tutorial-library", "copies", "processes", "finding-a-bug", "deep-bugs", "diagrams",
+        "proving", "finding-lemmas", "proving-liveness", "your-code", "checking-in-ci",
     ],
     "Other checks": [
         "tla-import", "tla-export", "services", "observing", "histories", "transactions", "trace-validation",
@@ -45,7 +45,7 @@ NAVIGATION = {
     ],
     "Further pages": [
         "concepts", "verdicts", "troubleshooting", "platforms", "library", "editors", "exploring", "large-models",
-        "comparing", "testing", "sphinx-and-mkdocs", "simulator", "clusters", "databases", "refinement",
+        "comparing", "testing", "sphinx-and-mkdocs", "simulator", "clusters", "databases", "replicating", "refinement",
     ],
     "Systems": [f"systems/{page.stem}" for page in sorted(ROOT.glob("docs/systems/*.md"))],
     "Servers": [f"servers/{name}" for name in ("etcd", "mongodb", "mysql", "postgresql", "redis-lock", "zookeeper")],

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
+from pyspec.refine.unevaluated import list_further
 from pyspec.run.verbs.prove.proof_files import find_proofs
 from tests.library import library_spec
 from tests.repository import ROOT
@@ -29,7 +30,15 @@ _UNIMPLEMENTED = (
 #: For a system whose proof is too long for `make verify`, a more abstract specification that it proves instead.
 _ABSTRACTIONS = {"raft": "raft_core", "multi_paxos": "multi_voting", "pbft": "pbft_core", "replica_set": "replica_set"}
 #: These are too long for `make prove`.
-_NIGHTLY = ("proofs/raft_safety", "proofs/zab_agreement", "proofs/multi_paxos_safety", "proofs/replica_set_safety")
+_NIGHTLY = (
+    "proofs/raft_safety",
+    "proofs/zab_agreement",
+    "proofs/multi_paxos_safety",
+    "proofs/replica_set_safety",
+    "liveness/paxos_rank",
+    "liveness/causal_crdt_rank",
+    "liveness/vector_clock_rank",
+)
 #: Their own refinements are only model checked. No guarantee depends on those.
 _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock", "galera", "crdt_register")
 #: What a reader of the guarantees must also know.
@@ -59,6 +68,7 @@ _TABLE_HEAD = """\
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
+_COVERAGE_HEAD = "| implementation | its campaign also checks | no specification covers |\n"
 _MARKDOWN_HEAD = "| specification | implementation tested against it | proof for any size | guarantees proved |\n"
 
 
@@ -135,11 +145,28 @@ def read_proofs() -> list[str]:
     return re.findall(r"(?m)^[\w/]+", (SPECS / "proofs" / "chain.txt").read_text(encoding="utf-8"))
 
 
+def list_ranked() -> dict[str, list[str]]:
+    """The files that prove liveness, each with the names of those properties."""
+    files = map(_name_file, sorted(SPECS.glob("liveness/*.pspec")))
+    ranked = {name: [prop.name for prop in load_named(name).properties if prop.rank] for name in files}
+    return {name: properties for name, properties in ranked.items() if properties}
+
+
+def _list_liveness_chains(tested: Iterable[str]) -> list[ProofChain]:
+    """The proofs of liveness about these specifications."""
+    return [
+        ProofChain("", name, proof, tuple(f"liveness {prop}" for prop in properties), ())
+        for name in dict.fromkeys(tested)
+        for proof, properties in list_ranked().items()
+        if SPECS / f"{name}.pspec" in (Path(file).resolve() for file in load_named(proof).files)
+    ]
+
+
 def list_proofs() -> list[str]:
     """Every file that is proved for any size, those of the implementations first."""
     names = [derive_chain(system).proof for system in protocols()]
     names += map(_name_file, sorted(SPECS.glob("proofs/*.pspec")))
-    return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED]))
+    return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED, *list_ranked()]))
 
 
 def write_table() -> str:
@@ -162,7 +189,8 @@ def write_table() -> str:
 def write_markdown(chains: Iterable[ProofChain]) -> str:
     """These chains as a table of the manual."""
     table = _MARKDOWN_HEAD + "|---|---|---|---|\n"
-    for chain in chains:
+    chains = list(chains)
+    for chain in (*chains, *_list_liveness_chains(chain.tested for chain in chains)):
         command = f"pyspec prove {chain.proof}"
         if chain.proof in _SEARCHED_REFINEMENTS:
             command += " --no-refinement"
@@ -173,7 +201,7 @@ def write_markdown(chains: Iterable[ProofChain]) -> str:
             guarantees += f"; **only model checked:** {', '.join(chain.unproved)}"
         if chain.system in _CAVEATS:
             guarantees += f". {_CAVEATS[chain.system]}"
-        system = f"`{chain.system}`" if chain.system else "none"
+        system = f"`{chain.system}`" if chain.system else "none" if chain in chains else ""
         table += f"| `{chain.tested}` | {system} | `{command}` | {guarantees} |\n"
     return table
 
@@ -185,4 +213,14 @@ def write_system_page(page: str) -> str:
     others = (derive_chain(system) for system in SYSTEM_PAGES[page] if system != own.system)
     text, count = re.subn(rf"{re.escape(_MARKDOWN_HEAD)}(\|.*\n)*", write_markdown([own, *others]), text)
     assert count == 1, f"{page}.md needs the head of the table: {_MARKDOWN_HEAD}"
-    return text
+    tables = rf"({re.escape(_MARKDOWN_HEAD)}(\|.*\n)*)(\n{re.escape(_COVERAGE_HEAD)}(\|.*\n)*)?"
+    return re.sub(tables, lambda found: f"{found[1]}\n{_write_coverage(SYSTEM_PAGES[page])}", text)
+
+
+def _write_coverage(systems: Iterable[str]) -> str:
+    rows: dict[str, list[str]] = {}
+    for system in systems:
+        mapping = find(system)
+        further = ", ".join(f"`{Path(kind.spec).stem}`" for kind in list_further(mapping))
+        rows.setdefault(f"{further} | {mapping.uncovered}", []).append(f"`{system}`")
+    return _COVERAGE_HEAD + "|---|---|---|\n" + "".join(f"| {', '.join(rows[row])} | {row} |\n" for row in rows)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+from pyspec.refine.checker.client_runs import first_election
 from pyspec.refine.checker.scenario import Call, Scenario
 from pyspec.refine.checker.single_fault import FAULT, HEALED, OUTAGE, single_fault_schedules
 from pyspec.refine.mapping import ProtocolMapping
@@ -24,6 +25,14 @@ from pyspec.runtime.schedule import (
     Weather,
     random_partition,
 )
+
+CLIENT_RUNS = (
+    *[(1.0, 0.008, "none")] * 3,
+    *[(10.0, 0.08, "none")] * 2,
+    *[(2.0, 0.01, "brief")] * 3,
+    *[(8.0, 0.04, "all")] * 2,
+)
+"""The kinds of client runs: their seconds, the mean pause between calls, and their faults."""
 
 
 def random_scenario(mapping: ProtocolMapping, random: Random, seconds: float = 6.0) -> Scenario:
@@ -51,6 +60,29 @@ def random_single_fault(mapping: ProtocolMapping, random: Random) -> Scenario:
     return Scenario(random.getrandbits(32), whole, schedule, tuple(usual), len(mapping.nodes))
 
 
+def random_client_run(mapping: ProtocolMapping, random: Random) -> Scenario:
+    """A scenario for the mapping's `wire_client`: short and busy, long enough for timeouts, or with faults."""
+    assert mapping.wire_client is not None
+    usual = len(mapping.nodes)
+    seconds, pause, severity = random.choice(CLIENT_RUNS)
+    schedule = first_election(mapping.nodes[0])
+    if severity == "brief":
+        schedule += tuple(brief_faults(mapping, random, seconds))
+    elif severity == "all":
+        mapping = mapping.of(random.choice((usual, usual, usual, *mapping.other_sizes)))
+        faults = random_schedule(mapping, random, seconds - 2.0, random.choice((0.4, 1.0)))
+        # Slow disks and lost messages from the start leave few replies to check.
+        schedule += faults if random.random() < 0.3 else tuple(fault for fault in faults if fault[0] > 0)
+    assert mapping.wire_client is not None
+    commands = mapping.wire_client.plan(mapping, random)
+    calls = []
+    now = 0.1
+    while now < seconds:
+        calls.append(Call(round(now, 3), random.randrange(3), random.choice(mapping.nodes), next(commands)))
+        now += random.expovariate(1 / pause)
+    return Scenario(random.getrandbits(32), seconds, schedule, tuple(calls), len(mapping.nodes))
+
+
 def random_schedule(mapping: ProtocolMapping, random: Random, seconds: float, every: float) -> Schedule:
     """A fault about `every` seconds; after `seconds` all faults end, except that one node may stay down."""
     nodes = mapping.nodes
@@ -73,6 +105,25 @@ def random_schedule(mapping: ProtocolMapping, random: Random, seconds: float, ev
 
 
 Events = list[tuple[float, Fault]]
+
+
+def brief_faults(mapping: ProtocolMapping, random: Random, seconds: float) -> Events:
+    """One node after another is away for less than an election timeout. It lags, or it is deposed unawares."""
+    events: Events = []
+    now = 0.2
+    while now < seconds - 0.5:
+        node, *others = random.sample(mapping.nodes, len(mapping.nodes))
+        back = round(now + random.uniform(0.1, 0.7), 3)
+        if random.random() < 0.25:
+            events += [(now, Crash(node)), (back, Restart(node))]
+        else:
+            events += [(now, Partition(((node,), tuple(others)))), (back, Heal())]
+        if others and random.random() < 0.6:
+            events.append((round(now + 0.05, 3), Order(others[0], "campaign")))
+        if random.random() < 0.5:
+            events += [(back, Order(other, "compact")) for other in others]
+        now = round(back + 0.2, 3)
+    return events
 
 
 def lone_crash(mapping: ProtocolMapping, random: Random, now: float) -> Events:
