@@ -45,7 +45,8 @@ class _Trial:
         self.steps, self.rules, self.run, self.proposal = steps, rules, run, proposal
         self.names = {element: node for node, element in rules.nodes.items() if element is not None}
         answers = AnswerAudit(steps, rules, run)
-        self.traffic = Traffic(steps, run, self.names, self.allow, "late_sends" in rules.ruled_out, answers)
+        is_strict = "late_sends" in rules.ruled_out
+        self.traffic = Traffic(steps, run, self.names, self.allow, is_strict, answers, has_then=rules.then is not None)
         self.events = EventAudit(rules, run, self.allow)
         self.tally = LeniencyTally()
         self.stable = {var.name for var in steps.spec.vars if var.stable}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from itertools import chain, islice
+from itertools import chain, islice, product
 from typing import Any, Final
 
 from pyspec.judge.answers import AnswerAudit
@@ -27,7 +27,9 @@ class Traffic:
         allow: Callable[[Leniency, str], None],
         is_strict: bool,
         answers: AnswerAudit,
+        has_then: bool,
     ) -> None:
+        self._has_then = has_then
         self._answers = answers
         self._steps, self._run, self._names, self._allow, self._is_strict = steps, run, names, allow, is_strict
         #: For each type, the messages that the specification has sent, each with the latest step that did.
@@ -45,10 +47,13 @@ class Traffic:
         self._unread: set[tuple[str, str]] = set()
         self._shown = {message.name for seen in run for message in seen.messages}
         self._shown_so_far: set[str] = set()
+        self._crashed: set[str] = set()  # these may have lost what they had read
 
     def begin(self, seen: Recorded) -> None:
         """Notes what reaches a node in an observation."""
         self._fresh = []
+        if seen.kind == "crash":
+            self._crashed.add(seen.node)
         for shown in (*seen.messages, *seen.begun):
             self._copies[seen.node, shown.receiver, self._steps.carriers[shown.name].var].append(shown.pattern)
         for sending in (self._run[cause] for cause in seen.causes or ()):
@@ -75,10 +80,31 @@ class Traffic:
             passed = address(queue[0], (ends[0], ends[1]))
             may_be_absent = self._steps.carriers[passed._name].lossy or self._repeatable.get(passed)
             if not may_be_absent and not self._is_idle(state, passed):
-                self._allow("skipped_messages", f"{message} was handled, and not {passed} before it")
+                example = f"{message} was handled, and not {passed} before it"
+                if self._has_then and self._is_dropped(state, passed, message):
+                    raise Objection(f"{example}, which had arrived on a channel that is not `lossy`")
+                self._allow("skipped_messages", example)
             queue = queue[1:]
             state = state | {carrier.var: held.put(ends, queue)}
         return state
+
+    def _is_dropped(self, state: Variables, passed: Rec, later: Rec) -> bool:
+        """Whether a node has read a message whose handler is enabled, and a later one does not make up for it."""
+        ends = self._find_shown_ends(passed, passed["to"])
+        if ends is None or passed not in self._arrived[ends[1], passed._name] or ends[1] in self._crashed:
+            return False
+        with_both = [after for middle in self._handle(state, passed) for after in self._handle(middle, later)]
+        fields = [var.name for var in self._steps.spec.vars if var.kind in ("var", "field") and not var.ghost]
+        pairs = product(with_both, self._handle(state, later))
+        return bool(with_both) and all(any(both[name] != one[name] for name in fields) for both, one in pairs)
+
+    def _handle(self, state: Variables, message: Rec) -> list[Variables]:
+        """The states after a handler has taken a message, as if it were the only one in its channel."""
+        channels = self._steps.carriers[message._name].var
+        state = state | {channels: state[channels].put(message._values[-2:], (self._items.get(message, message),))}
+        handlers = (action for action in self._steps.actions.values() if action.message == message._name)
+        calls = ((action.name, (message["to"], message["from"])) for action in handlers if action.kind == "handler")
+        return [after for call in calls for after in self._steps.take(state, call)]
 
     def _is_idle(self, state: Variables, head: Rec) -> bool:
         """Whether the head of a channel can be handled without a change."""

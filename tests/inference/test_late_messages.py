@@ -127,3 +127,24 @@ def test_the_fast_search_follows_an_outbox_and_a_burst(tmp_path, is_queued, read
         unread = first + read
     outcome = checker.check(run, effort=0, tries=200)
     assert outcome.verdict == "accepted" and not outcome.leniencies.counts["skipped_messages"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "then", "verdict"),
+    [
+        ("", "", [], "unknown"),
+        ("", "", None, "accepted"),
+        ("fifo", "fifo lossy", [], "accepted"),
+        ("total += n", "total = n", [], "accepted"),
+    ],
+)
+def test_with_then_a_dropped_message_of_a_reliable_channel_is_no_pass(tmp_path, old, new, then, verdict):
+    (tmp_path / "outbox.pspec").write_text(OUTBOX.replace(old, new))
+    checker = Checker(tmp_path / "outbox.pspec", {"Node": ["b", "a"]}, then=then)
+    run = []
+    for n in (1, 2):
+        message = checker.read_message("a", "b", {"_": "Add", "n": n})
+        view = checker.snapshot("a", {"count": n, "total": 0})
+        run.append(Observation("a", view, sent=True, receivers=("b",), messages=(message,)))
+    run.append(Observation("b", checker.snapshot("b", {"count": 0, "total": 2}), causes=(0, 1)))
+    assert checker.check(run).verdict == verdict
