@@ -32,6 +32,7 @@ from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import assumed, not_covered, skipped
 from pyspec.prove.conditions.faults import excluded_faults, without_crashes
 from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS, Obligation, Obligations, Part
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.parts import EVALUATION, keep_claims
@@ -158,6 +159,11 @@ def _run_until_closed(
     until = started + options.max_seconds
     earlier: ProofResult | None = None
     added: tuple[str, ...] = ()
+    spec = with_facts_of_locals(spec, finite=instance is not None)
+    if instance is not None and spec is not instance.spec:
+        instance = replace(instance, spec=spec)
+    if options.only:
+        options = replace(options, only=options.only | {prop.name for prop in spec.properties if prop.is_implicit})
     while True:
         proof = _Proof(spec, flaws, options, instance, progress, watcher)
         result = proof.run()
@@ -182,7 +188,8 @@ def untried(
             return PropertyProof(prop.name, prop.kind, "refuted", cti=cti, span=prop.span)
         return PropertyProof(prop.name, prop.kind, "untried", span=prop.span)
 
-    properties = tuple(of(prop) for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
+    written = (prop for prop in spec.properties if not prop.is_implicit)
+    properties = tuple(of(prop) for prop in written if prop.kind in (*INDUCTIVE, *STEPS, "initially", "law"))
     return ProofResult(spec.name, setting, "refuted", properties, (), solver_version(), seconds, 0.0, flaws=flaws)
 
 
@@ -202,6 +209,10 @@ class _Item:
 def _of_a_conjunct(one: Obligation) -> bool:
     """Whether an obligation states that a conjunct of an invariant or lemma is defined."""
     return one.kind == "defined" and one.part is not None and one.action is None
+
+
+def _name_lemmas(spec: core.Spec) -> list[str]:
+    return [prop.name for prop in spec.properties if prop.kind == "lemma" and not prop.is_implicit]
 
 
 class _Proof:
@@ -233,9 +244,10 @@ class _Proof:
         if instance is None and any(prop.premises for prop in spec.properties):
             self.quick = (*GUIDED, *self.quick)
         self.attempts: tuple[Attempt, ...] = (*self.quick, *LIKELY) if instance is None else WRITTEN_OUT
-        self.lacks_lemmas = instance is None and not any(prop.kind == "lemma" for prop in spec.properties)
+        self.lacks_lemmas = instance is None and not _name_lemmas(spec)
         # Among many invariants, some usually serve as lemmas.
-        self.is_first_try = self.lacks_lemmas and len({part.prop.name for part in self.problem.parts}) <= FEW_INVARIANTS
+        invariants = {part.prop.name for part in self.problem.parts if not part.prop.is_implicit}
+        self.is_first_try = self.lacks_lemmas and len(invariants) <= FEW_INVARIANTS
         self.finder = Finder(spec, flaws, instance, options.cti_seconds)
 
     def run(self) -> ProofResult:
@@ -307,6 +319,8 @@ class _Proof:
         self._again(self.quick, _of_a_conjunct)  # what these proofs use decides what may be derived
         is_guided = self.quick[0] in GUIDED
         self._refine(QUICK[:1])
+        if any(prop.serves for prop in self.spec.properties):  # what a rank needs nearly always follows in one state
+            self._follow_after_all(self.quick[: len(GUIDED)], from_premises=True)
         if not self.lacks_lemmas:
             self._follow_after_all(BRIEF)
         self._again(BRIEF)
@@ -381,7 +395,7 @@ class _Proof:
         results = [item.result for item in self._as_written()]
         properties = of_properties(self.goals, results, self.ctis, self.problem.unsupported, self.complete)
         used = used_properties(properties) | self.options.only
-        lemmas = [prop.name for prop in self.goals.properties if prop.kind == "lemma"]
+        lemmas = _name_lemmas(self.goals)
         verdict = of_proof(properties, any_size=self.instance is None, satisfiable=bool(satisfiable))
         complete = verdict in ("proved", "inductive")  # otherwise the missing proofs might use any lemma
         omissions = skipped(self.spec, finite=self.instance is not None)
@@ -607,14 +621,22 @@ class _Proof:
         for item, again in zip(unknown, solved, strict=True):
             item.result = again.result
 
-    def _following(self, attempts: tuple[Attempt, ...], only: Container[str]) -> list[_Item]:
+    def _following(
+        self, attempts: tuple[Attempt, ...], only: Container[str], from_premises: bool = False
+    ) -> list[_Item]:
         """Finds the conjuncts of invariants that follow from the others, without a cycle. Uses half of the
-        remaining time, since they can still be proved by induction."""
+        remaining time, since they can still be proved by induction.
+        With `from_premises`, the named premises are first tried alone."""
         until = cpu_time() + self._left() / 2
         # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
         known = [item.result for item in self.items if item.result.kind == "follows" or _of_a_conjunct(item.obligation)]
         labels = frozenset(part.label for part in self.problem.parts)
         left = {label: frozenset[str]() for label in labels if label in only}  # with the hypotheses to avoid
+        for part in self.problem.parts if from_premises else ():
+            if part.label in left and (named := part.prop.premises):
+                left[part.label] = frozenset(
+                    other.label for other in self.problem.parts if other.prop.name not in named
+                )
         found = []
         while left:
             derived = derived_from(known)
@@ -633,11 +655,11 @@ class _Proof:
                     left[item.result.part] = labels.difference(item.result.core)
         return found
 
-    def _follow_after_all(self, attempts: tuple[Attempt, ...]) -> None:
+    def _follow_after_all(self, attempts: tuple[Attempt, ...], from_premises: bool = False) -> None:
         """Tries again, with other attempts, to derive from the lemmas what induction left open."""
         left = {item.result.part for item in self.items if self._derivable(item, ("step", "initial"))}
         if left:
-            found = self._following(attempts, left)
+            found = self._following(attempts, left, from_premises)
             follow = {item.result.part for item in found}
             self.items = [*found, *(item for item in self.items if not self._follows(item.obligation, follow))]
 
