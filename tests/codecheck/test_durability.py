@@ -106,7 +106,8 @@ role Node:
 """
 
 
-def test_a_crash_is_aimed_between_two_saves_of_a_rare_step(tmp_path):
+@pytest.mark.parametrize("seed", range(4))
+def test_a_crash_is_aimed_between_two_saves_of_a_rare_step(tmp_path, seed):
     (tmp_path / "pair.pspec").write_text(PAIR)
 
     @pyspec.implements(tmp_path / "pair.pspec", nodes=1, faults=DISK, timescale=1, then=[])
@@ -129,4 +130,5 @@ def test_a_crash_is_aimed_between_two_saves_of_a_rare_step(tmp_path):
         def view(self, counts):
             return counts
 
-    assert checked(Pair, 3).verdict == "failed"
+    reason = checked(Pair, 3, seed).counterexample.reason
+    assert any("after the whole step" in line for line in reason), reason

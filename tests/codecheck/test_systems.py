@@ -10,6 +10,7 @@ import pytest
 import pyspec
 from pyspec.base.library import library
 from pyspec.codecheck.alternatives import ALTERNATIVES, WITHOUT_ALTERNATIVE
+from pyspec.inference import Checker, Observation
 from pyspec.inference.access import Analysis
 from pyspec.inference.rewrite import for_inference
 from pyspec.inference.unbounded import followed
@@ -115,3 +116,20 @@ def test_a_report_names_the_alternative():
             context["n1"] += 2
 
     assert "test it against crdt_set_nodes" in "\n".join(checked(Jumps).counterexample.reason)
+
+
+def test_plain_vectors_are_compared_in_every_entry():
+    """The second write at n2 has not seen n1's, so its vector is concurrent with that of the first."""
+    spec = library_spec(library()["vector_clock_nodes"])
+    checker = Checker(spec, {"Replica": ["n1", "n2"]}, flaws=("no_dots",))
+    first = (("n2", 1), {"n1": 1, "n2": 0})
+    second = (("n2", 2), {"n1": 0, "n2": 1})
+    views = [
+        ("n1", []),
+        ("n2", []),
+        ("n1", [(("n1", 1), {"n1": 0, "n2": 0})]),
+        ("n2", [first]),
+        ("n2", [first, second]),
+    ]
+    observations = [Observation(node, checker.snapshot(node, {"siblings": siblings})) for node, siblings in views]
+    assert checker.check(observations).verdict == "accepted"
