@@ -1,7 +1,8 @@
 """Maps impl/raft to specs/raft.pspec, and defines its workload.
 
 `abstraction` maps states and messages, and `steps` takes the actions. `features` maps reads, snapshots, membership
-and sessions to their specifications. The other modules check what all of these leave out, such as timing and learners.
+and sessions to their specifications, for whole runs. The other modules check single steps: timing, learners, and also
+the rules of those features, because a search merges runs that reach one state and so has no whole runs.
 """
 
 from __future__ import annotations

@@ -21,6 +21,9 @@ def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
             yield f"{step.node} has another state machine after entry {s.applied} than another node had"
     if s.applied > s.commit:
         yield f"{step.node} has applied {s.applied} entries, but only {s.commit} are committed"
+    term = s.log.term_at(s.snapshot.index)
+    if s.snapshot.index and term not in (None, s.snapshot.term):
+        yield f"the snapshot of {step.node} says term {s.snapshot.term} at {s.snapshot.index}, its log {term}"
     if s.pieces.size and s.snapshot.data:
         yield f"{step.node} has the snapshot at {s.snapshot.index}, and would send the pieces of an earlier one"
     yield from counted(step)

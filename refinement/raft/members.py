@@ -1,4 +1,4 @@
-"""Checks what specs/raft_membership.pspec leaves out: learners, snapshots, leaving, and the operator's answer.
+"""Checks membership changes, which specs/raft.pspec leaves out: Ongaro's thesis, section 4.1, with the 2015 fix.
 
 The checks use the nodes' logs and the observed messages. Campaigns remove one of three nodes and add it again. Any
 majority of the voters is then also a majority of the three, so the specification's actions still apply.
@@ -11,12 +11,11 @@ from typing import Any
 
 from impl.raft import config
 from impl.raft.membership import CLOSE
-from impl.raft.messages import AdminReply, Appended, Entry, Install, Kind, Members
+from impl.raft.messages import AdminReply, Appended, Entry, Install, Kind, Members, VoteReply
 from impl.raft.state import CANDIDATE, LEADER, PRECANDIDATE, State
 from pyspec.refine.mapping import Step
 from pyspec.refine.specification.cursor import SpecCursor
 from pyspec.runtime.core.effects import Persist, Receive, Send
-from refinement.raft._released import committed as committed
 
 
 def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
@@ -27,6 +26,7 @@ def check_invariants(spec: SpecCursor, step: Step) -> Iterator[str]:
     yield from kept_in_snapshots(spec, step)
     yield from proposed(step)
     yield from elected(spec, step)
+    yield from committed(step)
     yield from answered(step)
     yield from left(step)
 
@@ -71,12 +71,19 @@ def entered(step: Step) -> list[tuple[int, Members]]:
 
 
 def proposed(step: Step) -> Iterator[str]:
-    """Checks that a leader gives a vote only to a learner that has caught up."""
+    """Checks that a leader changes one node at a time, and only after committing an entry of its term."""
     before, s = step.before, step.after
     if s.role != LEADER:
         return
     last = before.members
     for index, members in changes(s.log.between(max(before.log.last, s.log.base) + 1, s.log.last)):
+        under_way = [number for number, _ in changes(s.log.entries()) if s.commit < number < index]
+        if under_way:
+            yield f"{step.node} changes members in entry {index} while the change in entry {under_way[0]} is pending"
+        if s.log.term_at(s.commit) not in (s.term, None):
+            yield f"{step.node} changes members, but has committed nothing in its term {s.term}"
+        if len(set(members.voters) ^ set(last.voters)) > 1:
+            yield f"{step.node} changes more than one voter at once: {named(last)} to {named(members)}"
         for node in set(members.voters) - set(last.voters):
             progress = s.progress.get(node)
             if node not in last.learners or progress is None or progress.match + CLOSE + 1 < index:
@@ -85,13 +92,32 @@ def proposed(step: Step) -> Iterator[str]:
 
 
 def elected(spec: SpecCursor, step: Step) -> Iterator[str]:
-    """Checks that candidates are voters or not yet finally removed."""
+    """Checks that candidates are voters or not yet finally removed, and that a leader has a majority of the voters."""
     before, s = step.before, step.after
     standing = s.role in (CANDIDATE, PRECANDIDATE) and s.role != before.role
     uncommitted = [index for index, _ in changes(before.log.entries()) if index > before.commit]
     leaving = bool(uncommitted) and step.node in config.at(before, uncommitted[-1] - 1).voters
     if standing and step.node not in before.members.voters and not leaving:
         yield f"{step.node} stands for election, but has no vote itself in {named(before.members)}"
+    for effect in step.effects:
+        message = effect.message if isinstance(effect, Send) else None
+        if isinstance(effect, Send) and isinstance(message, VoteReply) and message.granted and not message.pre:
+            spec.facts = spec.facts.set(("voted", message.term, step.node), effect.to)
+    if s.role == LEADER and before.role != LEADER:
+        votes = [node for node in before.members.voters if spec.facts.get(("voted", s.term, node)) == step.node]
+        if 2 * len(votes) <= len(before.members.voters):
+            yield f"{step.node} leads with the votes of {votes}, of the voters {list(before.members.voters)}"
+
+
+def committed(step: Step) -> Iterator[str]:
+    """Checks that a majority of the voters has each committed entry. The leader counts only if it is a voter."""
+    before, s = step.before, step.after
+    if before.role != LEADER or s.role != LEADER or s.commit == before.commit:
+        return
+    voters = before.members.voters
+    have = [node for node in voters if node in s.progress and s.progress[node].match >= s.commit]
+    if 2 * len(have) <= len(voters):
+        yield f"{step.node} commits {s.commit} entries, which {have} have, of the voters {list(voters)}"
 
 
 def left(step: Step) -> Iterator[str]:

@@ -128,5 +128,13 @@ class VersionMapping(QuorumMapping):
             spec.choose("the disk held it", Replica__seen=spec.cell("Replica.seen", self.site(key, step.node), seen))
         super().restarted(spec, step)
 
+    def has(self, spec: SpecCursor, node: str, key: bytes, write: Any) -> bool:
+        """Whether a node has seen a write."""
+        return self.dot(spec, key, *write) in spec.get("Replica.seen", self.site(key, node))
+
+    def clock_of(self, result: Any) -> Clock:
+        """The context that a read gives."""
+        return parsed(result[0]) or () if result else ()
+
 
 MAPPING = VersionMapping()

@@ -23,7 +23,15 @@ NO_CONTEXTS = (b"?", b"AQ==", b"kpKhYgGSoWEB", b"kZKhYQA=")
 
 
 class QuorumMapping(JoinedMapping):
-    """A subclass calls `made` for each client write."""
+    """A subclass calls `made` for each client write, and defines `has` and `clock_of`."""
+
+    def has(self, spec: SpecCursor, node: str, key: bytes, write: Any) -> bool:
+        """Whether a node has seen a write."""
+        raise NotImplementedError
+
+    def clock_of(self, result: Any) -> Any:
+        """The version vector that a GET gives."""
+        raise NotImplementedError
 
     def covered(self, spec: SpecCursor, key: bytes, clock: Any) -> frozenset[Any]:
         """The writes of a key that a version vector stands for."""
@@ -94,15 +102,20 @@ class QuorumMapping(JoinedMapping):
         }
 
     def restarted(self, spec: SpecCursor, step: Step) -> None:
-        """Forgets the facts of a reused incarnation number."""
+        """Forgets writes lost in the crash, whose answers never left, and facts of a reused incarnation number."""
+        own = [one for one in spec.facts.get(("kept",), ()) if one[1][0].partition(".")[0] == step.node]
+        lost = {(key, write) for key, write in own if not self.has(spec, step.node, key, write)}
+        for name in [name for name in spec.facts if name[0] == "kept"] if lost else ():
+            spec.facts = spec.facts.set(name, spec.facts[name] - lost)
         for name in [name for name in spec.facts if name[1:3] == (step.node, step.after.life)]:
             spec.facts = spec.facts.delete(name)
 
     def check_invariants(self, spec: SpecCursor, step: Step) -> Iterator[str]:
-        """Checks that a node sends all its versions of a key, and what it answers."""
+        """Checks that a node sends all its versions of a key, and that answers satisfy R and W."""
         yield from self.check_actor(step)
         if isinstance(step.event, Request):
             spec.remember(("asked", *request(step)), step.event.commands)
+            spec.remember(("kept", *request(step)), spec.facts.get(("kept",), NOBODY))
         if isinstance(step.event, Receive) and isinstance(step.event.message, Digest):
             yield from self.compared(step, step.event.message)
         for effect in step.effects:
@@ -138,9 +151,19 @@ class QuorumMapping(JoinedMapping):
                 yield f"{step.node} has read that {event.sender} knows less of {stale}, and does not repair it"
 
     def enough(self, spec: SpecCursor, step: Step, reply: Any) -> Iterator[str]:
-        """Checks the contexts and siblings in a reply. `dynamo` checks its quorum."""
-        commands = spec.facts["asked", step.node, step.after.life, reply.ticket]
+        """Checks that an acknowledged write is at W nodes, and that a read sees all writes acknowledged before it."""
+        name = step.node, step.after.life, reply.ticket
+        for key, write in spec.facts.get(("wrote", *name), ()):
+            holders = [node for node in self.nodes if self.has(spec, node, key, write)]
+            if len(holders) < step.after.options.writes:
+                yield f"{step.node} acknowledges a write of {key!r} that only {holders} have"
+            spec.facts = spec.facts.set(("kept",), spec.facts.get(("kept",), NOBODY) | {(key, write)})
+        commands = spec.facts["asked", *name]
+        kept = spec.facts["kept", *name]
         for command, result in zip(commands, reply.results, strict=True):
+            read = self.covered(spec, command[1], self.clock_of(result)) if command[0] in (b"GET", b"GETSET") else None
+            if read is not None and not {write for key, write in kept if key == command[1]} <= read:
+                yield f"{step.node} answers {command} with {result}: that misses what was acknowledged before"
             if command[-1] in NO_CONTEXTS:
                 yield f"{step.node} answers {command} with {result}: the context is invalid"
             if len(commands) == 1 and command[0] == b"GET":

@@ -1,4 +1,4 @@
-"""A bug in a feature is rejected by that feature's own specification, without the checks of single steps."""
+"""A bug in a feature is rejected by that feature's own specification, and separately by the checks of single steps."""
 
 from random import Random
 
@@ -12,6 +12,7 @@ from pyspec.refine.checker.scenario import run
 from pyspec.refine.loading import find
 from pyspec.refine.strategies.chaos import random_scenario
 from tests.impl.mutants import Mutant, edited, replaced
+from tests.refinement import runs
 
 pytestmark = pytest.mark.mutants
 BUGS = {
@@ -20,6 +21,12 @@ BUGS = {
     "raft_membership": Mutant("overlap", "changes overlap", replaced(membership.config, "changing", lambda s: False)),
     "raft_sessions": edited("numbers_lost", sessions, "_apply_batch", "last=batch.seq", "last=batch.seq + 1"),
     "dynamo_quorums": edited("one_less", type(vector_clock.PROTOCOL.step.__self__), "enough", "min(quorum", "min(1"),
+}
+COMPLAINTS = {
+    "raft_reads": "confirms a read",
+    "raft_snapshots": "says term",
+    "raft_membership": "is pending",
+    "dynamo_quorums": "acknowledge",
 }
 
 
@@ -32,3 +39,12 @@ def test_a_feature_rejects_its_bug(spec: str) -> None:
             check_cheaply(mapping.of(one.scenario.nodes), [step for _, step in one.steps]) for one in outcomes
         )
         assert next(filter(None, rejections)).title.startswith(f"{spec}.pspec: ")
+
+
+@pytest.mark.parametrize("spec", [spec for spec in BUGS if spec != "raft_sessions"])
+def test_single_steps_reject_the_bug_too(spec: str) -> None:
+    """Exhaustive and guided searches have no whole runs."""
+    mapping = find("vector_clock" if spec == "dynamo_quorums" else "raft").replace(whole_runs=())
+    with BUGS[spec].planted():
+        rejection = runs.caught(mapping, rounds=12)
+    assert rejection is not None and COMPLAINTS[spec] in rejection.title
