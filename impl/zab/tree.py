@@ -5,7 +5,8 @@ It follows the ZooKeeper Programmer's Guide (data model, sessions, access contro
 answered locally. A result is the last zxid, an error code (0 for none), and a value.
 
 Logs are replayed by later releases, so the outcome of a write must never change. Version 2 adds the writes `container`
-and `reap`.
+and `reap`. Version 3 adds `move`, which resumes a session and shuts out its earlier connections. The new connection
+puts `"via", zxid` before the name of each write, with the zxid of its `move`.
 """
 
 import re
@@ -39,6 +40,9 @@ NOTICED = 500
 REAP_AFTER = 60_000
 """Milliseconds between two deletions of empty containers, as ZooKeeper's znode.container.checkIntervalMs."""
 
+MOVES_SINCE = 3
+"""The data version that has `move` and `via`."""
+
 MOST_READ = 16 << 20
 """The maximum number of bytes that one `multi` reads."""
 
@@ -63,6 +67,7 @@ class Code(IntEnum):
     NOT_EMPTY = -111
     SESSION_EXPIRED = -112
     INVALID_ACL = -114
+    SESSION_MOVED = -118
     NO_WATCHER = -121
     AUTH_REQUIRED = -124
 
@@ -101,12 +106,16 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """A client session. It expires, with its ephemeral znodes, after `timeout` milliseconds without a renewal."""
+    """A client session. It expires, with its ephemeral znodes, after `timeout` milliseconds without a renewal.
+
+    `moved` is the zxid of the `move` that made its present connection, or 0.
+    """
 
     password: bytes
     timeout: int
     heard: int
     nodes: Map[str, None] = NOTHING
+    moved: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,11 +199,17 @@ class Draft:
     def run(self, session: int, identities: tuple[Identity, ...], name: str, *arguments: Any) -> Any:
         """Run one command atomically."""
         self.session, self.identities = session, identities
+        moved = 0
+        if name == "via":
+            moved, name, arguments = arguments[0], arguments[1], arguments[2:]
         before = self._savepoint()
         self.zxid += 1
         try:
             if name not in FREE and session not in self.sessions:
                 raise Refused(Code.SESSION_EXPIRED)
+            # A write that was delayed at the client's earlier server must not follow those of its new connection.
+            if name in FENCED and self.sessions[session].moved != moved:
+                raise Refused(Code.SESSION_MOVED)
             value = WRITES[name](self, *arguments)
         except Refused as problem:
             self._roll_back(before)
@@ -213,9 +228,15 @@ class Draft:
         """Resume a session if the password matches, and return its timeout."""
         if self.sessions[self.session].password != password:
             raise Refused(Code.SESSION_EXPIRED)
-        self.touch(self.session)
+        self.sessions = self.sessions.set(self.session, replace(self.sessions[self.session], heard=self.now, moved=0))
         self.events.append((MOVED, self.session))
         return self.sessions[self.session].timeout
+
+    def move(self, password: bytes) -> int:
+        """Resume a session, and from now on refuse the writes of its earlier connections."""
+        timeout = self.resume(password)
+        self.sessions = self.sessions.set(self.session, replace(self.sessions[self.session], moved=self.zxid))
+        return timeout
 
     def clock(self, ahead: int) -> None:
         """Set the offset of wall-clock time from log time."""
@@ -376,6 +397,7 @@ class Draft:
 WRITES: dict[str, Callable[..., Any]] = {
     "open": Draft.open,
     "resume": Draft.resume,
+    "move": Draft.move,
     "touch": Draft.touch,
     "close": Draft.close,
     "expire": Draft.expire,
@@ -392,10 +414,13 @@ WRITES: dict[str, Callable[..., Any]] = {
 FREE = frozenset(("open", "touch", "expire", "clock", "reap"))
 INNER = frozenset(("create", "container", "delete", "set", "check"))
 """The operations allowed inside `multi`."""
+FENCED = INNER | {"set_acl", "multi", "close"}
+"""The writes that only a session's present connection may make."""
 
 SHAPES: dict[str, tuple[type, ...]] = {
     "open": (bytes, int),
     "resume": (bytes,),
+    "move": (bytes,),
     "close": (),
     "expire": (),
     "clock": (int,),
@@ -505,6 +530,8 @@ def valid(command: Any) -> bool:
         return False
     identities, name, *arguments = command[2:]
     sound = type(identities) is tuple and all(map(_identity, identities))
+    if name == "via" and tuple(map(type, arguments[:2])) == (int, str):
+        _, name, *arguments = arguments
     if name == "multi":
         return sound and all(type(one) is tuple and one and one[0] in INNER and _fits(*one) for one in arguments)
     return sound and type(name) is str and _fits(name, *arguments)
@@ -514,8 +541,17 @@ def command_version(command: Any) -> int:
     """Return the data version that a node needs to execute a command."""
     if not (valid(command) and command[0] == TREE):
         return 1
+    if command[3] in ("move", "via"):
+        return MOVES_SINCE
     names = [one[0] for one in command[4:]] if command[3] == "multi" else [command[3]]
     return 2 if "container" in names or "reap" in names else 1
+
+
+def value_version(tree: Tree) -> int:
+    """Return the data version that a node needs to load a tree."""
+    if any(session.moved for session in tree.sessions.values()):
+        return MOVES_SINCE
+    return 2 if tree.containers.paths else 1
 
 
 def _look(name: Any, path: Any) -> bool:
@@ -544,9 +580,11 @@ def _fits(name: str, *arguments: Any) -> bool:
 
 
 def dump(tree: Tree, same: bool) -> Iterator[bytes]:
-    """Serialize a tree. `load` derives children from the paths. Without containers, the format is version 1."""
+    """Serialize a tree. `load` derives children from the paths. What later versions add is left out if unused."""
     rows = sorted(tree.nodes.items()) if same else tree.nodes.items()
-    sessions = tuple([(n, s.password, s.timeout, s.heard) for n, s in sorted(tree.sessions.items())])
+    sessions = tuple(
+        [(n, s.password, s.timeout, s.heard, *([s.moved] if s.moved else [])) for n, s in sorted(tree.sessions.items())]
+    )
     containers = (sorted(tree.containers.paths), tree.containers.due) if tree.containers.paths else ()
     yield pack((tree.zxid, tree.ahead, sessions, tuple([(path, *_row(node)) for path, node in rows]), *containers))
 
@@ -567,7 +605,10 @@ def load(data: bytes) -> Tree:
         if row[4]:
             owned.setdefault(row[4], {})[path] = None
     nodes = {path: replace(Node(*row), children=Map(children.get(path, {}))) for path, *row in rows}
-    known = {n: Session(secret, timeout, heard, Map(owned.get(n, {}))) for n, secret, timeout, heard in sessions}
+    known = {
+        n: Session(secret, timeout, heard, Map(owned.get(n, {})), *moved)
+        for n, secret, timeout, heard, *moved in sessions
+    }
     vacant = [path for path in paths if nodes[path].born and not nodes[path].children]
     containers = Containers(Map(dict.fromkeys(paths)), Map(dict.fromkeys(vacant)), reap_at)
     return Tree(Map(nodes), Map(known), zxid, ahead, containers=containers)
@@ -593,8 +634,8 @@ ZNODES = StateMachine(
     tell=lambda tree, ahead: (TREE, 0, (), "clock", ahead) if abs(ahead - tree.ahead) >= NOTICED else None,
     due=due,
     events=lambda tree: tree.events,
-    version=2,
+    version=MOVES_SINCE,
     command_version=command_version,
-    value_version=lambda tree: 2 if tree.containers.paths else 1,
+    value_version=value_version,
     elected=lambda tree: (TREE, 0, (), "touch", *sorted(tree.sessions)) if tree.sessions else None,
 )

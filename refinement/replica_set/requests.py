@@ -57,7 +57,10 @@ def random_statement(random: Random, many: bool) -> Document:
     """An update, a replacement or an upsert."""
     kind, key = random.random(), {"_id": random.randrange(IDS)}
     if kind < 0.3:
-        return {"q": key | random.choice(({}, {}, {"n": 1})), "u": random_update(random), "upsert": True}
+        # The new document gets the fields that the filter fixes, and no others.
+        test = random.choice((1, 1, {"$eq": 2}, {"$ne": 1}, {"$gt": 1}, {"$nin": [0, 1]}, {"$exists": True}))
+        query = key | random.choice(({}, {"n": test}, {"a.m": test}))
+        return {"q": query, "u": random_update(random), "upsert": True}
     if kind < 0.4:
         return {"q": key, "u": random_fields(random) or {"n": 0}, "upsert": kind < 0.35}
     if kind < 0.43:

@@ -25,7 +25,8 @@ SHORT = 1.0
 TIMEOUTS = (4000, 1000, 5000)
 """What each client asks for. One is below the least that a server grants."""
 PATHS = (("/a", "/a/b"), ("/a", "/a", "/a/b", "/a/b/c"), ("/a", "/a", "/ab", "/a/b", "/a/s0000000001"))
-ACLS = ((31, 0), (31, 0), (30, 31), (29, 31), (27, 31), (23, 31), (15, 31), (1, 31), (16, 0))
+ACLS = ((31, 0), (31, 0), (30, 31), (29, 31), (27, 31), (23, 31), (14, 31), (1, 31), (16, 0))
+"""Each operation is refused by some list: `get_acl` only by one with neither READ nor ADMIN."""
 WEIGHTS = {"create": 6, "set": 4, "delete": 4, "multi": 3, "read": 12, "set_acl": 2, "watches": 2, "other": 2}
 WEIGHTS |= {"move": 2, "close": 1}
 FIRED = {"created": wire.WATCH_LISTS[:2], "changed": wire.WATCH_LISTS[:2], "deleted": wire.WATCH_LISTS[:3]}
@@ -55,6 +56,8 @@ def random_request(random: Random, kind: str, paths: tuple[str, ...], acls: tupl
         "close": [("close",)],
     }
     choices["watches"] += [(name, path, random.randint(1, 5)) for name in ("check_watches", "remove_watches")]
+    if len(acls) > 1:
+        choices["read"][2] = ("get_acl", path)
     choices["other"] += [("multi_read", ("get", path, False), ("children", paths[0], False))]
     return random.choice(choices[kind])
 

@@ -13,7 +13,8 @@ from pyspec.runtime.core.effects import Command
 class Transaction:
     """A command of the tree, with its log time and the first step that executed it.
 
-    `reign` is the number of seconds for which its leader had led when it proposed it.
+    `reign` is the number of seconds for which its leader had led when it proposed it. `via` is the zxid of the `move`
+    that made its connection, or 0.
     """
 
     session: int
@@ -21,6 +22,7 @@ class Transaction:
     time: int
     step: Step
     reign: float
+    via: int = 0
 
 
 def list_transactions(steps: list[Step]) -> list[Transaction]:
@@ -30,7 +32,9 @@ def list_transactions(steps: list[Step]) -> list[Transaction]:
     reigns: dict[sessions.Entry, float] = {}
 
     def note(value: Any, commands: tuple[Command, ...], time: int, clock: int | None) -> Any:
-        found.extend(Transaction(one[1], one[3:], time, step, reigns[entry]) for one in commands if one[0] == TREE)
+        for one in (one for one in commands if one[0] == TREE):
+            via, request = (one[4], one[5:]) if one[3] == "via" else (0, one[3:])
+            found.append(Transaction(one[1], request, time, step, reigns[entry], via))
         return value, ()
 
     # An entry may be ordered twice. The nodes' own sessions, which other runs check, drop the second.

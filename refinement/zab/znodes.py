@@ -73,6 +73,7 @@ class Znodes(ReplyMapping):
         self.begin({})
         self._sessions, self._passwords = [0], dict[int, bytes]()
         self._ended: dict[int, float] = {}
+        self._moves: dict[int, int] = {}
         self._links = {exchange.link: number for number, exchange in enumerate(self.conversation)}
         self._unanswered = [one for one in self.conversation if one.returned is None and one.request[0] in WRITES]
         last = {exchange.link: exchange for exchange in self.conversation.answered}
@@ -128,7 +129,9 @@ class Znodes(ReplyMapping):
     def _execute(self, transaction: Transaction, writer: Exchange | None) -> None:
         name, *arguments = transaction.request
         session, before = self._number(transaction.session), self.cursor.get("sessions")
-        if writer is not None or name in WRITES:
+        if writer is None and name in WRITES and transaction.via != self._moves.get(session, 0):
+            self.take("renew", [], transaction.time)  # it comes too late, and only uses up a zxid
+        elif writer is not None or name in WRITES:
             self._write(writer or self._find_writer(transaction))
         elif name == "open":
             self._passwords[session] = arguments[0]
@@ -139,24 +142,26 @@ class Znodes(ReplyMapping):
                 self._check_expiry(expired, transaction)
         else:
             renewed = list(map(self._number, arguments)) if name == "touch" else []
-            if name == "resume" and self._passwords.get(session) == arguments[0]:
+            if name in ("resume", "move") and self._passwords.get(session) == arguments[0]:
                 renewed = [session]
+                self._moves[session] = self.cursor.get("zxid") + 1 if name == "move" else 0
             self.take("renew", renewed, transaction.time)
         if name in ("close", "expire"):
             self._ended |= {ended.id: transaction.step.moment for ended in before - self.cursor.get("sessions")}
 
     def _find_writer(self, transaction: Transaction) -> Exchange:
         logged = (transaction.session, list_operations(transaction.request))
-        for exchange in self._unanswered:
-            if (exchange.session, list_operations(exchange.request)) == logged:
-                self._unanswered.remove(exchange)
-                return exchange
-        raise Refused(f"no client waits for the write {transaction.request}", [])
+        waiting = [one for one in self._unanswered if (one.session, list_operations(one.request)) == logged]
+        if not waiting:
+            raise Refused(f"no client waits for the write {transaction.request}", [])
+        self.subject = exchange = min(waiting, key=lambda one: self.evaluate("has_moved", *self._link(one)[:2]))
+        self._unanswered.remove(exchange)
+        return exchange
 
     def _write(self, exchange: Exchange) -> None:
         request = exchange.request
         if request[0] == "close":
-            self.take("close", self._number(exchange.session))
+            self.take("close", self._link(exchange))
         else:
             self.take("write", self._link(exchange), list_operations(request))
         results = self.cursor.get("results")
@@ -225,6 +230,7 @@ class Znodes(ReplyMapping):
         is_over = ended is not None and (ended < exchange.invoked or not exchange.reply[1]["session"])
         if is_over or exchange.request[0] == "intrude":
             return {"timeout": 0, "session": 0}
+        self.take("resume", self._link(exchange))
         return {"timeout": self.evaluate("granted", exchange.request[1]), "session": session}
 
     def _read(self, link: tuple[int, int, bool], request: Command) -> Any:

@@ -45,7 +45,7 @@ def elect_the_first(live: Rolling) -> bool:
 
 def upgrade_the_last(live: Rolling) -> None:
     live.change("n3", old=False)
-    until(lambda: cluster.status(live.folder)["n1"].get("machine_version") == 2)
+    until(lambda: cluster.status(live.folder)["n1"].get("machine_version", 0) >= 2)
 
 
 def test_containers_are_refused_until_the_last_node_is_upgraded(tmp_path: Path) -> None:

@@ -20,8 +20,10 @@ from impl.zab.tree import (
     CLOSED,
     CREATED,
     DELETED,
+    FENCED,
     LOOK,
     MOVED,
+    MOVES_SINCE,
     READ,
     TREE,
     Code,
@@ -131,6 +133,7 @@ class Connection(asyncio.Protocol):
         self._unopened: tuple[bytes, int] | None = None
         self._transport: asyncio.Transport | None = None
         self._input = bytearray()
+        self._moved = 0
         self._to_skip = 0
         self._request_size = 0
         self._busy = False
@@ -259,9 +262,11 @@ class Connection(asyncio.Protocol):
 
         def done(results: tuple[Any, ...]) -> None:
             self._busy = False
-            if isinstance(results[0], Failure) and results[0].text.startswith("ERR"):
+            # If an older member has returned, a client that reconnects gets a connection without `move` and `via`.
+            is_fenced = commands[0][0] == TREE and commands[0][3] in ("move", "via")
+            if isinstance(results[0], Failure) and results[0].text.startswith("ERR") and not is_fenced:
                 results = ((0, Code.UNIMPLEMENTED, None),)  # an older member could not execute it
-            if isinstance(results[0], Failure):
+            if isinstance(results[0], Failure) or results[0][1] == Code.SESSION_MOVED:
                 self.end()
             elif self._transport is not None:
                 try:
@@ -279,6 +284,8 @@ class Connection(asyncio.Protocol):
         self._submit(((LOOK, self.identities, name, argument),), lambda results: then(*results[0]))
 
     def _order(self, session: int, command: jute.Named, then: Then) -> None:
+        if self._moved and command[0] in FENCED:
+            command = ("via", self._moved, *command)
         self._submit(((TREE, session, self.identities, *command),), lambda results: then(*results[0]))
 
     # ------------------------------------------------------------------------------------------ sessions
@@ -287,6 +294,7 @@ class Connection(asyncio.Protocol):
         """Open or resume a session. A client that has seen a later zxid than ours is disconnected."""
         timeout = min(max(timeout, SHORTEST), LONGEST)
         new = not session
+        moves = not new and self.service.front.data_version() >= MOVES_SINCE
         if new:
             draw = self.service.front.random_bytes
             session, password = int.from_bytes(draw(7), "big") + 1, draw(16)
@@ -295,13 +303,13 @@ class Connection(asyncio.Protocol):
             if error:
                 self.write(jute.welcome(0, 0, bytes(16)))
             elif seen <= zxid:
-                self.session = session
+                self.session, self._moved = session, zxid if moves else 0
                 self.write(jute.welcome(granted or timeout, session, password))
             if not self.session:
                 self.end()
 
         if not new:
-            self._order(session, ("resume", password), welcome)
+            self._order(session, ("move" if moves else "resume", password), welcome)
         elif self._trusted:
             self._order(session, ("open", password, timeout), welcome)
         else:  # clients authenticate only after the reply, and until then nothing is stored for them

@@ -17,6 +17,7 @@ from typing import Any
 
 from pyspec.runtime.core.effects import Command, Failure, Result
 from pyspec.runtime.core.protocol import Protocol
+from pyspec.runtime.core.versions import FIRST
 from pyspec.runtime.fronts import local
 from pyspec.runtime.fronts.resp import STRANGER, Limits, Parser, ProtocolError, ReplyTooLarge, encode, encode_all
 
@@ -59,6 +60,8 @@ class Front:
     plain: frozenset[bytes] = frozenset()
     addresses: Mapping[str, str] = field(default_factory=dict)
     random_bytes: Callable[[int], bytes] = _draw_bytes
+    data_version: Callable[[], int] = field(default=lambda: FIRST)
+    """The data version that all nodes are known to have."""
 
     def __post_init__(self) -> None:
         """Compute the names of all commands, and of those that can be batched in a run."""

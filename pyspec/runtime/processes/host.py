@@ -77,6 +77,7 @@ class Host:
         self._node = Node(protocol, Setup(plan.name, plan.members, plan.options, Signers(plan.certs)), self._outlets())
         self._wire = Wire(plan.name, plan.certs, protocol.codec, protocol.messages, self._receive, journal)
         self._front_end = Front(protocol, plan.password, self.submit, self.status, self._fault, addresses=plan.clients)
+        self._front_end.data_version = self._wire.known_data_version
         self._service = service(self._front_end)
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")
         self._saver = ThreadPoolExecutor(1, thread_name_prefix="save")

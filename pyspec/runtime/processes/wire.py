@@ -129,6 +129,7 @@ class Outgoing:
         self._queue: list[bytes] = []
         self._skipped: set[str] = set()
         self.version, self.data_version = 1, wire.codec.data.latest
+        self.was_connected = False
         self._task = asyncio.get_running_loop().create_task(self._dial())
 
     async def _dial(self) -> None:
@@ -152,6 +153,7 @@ class Outgoing:
             transport.abort()
             raise OSError("the peer's certificate names another node")
         self.version, self.data_version = _chosen(transport)
+        self.was_connected = True
         self._skipped.clear()
         self._wire.journal.write("peer_connected", peer=self._peer, data=self.data_version, version=self.version)
         self._transport = transport
@@ -270,6 +272,10 @@ class Wire:
     def data_version(self) -> int:
         """Return the lowest data version among this node and its peers, as they were when last connected."""
         return min([self.codec.data.latest, *(link.data_version for link in self._links.values())])
+
+    def known_data_version(self) -> int:
+        """Like `data_version`, but a peer that was never connected may have any version."""
+        return self.data_version() if all(link.was_connected for link in self._links.values()) else ANY
 
     def receive(self, peer: str, message: Any) -> str | None:
         """Deliver a message unless its sender is blocked. Return the reason if the core rejects it."""

@@ -48,6 +48,7 @@ class SimulatedFront:
             lambda words: "faults are not enabled on this node",
             addresses={name: f"{name}:1" for name in simulation.nodes},
             random_bytes=self.random.randbytes,
+            data_version=lambda: simulation.protocol.codec.data.latest,
         )
         self.service = service(self.front)
         host.crashed = self.close

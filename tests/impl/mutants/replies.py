@@ -29,6 +29,7 @@ ZOOKEEPER = (
     of_tree("acl_by_data_version", "set_acl", "(-1, node.rights)", "(-1, node.version)"),
     edited("failed_multi_fires", tree.Draft, "_roll_back", "del self.events[events:]", "pass"),
     edited("pzxid_stays", tree.Draft, "remove", ", touched=self.zxid", ""),
+    edited("anyone_reads_acl", tree, "look", 'name != "exists"', 'name not in ("exists", "acl")'),
     edited("never_expires", tree, "overdue", "< now", "< 0"),
     edited(
         "election_renews_nothing",
@@ -59,6 +60,7 @@ ZOOKEEPER = (
         '_order(self.session, ("touch", self.session)',
         '_look("exists", "/"',
     ),
+    edited("old_connection_writes", zookeeper.Connection, "_greet", "moves = not new", "moves = False"),
     edited("empty_is_null", jute.Reader, "buffer", "size < 0", "size <= 0"),
 )
 MONGODB = (
@@ -66,6 +68,7 @@ MONGODB = (
     edited("runs_stale_retry", store, "run", "number < last", "False"),
     edited("drops_updates", store, "_update", "map(edit.put, changed)", "a != b for a, b in zip(found, changed)"),
     edited("unordered_stops", store.Edit, "each", ' and self.command.get("ordered", True)', ""),
+    edited("upsert_copies_tests", store.Edit, "upsert", '"$set": fields', '"$set": query'),
     edited("limit_before_skip", store, "_page", "skip + limit if", "limit if"),
     edited("always_sets_on_insert", queries, "updated", "inserts or", "True or"),
     edited("index_keeps_keys", indexes.Index, "moved", "self.keys(old)", "self.keys(new and old)"),

@@ -87,6 +87,42 @@ def test_resuming_a_session_closes_its_earlier_connection() -> None:
     one_node.run("zab", scenario)
 
 
+@pytest.mark.parametrize("moves", [0, 1])
+@pytest.mark.parametrize("late", [("setData", "/", b"old", -1), ("closeSession",)])
+def test_a_delayed_write_has_no_effect_once_its_session_has_moved(moves: int, late: tuple[Any, ...]) -> None:
+    async def scenario(node: OneNode) -> None:
+        node.front.data_version = lambda: ZNODES.version
+        old = await Session(node).open()
+        for _ in range(moves):
+            old = await Session(node).open(old.id, old.password)
+        submit, delayed = node.front.submit, []
+        node.front.submit = lambda *arguments: delayed.append(arguments)
+        assert await old.call(*late) is None
+        node.front.submit = submit
+        new = await Session(node).open(old.id, old.password)
+        await new.call("setData", "/", b"new", -1)
+        for arguments in delayed:
+            submit(*arguments)
+        assert await new.call("sync", "/") == ["/"] and node.value.nodes["/"].data == b"new"
+        assert ZNODES.load(b"".join(ZNODES.dump(node.value, False))) == node.value
+        assert ZNODES.value_version(node.value) == ZNODES.needed(node.submitted) == 3
+
+    one_node.run("zab", scenario)
+
+
+def test_a_session_moves_in_the_old_way_while_a_node_may_be_older() -> None:
+    async def scenario(node: OneNode) -> None:
+        client = await Session(node).open()
+        for version in (3, 2):
+            node.front.data_version = lambda version=version: version
+            start = len(node.submitted)
+            client = await Session(node).open(client.id, client.password)
+            assert isinstance(await client.call("setData", "/", b"", -1), list)
+        assert ZNODES.value_version(node.value) == 1 and not ZNODES.needed(node.submitted[start:])
+
+    one_node.run("zab", scenario)
+
+
 def test_a_container_is_deleted_some_time_after_its_last_child() -> None:
     async def scenario(node: OneNode) -> None:
         client = await Session(node).open()
