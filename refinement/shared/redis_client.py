@@ -1,11 +1,13 @@
 """A Redis client for campaigns, and the mapping of its connections to redis_connection.pspec.
 
 Other runs check what a core answers. This checks that the front end asks the core what the client has asked, in order,
-and tells the client what the core has answered.
+and tells the client what the core has answered. Those runs are too slow to try many sequences of commands on one key,
+so this client also sends long transactions that begin by deleting their keys: the model alone knows their results.
 """
 
 import io
 from collections.abc import Iterator
+from itertools import takewhile
 from random import Random
 from typing import Any
 
@@ -14,6 +16,7 @@ from pyspec.refine.mapping.wire_clients import Exchange, ReplyMapping, WireClien
 from pyspec.refine.specification.cursor import Refused
 from pyspec.runtime.core.effects import OK, Command, Failure, Status
 from pyspec.runtime.simulator.fronts import ClientLink
+from refinement.shared import redis_model
 
 INVALID = (b"NONSENSE",)
 CONTROLS = {b"MULTI": "multi", b"EXEC": "exec", b"DISCARD": "discard", b"WATCH": "watch", b"UNWATCH": "unwatch"}
@@ -21,6 +24,35 @@ CONTROLS |= {INVALID[0]: "invalid"}
 KEYS = (b"k0", b"counter")
 NOT_SENT = frozenset((b"EXEC", b"SCRIPTED", b"VERSIONS", b"MEMBER"))
 """The commands of workloads that only front ends and operators send."""
+SCRATCH = (b"s0", b"s1")
+RESET = (b"DEL", *SCRATCH)
+OUTSIDE = frozenset((b"EXAT", b"PXAT", b"EXPIREAT", b"PEXPIREAT", b"EXPIRETIME", b"PEXPIRETIME", b"FENCE"))
+"""The words that make a result depend on the wall clock or on other keys."""
+
+
+def is_self_contained(command: Command) -> bool:
+    """Whether only the keys in SCRATCH determine a command's result."""
+    return len(command) > 1 and command[1] in SCRATCH and OUTSIDE.isdisjoint(command)
+
+
+def random_sequence(random: Random) -> Iterator[Command]:
+    """Commands on fresh keys, each followed by reads of its effect."""
+    yield RESET
+    for command in filter(is_self_contained, [redis_model.random_command(random, SCRATCH) for _ in range(24)]):
+        yield from (command, (random.choice((b"GET", b"PTTL", b"PTTL")), command[1]))
+
+
+def check_sequence(commands: tuple[Command, ...], results: Any) -> None:
+    """Compares the results of a transaction that begins with RESET with those of the model."""
+    if commands[:1] != (RESET,) or type(results) is not tuple:
+        return
+    model, done = redis_model.Model(), []
+    for command, result in zip(takewhile(is_self_contained, commands[1:]), results[1:]):
+        done.append(command)
+        if not redis_model.fits(result, wanted := redis_model.execute(model, command, 0)):
+            last = "; ".join([b" ".join(one).decode() for one in done if command[1] in one][-6:])
+            difference = f"the model of Redis has {redis_model.shown(wanted)}, the implementation {result!r}"
+            raise Refused("a result in a transaction differs", [f"the last of: {last}", difference])
 
 
 def read_reply(data: io.BytesIO) -> Any:
@@ -103,7 +135,10 @@ class RedisConnections(ReplyMapping):
             return self._ask(exchange.request)
         if answer == "of_transaction":
             conditions = sorted((KEYS[one.key], one.version) for one in self.cursor.get("conditions"))
-            return self._ask((b"EXEC", conditions, tuple(exchanges[n].request for n in self.cursor.get("executed"))))
+            commands = tuple(exchanges[n].request for n in self.cursor.get("executed"))
+            results = self._ask((b"EXEC", conditions, commands))
+            check_sequence(commands, results)
+            return results
         if answer == "of_versions":
             versions = self._ask((b"VERSIONS", *exchange.request[1:]))
             if isinstance(versions, Failure):
@@ -138,6 +173,9 @@ class RedisClient(WireClient):
                 mistakes = [random.choice((INVALID, watch, (b"MULTI",)))] if random.random() < 0.3 else []
                 end = b"EXEC" if random.random() < 0.8 else b"DISCARD"
                 commands = random.choice(([*before, (b"MULTI",), *commands, *mistakes, (end,)],) * 3 + ([watch],))
+            elif {b"EXEC", b"PEXPIRE"} <= protocol.writes and random.random() < 0.15:
+                valid = [one for one in random_sequence(random) if one[0] in offered and protocol.check(one) is None]
+                commands = [(b"MULTI",), *valid, (b"EXEC",)]
             yield tuple(commands)
 
     def call(self, node: str, command: Command) -> None:

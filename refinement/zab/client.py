@@ -25,8 +25,7 @@ SHORT = 1.0
 TIMEOUTS = (4000, 1000, 5000)
 """What each client asks for. One is below the least that a server grants."""
 PATHS = (("/a", "/a/b"), ("/a", "/a", "/a/b", "/a/b/c"), ("/a", "/a", "/ab", "/a/b", "/a/s0000000001"))
-ACLS = ((31, 0), (31, 0), (30, 31), (29, 31), (27, 31), (23, 31), (14, 31), (1, 31), (16, 0))
-"""Each operation is refused by some list: `get_acl` only by one with neither READ nor ADMIN."""
+ACLS = ((31, 0), (31, 0), (30, 31), (29, 31), (27, 31), (23, 31), (15, 31), (1, 31), (16, 0))
 WEIGHTS = {"create": 6, "set": 4, "delete": 4, "multi": 3, "read": 12, "set_acl": 2, "watches": 2, "other": 2}
 WEIGHTS |= {"move": 2, "close": 1}
 FIRED = {"created": wire.WATCH_LISTS[:2], "changed": wire.WATCH_LISTS[:2], "deleted": wire.WATCH_LISTS[:3]}
@@ -56,10 +55,18 @@ def random_request(random: Random, kind: str, paths: tuple[str, ...], acls: tupl
         "close": [("close",)],
     }
     choices["watches"] += [(name, path, random.randint(1, 5)) for name in ("check_watches", "remove_watches")]
-    if len(acls) > 1:
-        choices["read"][2] = ("get_acl", path)
     choices["other"] += [("multi_read", ("get", path, False), ("children", paths[0], False))]
     return random.choice(choices[kind])
+
+
+def try_rights(random: Random) -> Command:
+    """Requests that create a znode with any rights, try some operations on it, and delete it."""
+    reads: list[Command] = [(name, "/c", False) for name in ("exists", "get", "children")]
+    others: list[Command] = [("get_acl", "/c"), ("descendants", "/c"), ("multi", ("check", "/c", -1))]
+    others += [("set", "/c", b"", -1), ("set_acl", "/c", ACLS[0], -1)]
+    # Refusals are what is tested, so each right is granted only a quarter of the time.
+    acl = (random.getrandbits(5) & random.getrandbits(5) or 4, random.getrandbits(5))
+    return ("create", "/c", b"", acl, 0), *random.sample(reads + others, 4), ("delete", "/c", -1)
 
 
 class ZooKeeperClient(WireClient):
@@ -89,6 +96,8 @@ class ZooKeeperClient(WireClient):
                 yield random_request(random, kind, paths, acls)
             if turn == 0 or (turn == 1 and random.random() < 0.3):
                 yield from (("idle",), ("sleep",))
+            if len(acls) > 1:
+                yield try_rights(random)
             # A watch that is restored with exactly the zxid of the last change.
             path = random.choice(paths)
             change, read = random_request(random, "set", (path,), acls), ("get", path, True)

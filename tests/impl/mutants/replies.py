@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from impl.replica_set.documents import indexes, queries, store
 from impl.replica_set.front import cursors, mongodb
+from impl.shared import commands
 from impl.zab import Zab, tree
 from impl.zab.front import jute, watches, zookeeper
 from pyspec.runtime.fronts import front, local
@@ -84,6 +85,7 @@ MONGODB = (
     edited("cursor_drops_last", cursors.Cursors, "_batch", "bool(cursor.rest)", "len(cursor.rest) > 1"),
 )
 REDIS = (
+    edited("counting_persists", commands, "add", "item.deadline if", "None if"),
     edited("watch_overtakes", front.Connection, "submit", " and not self._writes", ""),
     edited("error_spoils_nothing", local, "_refuse", "aborted = True", "aborted = False"),
     in_table(local.HANDLERS, b"DISCARD", edited("keeps_watches", local, "_discard", "watched.clear()", "watched")),
