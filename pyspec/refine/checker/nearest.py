@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 from collections.abc import Iterator
+from weakref import WeakKeyDictionary
 
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -16,6 +17,8 @@ from pyspec.refine.specification.cursor import Position, SpecCursor
 from pyspec.refine.specification.why import branches, why_refused
 
 TRIED = 3000
+_SEARCHED: WeakKeyDictionary[Rejection, list[str]] = WeakKeyDictionary()
+"""A search can take seconds, and the short report, the full one and the JSON each need its result."""
 
 
 def nearest(mapping: ProtocolMapping, position: Position, rejection: Rejection) -> list[str]:
@@ -32,7 +35,9 @@ def nearest(mapping: ProtocolMapping, position: Position, rejection: Rejection) 
         action = mapping.abstract.runners[last.action or ""].action
         how = branches(mapping.abstract.instance, action, last.seen, last.args)
         return [f"{last.text}, which decides so:", *(f"    {line}" for line in how)] if how else [last.text]
-    return _searched(mapping, position, step)
+    if rejection not in _SEARCHED:
+        _SEARCHED[rejection] = _searched(mapping, position, step)
+    return _SEARCHED[rejection]
 
 
 def _searched(mapping: ProtocolMapping, position: Position, step: Step) -> list[str]:
