@@ -59,6 +59,16 @@ def random_request(random: Random, kind: str, paths: tuple[str, ...], acls: tupl
     return random.choice(choices[kind])
 
 
+def try_rights(random: Random) -> Command:
+    """Requests that create a znode with any rights, try some operations on it, and delete it."""
+    reads: list[Command] = [(name, "/c", False) for name in ("exists", "get", "children")]
+    others: list[Command] = [("get_acl", "/c"), ("descendants", "/c"), ("multi", ("check", "/c", -1))]
+    others += [("set", "/c", b"", -1), ("set_acl", "/c", ACLS[0], -1)]
+    # Refusals are what is tested, so each right is granted only a quarter of the time.
+    acl = (random.getrandbits(5) & random.getrandbits(5) or 4, random.getrandbits(5))
+    return ("create", "/c", b"", acl, 0), *random.sample(reads + others, 4), ("delete", "/c", -1)
+
+
 class ZooKeeperClient(WireClient):
     """A reply is recorded as its zxid and its result, and a watch event as the reply to the request `event`."""
 
@@ -86,6 +96,8 @@ class ZooKeeperClient(WireClient):
                 yield random_request(random, kind, paths, acls)
             if turn == 0 or (turn == 1 and random.random() < 0.3):
                 yield from (("idle",), ("sleep",))
+            if len(acls) > 1:
+                yield try_rights(random)
             # A watch that is restored with exactly the zxid of the last change.
             path = random.choice(paths)
             change, read = random_request(random, "set", (path,), acls), ("get", path, True)
