@@ -30,7 +30,7 @@ SWEEPS = {
     "encoding_any_size": Sweep(range(24), 480),  # 1.1
     "bounded_search": Sweep(range(16), 400),  # 0.35
     "proofs": Sweep(range(50), 600),  # 0.3
-    "liveness_proofs": Sweep(range(18), 180),  # 1
+    "liveness_proofs": Sweep(range(18), 180),  # 1.4
     "counting": Sweep(range(30), 600),  # 0.1
     "sums": Sweep(range(30), 600),  # 0.1
     "ground_instances": Sweep(range(40), 300),  # 0.074

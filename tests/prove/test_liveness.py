@@ -180,7 +180,9 @@ def compare(seed: int) -> str:
         result = check(instantiate(plain, "ci", {"Node": size}))
         return next(prop.verdict for prop in result.properties if prop.name == "live")
 
-    proof = prove(spec, options=Options(seconds=1, max_seconds=1.2, cti_seconds=0, threads=1, use_cache=False))
+    # Stating the obligations can take two seconds, and a proof that is cut short could not be wrong.
+    options = Options(seconds=1, max_seconds=5, cti_seconds=1, first_only=True, threads=1, use_cache=False)
+    proof = prove(spec, options=options)
     if conclude_liveness(spec, proof, lambda _: search(2) == "holds").verdict != "proved":
         return "not proved"
     assert [search(size) for size in (1, 2, 3)] == ["holds"] * 3, f"seed {seed}:\n{text}"
