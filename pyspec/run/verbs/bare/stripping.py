@@ -166,6 +166,9 @@ def _strip(
             splices.append(TextSplice(start, start + len(decl.kind), "invariant"))
         if isinstance(decl, s.PropertyDecl | s.Citation) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
+        if isinstance(decl, s.LivenessDecl) and decl.rank:  # it belongs to the proof, and may name its lemmas
+            start, end = file.locate(decl.rank)
+            splices.append(TextSplice(len(file.text[:start].rstrip()), end))
     drawings = [decl for decl in kept if isinstance(decl, s.MachineDecl)]
     drawn_in = [decl.model.name for decl in drawings if decl.model]
     headings = {part.start for part in locate_sections(file) for decl in drawings if file.locate(decl)[0] in part}

@@ -124,7 +124,8 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
     skipped += left_out(spec, _keep_tried(spec, result), NOT_NAMED)
     skipped += [*of_translation(spec), *list_unimported(whole)]
-    skipped += list_unchecked_scenarios(whole, "only `pyspec check` decides this")
+    command = " ".join(["pyspec check SPEC", *(f"--property {scenario.name}" for scenario in whole.scenarios)])
+    skipped += list_unchecked_scenarios(whole, f"a scenario is about one model: run `{command}`")
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
