@@ -295,7 +295,8 @@ def suggest_lemmas(session: Session, question: Question) -> None:
     changed = session.rewrite(question, session.subject.keep_claims({name}))
     if not any(claim.name == name and claim.provable for claim in changed.claims):
         raise NotCompared("no false invariant")
-    result = _prove(session, session.write(changed), question, suggest=True, search=True)
+    # The search for a violation gets only a twentieth of this, and here a timeout would fail the test.
+    result = _prove(session, session.write(changed), question, suggest=True, search=True, max_seconds=40.0)
     if result.exit_code == exits.WRONG:
         raise NotCompared("not proved: exit 2")
     if result.exit_code != exits.FAILED:
