@@ -35,13 +35,8 @@ def after_commit_at_once(turn: Turn) -> None:
 
 ORIGINAL = membership.after_commit
 BUGS: dict[str, tuple[Any, str, Any, str]] = {
-    "two changes at once": (config, "changing", lambda s: False, "no_change_open"),
-    "a change before a commit of the term": (
-        membership,
-        "committed_in_term",
-        lambda s: True,
-        "changes members in entry",
-    ),
+    "two changes at once": (config, "changing", lambda s: False, "is pending"),
+    "a change before a commit of the term": (membership, "committed_in_term", lambda s: True, "nothing in its term"),
     "a configuration that is cut off stays": (config, "drop_after", lambda turn, index: None, "uses the voters"),
     "a configuration holds once committed": (config, "adopt", lambda turn, entries: None, "uses the voters"),
     "learners count for commits": (replication, "quorum_index", quorum_of_everyone, "of the voters"),
@@ -58,7 +53,7 @@ BUGS: dict[str, tuple[Any, str, Any, str]] = {
 
 def checked(seeds: int) -> str:
     rejection = runs.walks(MAPPING, range(seeds))
-    return "" if rejection is None else " ".join((str(rejection), *rejection.lines))
+    return "" if rejection is None else str(rejection)
 
 
 def test_the_rules_hold() -> None:
