@@ -105,7 +105,7 @@ class Concerns(ReplyMapping):
     def _check_refusal(self, exchange: Exchange) -> None:
         reply = exchange.reply
         if reply.get("code") == NOT_PRIMARY and logged_at(self.step):
-            raise Refused("a write is in the oplog, and its client is told that it was refused", [])
+            raise Refused("a write is in the oplog, but its reply says that it was refused", [])
         if "txnNumber" in exchange.request and reply.get("code") in (NOT_PRIMARY, INTERRUPTED):
             self.same_reply({"errorLabels": ["RetryableWriteError"]}, {"errorLabels": reply.get("errorLabels")})
         is_primary = exchange.states[exchange.link.node].role == PRIMARY

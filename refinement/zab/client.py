@@ -1,7 +1,7 @@
 """A ZooKeeper client for campaigns. As the real one, it takes its session and watches along when it changes servers.
 
 Besides requests, a plan may tell it to `move` to another server, to `intrude` on its session with a wrong password,
-to `sleep` until its session has expired, or to `idle` as long with only pings. One that is told to `observe` only
+to `sleep` until its session has expired, or to `idle` as long with only pings. One with the call `observe` only
 reads and syncs, so that no write holds it up while its server lags.
 """
 
