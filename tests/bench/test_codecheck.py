@@ -1,9 +1,8 @@
-"""`make bench`: checked steps per CPU second against release 0.4.0, and what a process for each run costs.
+"""`make bench`: checked steps per CPU second, and what a process for each run costs.
 
 `BENCH_RUNS` sets the length of each search.
 """
 
-import compileall
 import json
 import logging
 import os
@@ -24,11 +23,9 @@ from pyspec.codecheck.search import attempt, prepared, search
 from pyspec.sim.replacing import binding_simulated_functions
 from pyspec.sim.simulation import parent_folder
 from tests.bench.peers import ROOT, measured, side_by_side
-from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 
-RELEASE = "95d9c8b0"
 RUNS = int(os.environ.get("BENCH_RUNS", "40"))
 EXAMPLES = {
     "primary-backup": ("primary_backup/test_replica.py", "TestReplica"),
@@ -40,27 +37,25 @@ EXAMPLES = {
 
 
 def test_checked_steps(publish, tmp_path, monkeypatch):
-    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs", "impl", "refinement", "docs/examples"))
-    monkeypatch.chdir(release / "docs/examples")
+    # The Go example finds its library by a relative path.
+    shutil.copytree(ROOT / "pyspec/sdk/go", tmp_path / "pyspec/sdk/go")
+    monkeypatch.chdir(shutil.copytree(ROOT / "docs/examples", tmp_path / "docs/examples"))
     commands = {"primary-backup": f"primary_backup/test_replica.py --runs {RUNS}"}
     if shutil.which("go"):
         subprocess.run(["go", "build", "-o", "node", "."], cwd="etcd_raft", check=True)
         commands["etcd's Raft"] = f"etcd_raft/test_etcd_raft.py --runs {RUNS}"
     commands |= {f"campaign {name}": f"campaign {name} --seconds {RUNS}" for name in ("raft", "multi_paxos")}
 
-    def measure_rate(source, command):
+    def measure_rate(command):
         words = [sys.executable, "-m", "pyspec", "refine", *command.split(), "--jobs", "1", "--json"]
-        output, seconds, *_ = measured(words, PYTHONPATH=str(source))
+        output, seconds, *_ = measured(words)
         result = json.loads(output)
         return result.get("checks", [result])[0]["steps"] / seconds
 
-    for source in (release, ROOT):  # writes the byte code
-        measure_rate(source, "primary_backup/test_replica.py --runs 1")
-        compileall.compile_dir(source / "impl", quiet=2)
-    print(f"{'steps per CPU second':24}{'0.4.0':>8}{'now':>8}{'ratio':>8}")
+    measure_rate("primary_backup/test_replica.py --runs 1")  # fills the caches
+    print(f"{'steps per CPU second':>40}")
     for title, command in commands.items():
-        old, new = side_by_side(partial(measure_rate, command=command), (release, ROOT))
-        print(f"{title:24}{old:8,.0f}{new:8,.0f}{new / old:8.2f}")
+        print(f"{title:24}{measure_rate(command):16,.0f}")
     publish("Checking your code")
 
 

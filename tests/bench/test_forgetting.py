@@ -1,4 +1,4 @@
-"""`make bench`: models with `forget` lines, against the same models without them in 0.5.0."""
+"""`make bench`: models with `forget` lines, against the same models without them."""
 
 import json
 import re
@@ -9,12 +9,10 @@ import pytest
 
 from tests.bench.peers import ROOT, measured
 from tests.bench.versions import Version
-from tests.stored.releases import checkout
 
 pytestmark = pytest.mark.bench
 
-BEFORE_FORGETTING = "09614407"
-#: Each with its constants, and the states after which 0.5.0 is stopped. It needs over a CPU minute for these.
+#: Each with its constants, and the states after which the plain model is stopped. It needs over a CPU minute for these.
 MODELS = (
     ("raft", "two_entries", (), 30_000_000),
     ("replica_set_messages", "two_terms", ("-c", "TERMS=3"), 90_000_000),
@@ -36,15 +34,14 @@ def measure(version, path, options):
 
 
 def test_forgetting(tmp_path, publish):
-    earlier = Version(checkout(BEFORE_FORGETTING, tmp_path / "release", ("pyspec", "specs")), tmp_path / "earlier")
     current = Version(ROOT, tmp_path / "current")
     plain = shutil.copytree(ROOT / "specs", tmp_path / "specs")
-    print(f"{'':39}{'0.5.0 states':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
+    print(f"{'':39}{'without':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
     for protocol, model, consts, most_states in MODELS:
         options = ["-m", model, *consts, "--max-states", str(most_states)]
         path = plain / f"{protocol}.pspec"
         path.write_text(re.sub(r"    (forget m in|expect \d).*", "", path.read_text()))
-        before, slow = measure(earlier, path, options)
+        before, slow = measure(current, path, options)
         after, fast = measure(current, ROOT / "specs" / path.name, options)
         print(f"{' '.join((protocol, model, *consts[1:])):39}{before}{after}{slow / fast:8.1f}")
     publish("Forgetting")
