@@ -59,7 +59,7 @@ jobs:
         run: |
           make setup
           .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang playwright ipython pymysql
-          .venv/bin/python -m pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
+          .venv/bin/python -m uv pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
           npm --prefix docs/editors/vscode run vsix
           npm --prefix /opt/node install redlock@5.0.0-beta.2 ioredis
           npm install --no-save pyodide@314.0.8 ace-builds@1.45.2
