@@ -1,4 +1,4 @@
-"""Folders that f3dd30c wrote for all clusters open with everything in them, and rolling upgrades from it work."""
+"""Folders that f3dd30c wrote for all clusters open with everything in them, and rolling upgrades work."""
 
 import contextlib
 from dataclasses import replace
@@ -32,10 +32,10 @@ def stored(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return files.unpacked("clusters", tmp_path_factory.mktemp("stored"), files.V2)
 
 
-@pytest.fixture(scope="module")
-def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The source of f3dd30c."""
-    return releases.checkout(releases.SECOND, tmp_path_factory.mktemp("second"))
+@pytest.fixture(scope="module", params=[releases.SECOND, releases.RELEASES[-1]])
+def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The source of the first release that has all clusters, or of the last one."""
+    return releases.checkout(request.param, tmp_path_factory.mktemp("release"))
 
 
 def acknowledged(folder: Path) -> dict[int, str]:

@@ -86,6 +86,18 @@ def test_the_page_on_python_runs_as_shown(release: str, unpack: Unpack, monkeypa
         pytest.param("3b0d4e04", "primary_backup/test_replica.py", marks=pytest.mark.slow),
         pytest.param("3b0d4e04", "processes/test_processes.py", marks=pytest.mark.slow),
         pytest.param("3b0d4e04", "http_store/test_store.py", marks=pytest.mark.slow),
+        *(
+            pytest.param(release, example, marks=pytest.mark.slow)
+            for release in RELEASES[4:]
+            for example in (
+                "primary_backup/test_replica.py",
+                "processes/test_processes.py",
+                "http_store/test_store.py",
+                "services/test_lock.py::TestFencedLock",
+                "services/test_leader.py::TestFencedLeader",
+                "services/test_increment.py::TestIncrementOnce",
+            )
+        ),
     ],
 )
 def test_an_example_of_checking_code_passes(release: str, example: str, unpack: Unpack) -> None:

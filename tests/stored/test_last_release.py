@@ -1,0 +1,88 @@
+"""The last release, taken from the git history, saves files, and today's commands use them."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from functools import partial
+
+import pytest
+
+from tests.stored.releases import RELEASES, ROOT, checkout
+
+pytestmark = pytest.mark.slow
+
+
+def run_command(source, command, exit_code=0):
+    words = [sys.executable, "-P", "-m", "pyspec", *command.split()]
+    environment = {**os.environ, "PYTHONPATH": str(source)}
+    done = subprocess.run(words, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == exit_code, done.stdout + done.stderr
+    return done.stdout
+
+
+run_today = partial(run_command, ROOT)
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory):
+    source = checkout(RELEASES[-1], tmp_path_factory.mktemp("release"), ["pyspec", "impl", "specs", "docs"])
+    assert run_command(source, "--version") != run_today("--version")
+    return source
+
+
+@pytest.fixture
+def run_release(release, tmp_path, monkeypatch):
+    shutil.copytree(release / "specs", tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+    return partial(run_command, release)
+
+
+@pytest.mark.parametrize(
+    ("example", "adapter"),
+    [
+        ("services", "test_lock.py::TestLock"),
+        ("services", "test_leader.py::TestLeader"),
+        ("services", "test_increment.py::TestIncrement"),
+        ("primary_backup", "test_replica.py::TestReplica"),
+    ],
+)
+def test_a_schedule_replays_with_the_same_events(example, adapter, release, run_release, tmp_path):
+    shutil.copytree(release / "docs/examples" / example, tmp_path, dirs_exist_ok=True)
+    for program in tmp_path.glob("replica.py"):  # the other examples have a bug already
+        program.write_text(program.read_text().replace("os.fsync(folder)", "pass"))
+    run_release(f"refine {adapter} --jobs 1 --seed 0 --runs 300", exit_code=1)
+    (schedule,) = tmp_path.glob(".pyspec/*.json")
+
+    def list_times(run):
+        report = run(f"refine {adapter} --replay .pyspec/{schedule.name}", exit_code=1)
+        return re.findall(r"^ +(\d+\.\d{3}) ", report, re.MULTILINE)
+
+    assert list_times(run_today) == list_times(run_release) != []
+
+
+@pytest.mark.parametrize("name", ["raft", "paxos", "zab"])
+def test_a_search_of_a_copy_resumes_with_its_pinned_counts(name, run_release):
+    command = f"check {name}.pspec --engine native --threads 1"
+    run_release(f"{command} --max-states 100 --checkpoint saved", exit_code=3)
+    assert "resumed with" in run_today(f"{command} --resume saved")
+
+
+def test_a_generated_test_is_accepted(run_release):
+    run_release("simulate two_phase_commit.pspec --runs 1 --save runs")
+    assert "accepted" in run_today("trace validate two_phase_commit.pspec runs/run-00001.itf.json")
+
+
+@pytest.mark.parametrize(
+    ("command", "index"),
+    [
+        ("prove two_phase_commit.pspec --export saved", "index.json"),
+        ("explore two_phase_commit.pspec --site saved", "pyspec-site.json"),
+    ],
+)
+def test_a_folder_is_recognized_and_written_again(command, index, run_release, tmp_path):
+    run_release(command)
+    os.utime(tmp_path / "saved" / index, (0, 0))
+    run_today(command)
+    assert (tmp_path / "saved" / index).stat().st_mtime > 0
