@@ -52,11 +52,11 @@ def test_a_schedule_replays_with_the_same_events(example, adapter, release, run_
     shutil.copytree(release / "docs/examples" / example, tmp_path, dirs_exist_ok=True)
     for program in tmp_path.glob("replica.py"):  # the other examples have a bug already
         program.write_text(program.read_text().replace("os.fsync(folder)", "pass"))
-    run_release(f"refine {adapter} --jobs 1 --seed 0 --runs 300", exit_code=1)
-    (schedule,) = tmp_path.glob(".pyspec/*.json")
+    failure = run_release(f"refine {adapter} --jobs 1 --seed 0 --runs 300", exit_code=1)
+    (replay,) = re.findall(r"^Replay: pyspec (.*)", failure, re.MULTILINE)
 
     def list_times(run):
-        report = run(f"refine {adapter} --replay .pyspec/{schedule.name}", exit_code=1)
+        report = run(replay, exit_code=1)
         return re.findall(r"^ +(\d+\.\d{3}) ", report, re.MULTILINE)
 
     assert list_times(run_today) == list_times(run_release) != []
