@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.bench.peers import ROOT, measured
-from tests.bench.versions import RELEASE, Version
-from tests.stored.releases import checkout
+from tests.bench.versions import Version
+from tests.stored.releases import RELEASES, checkout
 
 pytestmark = pytest.mark.bench
 
@@ -43,7 +43,8 @@ def measure_gains(version, words, expected):
     return alone / shared, sum(alone / run.result()[2] for run in pair)
 
 
-def test_searches(publish, tmp_path):
+def test_searches(tmp_path):
+    """These models were used in tuning, so nothing is published. `pytest -s` shows the table."""
     version = Version(ROOT, tmp_path)
     gains = []
     print(f"{'':28}{'states':>12}{'CPU s':>8}{'two threads':>13}{'two processes':>15}")
@@ -55,7 +56,6 @@ def test_searches(publish, tmp_path):
         gains.append(tuple(map(statistics.median, zip(*trials))))
         print(f"{row:28}{report['distinct']:12,}{cpu:8.1f}{format_gains(*gains[-1])}")
     print(f"{'geometric mean':48}{format_gains(*map(statistics.geometric_mean, zip(*gains)))}")
-    publish("The costliest models")
 
 
 def test_library(publish, tmp_path):
@@ -69,7 +69,7 @@ def test_library(publish, tmp_path):
 
 def test_library_against_the_last_release(tmp_path, monkeypatch, capsys):
     """Shows a slowdown before a release. The manual does not compare releases, so nothing is published."""
-    release = checkout(RELEASE, tmp_path / "release", ("pyspec", "specs"))
+    release = checkout(RELEASES[-1], tmp_path / "release", ("pyspec", "specs"))
     monkeypatch.chdir(tmp_path)
     versions = Version(release, tmp_path / "old"), Version(ROOT, tmp_path / "new")
     # Both at once, because the speed of a virtual machine drifts by more than the versions differ.

@@ -8,8 +8,6 @@ from pathlib import Path
 
 from tests.bench.peers import measured
 
-RELEASE = "95d9c8b0"  # 0.4.0
-
 
 class Version:
     """A source tree, with a cache that starts with only what all specifications share."""
