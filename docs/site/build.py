@@ -106,7 +106,7 @@ def _generate() -> list[str]:
 
     sources = [path for top in ("impl", "refinement", "specs", "tests/docs") for path in (ROOT / top).rglob("*")]
     read = sorted(str(path) for path in sources if path.suffix in (".py", ".pspec"))
-    read.append(str(ROOT / "docs" / "site" / "inductive.txt"))  # a column of library.md
+    read.append(str(ROOT / "docs" / "site" / "inductive.txt"))  # a table of library.md
     if kept.known("generated", identity()) == read:
         return []
     drifted = generate()
