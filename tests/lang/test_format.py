@@ -93,8 +93,8 @@ def test_what_cannot_be_read_is_refused() -> None:
         layout('protocol x\nvar y = "open\n')
 
 
-PAGE = Path(__file__).parents[2] / "docs" / "language.md"
-EXAMPLES = [UGLY, *re.findall(r"^```pspec\n(.*?)^```", PAGE.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)]
+PAGE = (Path(__file__).parents[2] / "docs" / "language.md").read_text(encoding="utf-8")
+EXAMPLES = [UGLY, *re.findall(r"^```pspec(?:-prelude)?\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)]
 
 
 def disturbed(text: str, draw: random.Random) -> str:
