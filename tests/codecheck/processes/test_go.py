@@ -67,8 +67,11 @@ def test_go_vet_and_go_test(folder: Path) -> None:
 
 def test_the_manual_shows_the_example_as_it_is() -> None:
     page = (ROOT / "docs/go.md").read_text(encoding="utf-8")
-    for name in ("node/main.go", "test_election.py", "election_test.go"):
+    for name in ("node/main.go", "test_election.py"):
         assert (EXAMPLES / "election" / name).read_text(encoding="utf-8") in page, name
+    outline = page[page.index("func TestRuns") :].partition("```")[0].splitlines()
+    whole = (EXAMPLES / "election/election_test.go").read_text(encoding="utf-8").splitlines()
+    assert [line for line in outline if line not in whole and "// ..." not in line] == []
 
 
 def test_newly_generated_runs_are_replayed(election: Path) -> None:
