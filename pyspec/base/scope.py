@@ -11,6 +11,8 @@ Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
 NOT_CHOSEN = "left out by the model"
 #: The reason for a property that the constants of a model make true, whatever the protocol does.
 SETTLED = "true by the settings alone"
+#: The reason for a claim that only a search of a model covers.
+ONLY_SEARCHED = "only `pyspec check` decides this"
 #: How the name of an `assert` begins, in a specification that claims nothing else.
 ASSERTION = "the assertion in line"
 #: The reason for a check that more time or memory would have made. Such a result is not cached.

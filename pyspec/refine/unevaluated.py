@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from pyspec.base.scope import ONLY_SEARCHED
 from pyspec.refine.checker.inferred import checker_of
 from pyspec.refine.mapping import Exemption, ProtocolMapping
 from pyspec.refine.mapping.origin import spec_path
@@ -63,8 +64,7 @@ def _in_steps(mapping: ProtocolMapping, runs: Sequence[str]) -> Iterator[Unevalu
     for one in declared(abstract.path):
         exemptions = {run: exempt[run][one.name] for run in runs if one.name in exempt[run]}
         if one.kind not in ("invariant", "step"):
-            reason = "they are not invariants or step properties; `pyspec check` checks them on the specification"
-            yield Unevaluated(abstract.path.name, one.name, one.kind, reason)
+            yield Unevaluated(abstract.path.name, one.name, one.kind, ONLY_SEARCHED)
         elif mapping.is_inferred:
             if one.name in skipped:
                 yield Unevaluated(abstract.path.name, one.name, one.kind, skipped[one.name])

@@ -98,7 +98,8 @@ def random_definition(random: Random) -> Document:
     """A command that creates an index, or drops the indexes or the collection."""
     field = random.choice(("n", "n", "a.m", "tags"))
     create = {"createIndexes": "c", "indexes": [{"key": {field: 1}, "name": field, "unique": field == "n"}]}
-    return random.choices([create, {"dropIndexes": "c", "index": "*"}, {"drop": "c"}], (8, 1, 1))[0]  # type: ignore[return-value]
+    commands: list[Document] = [create, {"dropIndexes": "c", "index": "*"}, {"drop": "c"}]
+    return random.choices(commands, (8, 1, 1))[0]
 
 
 def random_read(random: Random) -> Document:

@@ -106,4 +106,4 @@ def test_a_report_names_the_properties_that_were_not_evaluated(project: Path) ->
     code, said = run(project, *words, "--seconds", "0.2", "--json")
     reasons = {row["name"]: row["reason"] for row in json.loads(said)["not_evaluated"]}
     assert code == 0 and "`unwatched`" in reasons["never"] and "`hears = False`" in reasons["best_was_offered"]
-    assert "not evaluated in highest.pspec: never (" in run(project, *words, "--seconds", "0.2")[1]
+    assert "skipped: never (" in run(project, *words, "--seconds", "0.2")[1]

@@ -67,7 +67,8 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
         files, left_out = copy_specification(name, locate(source, folders=False), bare=bare)
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
-        raise click.UsageError(f"{', '.join(taken)} already exists; nothing was written. Choose another name")
+        verb = "exists" if len(taken) == 1 else "exist"
+        raise click.UsageError(f"{', '.join(taken)} already {verb}; nothing was written. Choose another name")
     write_all((Path(file), text) for file, text in files.items())
     console = make_console()
     console.print(plain("wrote " + ", ".join(files)))

@@ -293,9 +293,14 @@ def clean(text: str, most: int = 200) -> str:
     return short.replace("\n", " ")
 
 
+def count_runs(runs: dict[str, int]) -> str:
+    """How many runs of each kind a campaign made."""
+    return ", ".join(f"{count} {NAMES.get(name, name)}" for name, count in sorted(runs.items()))
+
+
 def campaign_data(report: Campaign) -> dict[str, Any]:
     """A campaign as JSON. Without a failure the verdict is `unknown`, because a campaign only samples."""
-    runs = ", ".join(f"{count} {NAMES.get(name, name)}" for name, count in sorted(report.runs.items()))
+    runs = count_runs(report.runs)
     return {
         "way": "campaign",
         "protocol": report.protocol,

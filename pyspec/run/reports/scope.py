@@ -3,30 +3,29 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
-from pyspec.base.scope import VerdictScope
+from pyspec.base.scope import CheckedClaim, VerdictScope
 from pyspec.base.words import count, plural
 from pyspec.run.reports.outcomes import Json, suite_of
 from pyspec.run.reports.text import WIDTH, Line, Printer, name_within, plain, wrap
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
-MAX_ROWS = 8  # a pass with more claims has no table, in which every row would say the same
 MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
+#: The kinds of properties that only support the guarantees, with the nouns by which a pass counts them.
+AUXILIARY = {"lemma": "lemma", "reachable": "goal"}
 
 
-def write_scope(out: Printer, scope: VerdictScope, constants: str = "", *, names_all: bool = False) -> None:
-    """Writes a line for each kind of evidence, each assumption, and each reason for which claims were skipped.
+def write_scope(
+    out: Printer, scope: VerdictScope, constants: str = "", *, kinds: Mapping[str, str] | None = None
+) -> None:
+    """Writes a line for each group of checked claims, each assumption, and each reason for which claims were skipped.
 
     `constants` are the settings that a heading has named. An extent then shows only those that differ.
-    `names_all` is for a result that has no table of its claims.
+    `kinds` has the kind of each property, for a result without a table of them. Its guarantees are then all named.
     """
-    checked: dict[tuple[str, str], list[str]] = defaultdict(list)
-    for claim in scope.checked:
-        checked[claim.evidence, claim.extent].append(claim.claim)
-    for (evidence, extent), claims in checked.items():
-        named = ", ".join(claims) if names_all else _name_or_count(claims)
-        out.print(wrap(plain(f"  checked: {named} ({evidence}: {_omit_settings(extent, constants)})")))
+    for line in _describe_checked(scope.checked, constants, kinds):
+        out.print(wrap(plain(line)))
     for assumption in scope.assumed:
         out.print(wrap(plain(f"  assumed: {assumption}")))
     skipped: dict[tuple[str, bool], list[str]] = defaultdict(list)
@@ -39,9 +38,44 @@ def write_scope(out: Printer, scope: VerdictScope, constants: str = "", *, names
             out.print(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
 
 
+def _describe_checked(
+    checked: Sequence[CheckedClaim], constants: str, kinds: Mapping[str, str] | None
+) -> Iterator[str]:
+    """Each group of claims once, with all the evidence for it."""
+    by_evidence: dict[tuple[str, str], list[str]] = defaultdict(list)
+    for claim in checked:
+        by_evidence[claim.evidence, claim.extent].append(claim.claim)
+    by_claims: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    for (evidence, extent), names in by_evidence.items():
+        detail = "" if extent == constants else f": {_omit_settings(extent, constants)}"
+        by_claims[tuple(names)].append(f"({evidence}{detail})")
+    named: set[str] = set()
+    for claims, grounds in by_claims.items():
+        if kinds is None:
+            subject = _name_or_count(claims)
+        elif len(claims) > MAX_NAMED and named.issuperset(claims):
+            subject = f"{count(len(claims))} of the above"
+        else:
+            subject = _name_guarantees(claims, kinds)
+        named.update(claims)
+        yield f"  checked: {subject} {grounds[0]}"
+        yield from (f"    also {ground}" for ground in grounds[1:])
+
+
+def _name_guarantees(claims: Sequence[str], kinds: Mapping[str, str]) -> str:
+    totals = Counter(kinds.get(claim) for claim in claims)
+    counted = {kind: plural(totals[kind], noun) for kind, noun in AUXILIARY.items() if totals[kind] > MAX_NAMED}
+    return ", ".join([*(claim for claim in claims if kinds.get(claim) not in counted), *counted.values()])
+
+
+def omit_off(constants: str) -> str:
+    """The settings without those that are off."""
+    return ", ".join(setting for setting in constants.split(", ") if not setting.endswith(" = false"))
+
+
 def bracket_constants(constants: str) -> str:
     """The settings for a heading, without those that are off."""
-    shown = ", ".join(setting for setting in constants.split(", ") if not setting.endswith(" = false"))
+    shown = omit_off(constants)
     return f" ({shown})" if shown else ""
 
 

@@ -12,7 +12,7 @@ from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
-from pyspec.run.reports.scope import MAX_NAMED, MAX_ROWS, bracket_constants, write_scope
+from pyspec.run.reports.scope import MAX_NAMED, bracket_constants, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
 from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
 
@@ -316,6 +316,14 @@ def list_failures(out: Printer, result: RunResult) -> None:
     out.print(Line(result.headline, "bold yellow" if result.exit_code == exits.BUDGET else "bold red"))
 
 
+def _is_clean_pass(report: Report) -> bool:
+    """Whether the line `checked` names the claims, in place of a table in which every row would say the same."""
+    properties = list_unsettled(report)
+    if report.get("asked") and any(prop["kind"] in ("reachable", "scenario") for prop in properties):
+        return False  # the row has the answer, such as the length of the run
+    return {prop["verdict"] for prop in properties} == {"holds"} and not exit_code(report)
+
+
 def _write_verdicts(out: Printer, report: Report) -> None:
     width = label_width(report)
     # The line SKIPPED names the undecided ones, with the reason.
@@ -335,14 +343,18 @@ def write(
     out.print(wrap(f"  {numbers(report)}"))
     for note in [*reductions(report), *report.get("notes", [])]:
         out.print(wrap(Line(f"  {note}", "dim")))
-    verdicts = [prop["verdict"] for prop in list_unsettled(report)]
-    is_long_pass = len(verdicts) > MAX_ROWS and set(verdicts) == {"holds"} and not exit_code(report)
-    if not is_long_pass:
+    is_clean = _is_clean_pass(report)
+    if not is_clean:
         _write_verdicts(out, report)
-    for line in expectation_lines(report):
-        out.print(line)
+    counts_met = [line["met"] and isinstance(line["expected"], int) for line in report["expectations"]]
+    if is_clean and counts_met and all(counts_met):
+        out.print(Line("  the counts are as expected", "green"))
+    else:
+        for line in expectation_lines(report):
+            out.print(line)
     in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
-    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), names_all=is_long_pass)
+    kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if is_clean else None
+    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
     if untried:
         out.print(wrap(Line(f"  {untried}", "yellow")))
     write_tests(out, report)

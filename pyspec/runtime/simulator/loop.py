@@ -4,9 +4,11 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import Any, TypeVarTuple
 
 from pyspec.runtime.simulator.simulation import SECOND, Host, Simulation
+
+Args = TypeVarTuple("Args")
 
 
 class NodeLoop(asyncio.AbstractEventLoop):
@@ -32,19 +34,23 @@ class NodeLoop(asyncio.AbstractEventLoop):
         """The simulated time in seconds."""
         return self._simulation.now / SECOND
 
-    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
+    def call_soon(self, callback: Callable[[*Args], object], *args: *Args, context: Any = None) -> asyncio.Handle:
         """Run a callback after the simulation's current action."""
         handle = asyncio.Handle(callback, args, self, context)
         self._enqueue(handle)
         return handle
 
-    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
+    def call_later(
+        self, delay: float, callback: Callable[[*Args], object], *args: *Args, context: Any = None
+    ) -> asyncio.TimerHandle:
         """Run a callback after simulated seconds."""
         handle = asyncio.TimerHandle(self.time() + delay, callback, args, self, context)
         self._simulation.after(max(0, round(delay * SECOND)), partial(self._enqueue, handle))
         return handle
 
-    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
+    def call_at(
+        self, when: float, callback: Callable[[*Args], object], *args: *Args, context: Any = None
+    ) -> asyncio.TimerHandle:
         """Run a callback at a simulated time."""
         return self.call_later(when - self.time(), callback, *args, context=context)
 

@@ -13,6 +13,7 @@ from pyspec.refine.specification.abstract import declared
 from pyspec.refine.unevaluated import list_further
 
 Json = Mapping[str, Any]
+NEVER_REACHED = "coverage-guided walks never reached it"
 
 
 def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> VerdictScope:
@@ -21,7 +22,7 @@ def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> Ver
     evidence, extent = _describe_evidence(data)
     checked = [CheckedClaim("refinement", evidence, extent)]
     rows = data.get("not_evaluated", ())
-    skipped = [SkippedClaim(_name_property(row, path.name), row["reason"], excused=True) for row in rows]
+    skipped = [SkippedClaim(name_property(row, path.name), row["reason"], excused=True) for row in rows]
     left_out = {row["name"] for row in rows if row["spec"] == path.name and not row["partly"]}
     partly = {row["name"] for row in rows if row["spec"] == path.name and row["partly"]}
     for prop in declared(path):
@@ -29,10 +30,10 @@ def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> Ver
             checked.append(CheckedClaim(prop.name, "sampled" if prop.name in partly else evidence, extent))
     for name in dict.fromkeys(Path(kind.spec).name for kind in list_further(mapping)):
         if count := data.get("further_actions", {}).get(name):
-            checked.append(CheckedClaim(f"actions of {name}", "sampled", f"{count:,} taken"))
+            checked.append(CheckedClaim(name_actions(name), "sampled", f"{count:,} taken"))
         else:
             reason = "no run took one" if data["way"] == "campaign" else "only campaigns check them"
-            skipped.append(SkippedClaim(f"actions of {name}", reason, excused=True))
+            skipped.append(SkippedClaim(name_actions(name), reason, excused=True))
     skipped.append(SkippedClaim(mapping.uncovered, "no specification covers it", excused=True))
     skipped += _list_unreached(mapping, data, failure is not None)
     if failure == "unknown":
@@ -41,7 +42,12 @@ def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> Ver
     return VerdictScope(tuple(checked), (), tuple(skipped))
 
 
-def _name_property(row: Json, own_spec: str) -> str:
+def name_actions(spec: str) -> str:
+    """The claim that runs follow the actions of a further specification."""
+    return f"actions of {spec}"
+
+
+def name_property(row: Json, own_spec: str) -> str:
     name: str = row["name"] if row["spec"] == own_spec else f"{row['name']} of {row['spec']}"
     return f"{name} at some steps" if row["partly"] else name
 
@@ -71,6 +77,6 @@ def _list_unreached(mapping: ProtocolMapping, data: Json, has_failed: bool) -> I
         for action in dict.fromkeys(behaviour["action"] for behaviour in data["missing"]):
             yield SkippedClaim(f"behaviours of {action}", ended)
     for action in data.get("never_tried", ()):
-        yield SkippedClaim(action, "coverage-guided walks never reached it", excused=True)
+        yield SkippedClaim(action, NEVER_REACHED, excused=True)
     for action, reason in sorted(mapping.unimplemented.items()):
         yield SkippedClaim(action, f"not implemented: {reason}", excused=True)

@@ -7,7 +7,7 @@ import os
 import shlex
 import tempfile
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Literal
 
@@ -22,10 +22,10 @@ from pyspec.refine.strategies.campaign import Found
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import Outcome
-from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import OnLine, Transcript, wrap
+from pyspec.run.reports.text import OnLine, Transcript
 from pyspec.run.verbs.arguments import PathLike
 from pyspec.run.verbs.cores.claims import find_scope
+from pyspec.run.verbs.cores.passing import OUT_OF_TIME, describe_pass
 from pyspec.run.verbs.results import Result
 
 #: The folder for the test that replays a failure, unless `save` names a file.
@@ -72,20 +72,14 @@ def conclude(
     """
     if left_out is not None:
         data = data | {"not_evaluated": [asdict(row) for row in left_out]}
-    notes = list(unevaluated.lines(left_out or []))
     scope = find_scope(mapping, data, None if failure is None else failure.rejection.kind)
     data = data | dict(scope.to_json()) | {"uncovered": mapping.uncovered}
     data["warnings"] = list(map(to_json, list_warnings_for_logs(mapping.abstract.as_written)))
     if failure is None:
-        out = Transcript()
-        out.print("\n".join([*map(wrap, data["summary"].splitlines()), *(wrap(f"    {note}", 6) for note in notes)]))
-        out.print(f"    no specification covers: {mapping.uncovered}")
-        # The notes and the summary name what is excused.
-        write_scope(out, replace(scope, skipped=scope.unexcused))
-        text = out.text.rstrip("\n")
+        text = describe_pass(mapping, data)
         data = data | {"failure": None}
         if data["verdict"] == "incomplete":
-            return CoreConclusion(text, data, exits.BUDGET, "the time ran out before everything was covered")
+            return CoreConclusion(text, data, exits.BUDGET, OUT_OF_TIME)
         return CoreConclusion(text, data, exits.OK)
     mapping = failure.mapping or mapping
     text = report.failure_text(mapping, failure)

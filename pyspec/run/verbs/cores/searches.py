@@ -158,7 +158,7 @@ def guided(
     wanted, covered, walk, cluster = coverage.guide(mapping, seconds, seed)
     data = report.guided_data(mapping, wanted, covered, seed)
     if walk is None or walk.rejection is None:
-        conclusion = conclude(mapping, data, None)  # its summary already lists what was left out
+        conclusion = conclude(mapping, data, None)  # its data already list what was left out
     else:
         failure = Found("guided walk", str(seed), walk.rejection, walk, cluster, before=len(walk.choices))
         conclusion = conclude(mapping, data, failure, save, name, unevaluated.in_guided(mapping))

@@ -10,7 +10,7 @@ from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.schema import TraceReport
 from pyspec.run.reports.scope import bracket_constants, write_scope
-from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.reports.text import Line, Printer, plain, wrap
 from pyspec.run.verbs.diff.schema import (
     ActionChangeReport,
     DefinitionChangeReport,
@@ -30,15 +30,18 @@ CONCLUSIONS = {
 }
 
 
-def introduction(report: DiffFindings) -> Iterator[str]:
+def introduction(report: DiffReport) -> Iterator[str]:
     """The lines that say what was compared."""
-    for side, version in (("Old", report["old"]), ("New", report["new"])):
-        constants = bracket_constants(version["constants"])
-        yield f"{side}: {version['file']}, model {version['model']}{constants}"
+    old, new = (
+        f"model {side['model']}{bracket_constants(side['constants'])}" for side in (report["old"], report["new"])
+    )
+    yield f"Old: {report['old']['file']}, {old}"
+    yield f"New: {report['new']['file']}" + ("" if new == old else f", {new}")
     yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
     for one in report["left_out"]:
         yield f"Left out: {one['name']} ({one['reason']})"
-    if report["actions"]:
+    is_in_verdict = report["not_exercised"] and all(action["change"] == "changed" for action in report["actions"])
+    if report["actions"] and not is_in_verdict:
         yield f"Edited: {', '.join(map(_name_edit, report['actions']))}"
     for note in report["notes"]:
         yield f"Note: {note}"
@@ -108,10 +111,7 @@ def sections(report: DiffFindings) -> Iterator[tuple[str, TraceReport | None]]:
         yield f"Undecided: {verdict_line(change)}", None
 
 
-def write(out: Printer, report: DiffReport) -> None:
-    """Writes the report as text."""
-    for line in introduction(report):
-        out.print(plain(line))
+def _write_findings(out: Printer, report: DiffReport) -> None:
     out.print()
     for line, trace in sections(report):
         out.print(Line(plain(line), "bold"))
@@ -120,6 +120,19 @@ def write(out: Printer, report: DiffReport) -> None:
     for heading, *lines in map(machine_lines, report["machines"]):
         out.print(Line(plain(heading), "bold"))
         out.print("".join(f"  {plain(line)}\n" for line in lines))
+
+
+def write(out: Printer, report: DiffReport) -> None:
+    """Writes the report as text."""
+    for line in introduction(report):
+        out.print(wrap(plain(line)))
+    machines = report["machines"]
+    has_findings = report["changed"] or report["definitions"] or report["undecided"]
+    has_other_arrows = any(machine["appeared"] or machine["vanished"] for machine in machines)
+    if report["verdict"] != "same" or has_findings or has_other_arrows:
+        _write_findings(out, report)
+    elif labels := sum(len(machine["labels"]) for machine in machines):
+        out.print(f"Machines: the edit concerns {plural(labels, 'label')}, listed by --markdown")
     write_scope(out, VerdictScope.from_json(report))
     unseen = report["not_exercised"]
     advice = f" Try: {unseen['command']}" if unseen and unseen["command"] else ""

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import SETTLED, VerdictScope
+from pyspec.base.scope import ONLY_SEARCHED, SETTLED, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.reports.schema import ClaimVerdict
-from pyspec.run.reports.scope import MAX_ROWS
+from pyspec.run.reports.scope import omit_off
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.reports.untried import write_check_command
 from pyspec.run.search import cache, tla
@@ -124,8 +124,7 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
     skipped += left_out(spec, _keep_tried(spec, result), NOT_NAMED)
     skipped += [*of_translation(spec), *list_unimported(whole)]
-    command = " ".join(["pyspec check SPEC", *(f"--property {scenario.name}" for scenario in whole.scenarios)])
-    skipped += list_unchecked_scenarios(whole, f"a scenario is about one model: run `{command}`")
+    skipped += list_unchecked_scenarios(whole, ONLY_SEARCHED)
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
     fates = {shown: fate for fate, shown in VERDICTS.items()}
@@ -419,7 +418,7 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     if report["verdict"] == "error":
         diagnostics.show(out, map(diagnostics.from_json, report["shown"]))
         return
-    head = Line.assemble((plain(report["protocol"]), "bold"), f", {plain(report['setting'])}")
+    head = Line.assemble((plain(report["protocol"]), "bold"), f", {_name_setting(report)}")
     if report["flaws"]:
         head = Line.assemble(head, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     out.print(head)
@@ -428,7 +427,7 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     settled = VerdictScope.from_json(report).settled
     untried = [prop for prop in report["properties"] if prop["verdict"] == "not tried"]
     unlisted = untried if len(untried) > MOST_UNTRIED else []
-    if _is_long_pass(report):
+    if _is_clean_pass(report):
         unlisted = report["properties"]
     for prop in report["properties"]:
         if prop not in unlisted and (prop["verdict"] != "proved" or prop["name"] not in settled):
@@ -448,15 +447,21 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     _write_rest(out, report)
     for hint in report.get("hints", ()):
         write_wrapped(out, f"hint: {hint}")
+    if _lacks_only_refinement(report):
+        write_wrapped(out, "hint: only refinement is unproved; --no-refinement leaves it to `pyspec check`")
     out.print(_conclusion(report))
 
 
 tell = write  # the name in earlier releases
 
 
-def _is_long_pass(report: ProofReport) -> bool:
+def _is_clean_pass(report: ProofReport) -> bool:
     """Whether the line `checked` names the claims, in place of a table. A report of 0.2.0 has no such line."""
-    return report["exit_code"] == exits.OK and len(report["properties"]) > MAX_ROWS and "checked" in report
+    return report["exit_code"] == exits.OK and "checked" in report
+
+
+def _name_setting(report: ProofReport) -> str:
+    return plain(omit_off(report["setting"]) or report["setting"])
 
 
 def _numbers(report: ProofReport) -> str:
@@ -532,6 +537,12 @@ def _may_have_bug(report: ProofReport) -> bool:
     return is_open and not tla.is_tla(report["file"])
 
 
+def _lacks_only_refinement(report: ProofReport) -> bool:
+    """Whether every other claim is proved, and no run is known that breaks a refinement."""
+    unproved = {prop["kind"] for prop in report["properties"] if prop["verdict"] != "proved"}
+    return unproved == {"refines"} and _may_have_bug(report)
+
+
 def _write_rest(out: Printer, report: ProofReport) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
@@ -539,7 +550,9 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
         flaws = [word for flaw in report["flaws"] for word in ("--flaw", flaw)]
         out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
     needed.write(out, report)
-    write_lists(out, VerdictScope.from_json({"assumed": report["axioms"], **report}), names_all=_is_long_pass(report))
+    scope = VerdictScope.from_json({"assumed": report["axioms"], **report})
+    kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if _is_clean_pass(report) else None
+    write_lists(out, scope, report["setting"], kinds=kinds)
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
         write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
     exporting.write(out, report)
@@ -571,11 +584,11 @@ def _conclusion(report: ProofReport) -> Line:
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
     if any(omission["reason"] in (NOT_NAMED, SETTLED) for omission in report.get("skipped", ())):
         lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
-        return Line(f"{lead} {plain(report['setting'])}: only the properties listed above{cached}", "bold green")
+        return Line(f"{lead} {_name_setting(report)}: only the properties listed as checked{cached}", "bold green")
     if report["verdict"] == "proved":
         laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])
         what = "every law" if laws else "every invariant, lemma and step property"
         if live := [prop["name"] for prop in report["properties"] if prop["kind"] == "liveness"]:
             what += f", and liveness {name_first(live, 40)}"
-        return Line(f"PROVED for {plain(report['setting'])}: {what}{cached}", "bold green")
-    return Line(f"INDUCTIVE at {plain(report['setting'])}: every invariant and lemma{cached}", "bold green")
+        return Line(f"PROVED for {_name_setting(report)}: {what}{cached}", "bold green")
+    return Line(f"INDUCTIVE at {_name_setting(report)}: every invariant and lemma{cached}", "bold green")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
@@ -114,10 +114,12 @@ def unexcused_claims(report: FileFields) -> list[str]:
     return list(dict.fromkeys(omission.claim for omission in VerdictScope.from_json(report).unexcused))
 
 
-def write_lists(out: Printer, scope: VerdictScope, *, names_all: bool = False) -> None:
+def write_lists(
+    out: Printer, scope: VerdictScope, setting: str = "", *, kinds: Mapping[str, str] | None = None
+) -> None:
     """Writes the three lists. A claim with a counterexample has been reported above them."""
     proved = tuple(claim for claim in scope.checked if claim.evidence != "bounded")
-    write_scope(out, replace(scope, checked=proved), names_all=names_all)
+    write_scope(out, replace(scope, checked=proved), setting, kinds=kinds)
 
 
 def write_wrapped(out: Printer, text: str, style: str = "") -> None:

@@ -19,7 +19,15 @@ from pyspec.run.search.runner import load
 from pyspec.run.verbs.prove.falsifying import search_model, violated
 from pyspec.run.verbs.prove.proving import Asked
 from pyspec.run.verbs.prove.schema import OpenStepReport, SuggestionReport
-from pyspec.run.verbs.prove.scope import CLAIMS, left_out, of_translation, with_scope, write_lists, write_wrapped
+from pyspec.run.verbs.prove.scope import (
+    CLAIMS,
+    left_out,
+    of_translation,
+    unexcused_claims,
+    with_scope,
+    write_lists,
+    write_wrapped,
+)
 from pyspec.run.verbs.prove.support import name_supporting
 
 if TYPE_CHECKING:
@@ -332,9 +340,9 @@ def _write_for_tla(out: Printer, report: SuggestionReport) -> None:
 
 
 def write(out: Printer, report: SuggestionReport) -> None:
-    """Writes the lemmas as lines to paste, and the remaining counterexamples to induction."""
-    end = ENDS[report["status"]].replace("any size", report.get("setting", "any size"))
-    out.print(plain(f"{report['protocol']}  {end}"))
+    """Writes the lemmas as lines to paste, the remaining counterexamples to induction, and the verdict."""
+    setting = report.get("setting", "any size")
+    out.print(plain(f"{report['protocol']}, {setting}"))
     what = duration(report["seconds"])
     if report["rounds"]:
         what = f"{plural(report['rounds'], 'round')} in {what}"
@@ -350,7 +358,7 @@ def write(out: Printer, report: SuggestionReport) -> None:
         out.print(plain(f"{prop['name']} is false in a reachable state ({report['sizes']})"))
         for line in prop["trace"]["text"].splitlines() if prop["trace"] else ():
             out.print(plain(line))
-    write_lists(out, VerdictScope.from_json({"assumed": report.get("axioms", ()), **report}))
+    write_lists(out, VerdictScope.from_json({"assumed": report.get("axioms", ()), **report}), setting)
     for hint in report.get("hints", ()):
         out.print(plain(f"  hint: {hint}"))
     if "setting" in report:
@@ -361,3 +369,9 @@ def write(out: Printer, report: SuggestionReport) -> None:
             out.print(plain(f"    {line}"))
     if report["status"] in ("partial", "nothing") and report["left"]:
         out.print(plain("  A `hint NAME(x: T): ...` in the specification names a predicate to build lemmas from."))
+    verdict = ENDS[report["status"]].replace("any size", setting)
+    if dropped and report["status"] == "inductive":
+        verdict += ", once the false lemmas are deleted"
+    elif report["status"] == "inductive" and unexcused_claims(report):
+        verdict += ", except for what is SKIPPED"
+    out.print(plain(verdict))

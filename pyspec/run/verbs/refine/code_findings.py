@@ -3,31 +3,29 @@
 from __future__ import annotations
 
 import os
-import re
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from itertools import groupby
 from typing import Any
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
+from pyspec.codecheck.faults import FAULT_ROWS
 from pyspec.codecheck.findings import Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Transcript, plain
+from pyspec.run.reports.text import Line, Transcript, plain, wrap
 
 MOST_EVENTS = 40
-WIDTH = 120
 
 
-def _wrap(line: Line) -> Iterator[Line]:
-    _, style = line.parts[0]
-    whole = re.sub(r"\n *", " ", line)  # a claim comes wrapped, with another indentation
-    for text in textwrap.wrap(whole, WIDTH, subsequent_indent=" " * 6, break_long_words=False, break_on_hyphens=False):
-        yield Line(text, style)
+def join_idle_faults(skipped: Sequence[SkippedClaim]) -> tuple[SkippedClaim, ...]:
+    """Gives one reason, and so one line, to the faults that nobody asked for and that had no effect."""
+    idle = {SkippedClaim(name, row.no_effect, excused=True) for name, row in FAULT_ROWS.items()}
+    return tuple(replace(claim, reason="never took effect") if claim in idle else claim for claim in skipped)
 
 
 @dataclass(frozen=True)
@@ -90,8 +88,9 @@ class AdapterCheck:
         how = "replay" if self.seed is None else f"seed {self.seed}"
         yield Line(f"{self.name} {against}, {how}: {plural(result.runs, 'run')}, {plural(result.steps, 'step')}")
         if found is None or found.kind == "unknown":
-            for line in (*map(Line, self._coverage()), *self._list_claims()):
-                yield from _wrap(line)
+            for line in (*map(wrap, self._coverage()), *self._list_claims()):
+                _, style = line.parts[0]
+                yield from (Line(text, style) for text in line.splitlines())
         yield from diagnostics.rendered(result.warnings)
         if found is None and self.problem:
             yield Line(plain(f"unknown: {self.problem}"), "bold yellow")
@@ -117,10 +116,13 @@ class AdapterCheck:
                 yield f"  {title}: {', '.join(names)}"
         if flaws := len(result.exposed_flaws) + len(result.possibly_exposed_flaws) + len(result.unexposed_flaws):
             line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
-            yield line + (f"; not {', '.join(result.unexposed_flaws)}" if result.unexposed_flaws else "")
-        if possible := ", ".join(result.possibly_exposed_flaws):
-            yield f"    perhaps also {possible} (if the code attempts that step; not confirmed)"
-        yield from (f"  guard never seen false: {guard}" for guard in result.guards_never_false)
+            if result.unexposed_flaws:
+                line += f"; not {', '.join(result.unexposed_flaws)}"
+            if result.possibly_exposed_flaws:
+                line += f"; perhaps also {', '.join(result.possibly_exposed_flaws)} (not confirmed)"
+            yield line
+        if guards := result.guards_never_false:
+            yield f"  {'guard' if len(guards) == 1 else 'guards'} never seen false: {'; '.join(guards)}"
         if (result.unexposed_flaws or result.guards_never_false) and result.infers_messages:
             yield "    only known messages count here; `view_message` makes all known"
 
@@ -133,7 +135,8 @@ class AdapterCheck:
             extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
             checked.append(CheckedClaim("faults that took effect", "sampled", extent))
         lines: list[Line] = []
-        write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)))
+        shortened = replace(scope, checked=tuple(checked), skipped=join_idle_faults(scope.skipped))
+        write_scope(Transcript(lines.append), shortened)
         return lines
 
     def _counterexample(self, found: Counterexample) -> Iterator[str]:

@@ -1,0 +1,101 @@
+"""A clean pass names each claim once and no constant that is off, and ends with its verdict."""
+
+import pytest
+
+from pyspec import run
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.codecheck.faults import FAULT_ROWS
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import WIDTH, Transcript
+from pyspec.run.verbs.refine.code_findings import join_idle_faults
+
+DIAL = """protocol dial
+const WILD: bool = false
+const TOP: int = 2
+var x: 0..9 = 0
+action turn:
+    when x < TOP
+    x = 2 if WILD else 1
+invariant stays_low: x < 3
+reachable moved: x == 1
+scenario once:
+    turn
+model ci: TOP = 2    expect 2 states
+"""
+
+
+@pytest.fixture
+def dial(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "dial.pspec").write_text(DIAL)
+    return "dial.pspec"
+
+
+@pytest.mark.parametrize(
+    ("verb", "options", "verdict"),
+    [
+        (run.check, {"engine": "python"}, "holds: "),
+        pytest.param(run.prove, {}, "PROVED for any size: ", marks=pytest.mark.solver),
+        pytest.param(run.prove, {"model": "ci"}, "INDUCTIVE at TOP = 2: ", marks=pytest.mark.solver),
+        pytest.param(run.prove, {"suggest": True}, "inductive: ", marks=pytest.mark.solver),
+    ],
+)
+def test_a_pass(dial, verb, options, verdict):
+    result = verb(dial, threads=1, **options)
+    assert result.ok and result.text.splitlines()[-1].startswith(verdict)
+    assert result.text.count("stays_low") == result.text.count("moved") == 1
+    assert result.text.count("once") <= 1 and "WILD" not in result.text
+
+
+def test_a_goal_that_was_asked_for_has_its_distance(dial):
+    assert "reached (in 1 step)" in run.check(dial, only="moved", engine="python").text
+
+
+def test_a_harmless_edit(dial, tmp_path):
+    (tmp_path / "new.pspec").write_text(DIAL.replace("x < TOP", "x + 1 <= TOP"))
+    result = run.diff(dial, "new.pspec", engine="python")
+    assert result.ok and result.text.count("TOP = 2") == result.text.count("turn") == 1
+    assert "nothing" not in result.text
+
+
+def test_claims_with_several_kinds_of_evidence_are_named_once():
+    checked = [CheckedClaim(name, "exhaustive", "3 states") for name in "abcde"]
+    checked += [CheckedClaim(name, "sampled", f"{states} states") for states in (8, 9) for name in "abcd"]
+    checked += [CheckedClaim(name, "sampled", "7 states") for name in "abcf"]
+    write_scope(out := Transcript(), VerdictScope(tuple(checked)), kinds={})
+    assert out.text.splitlines() == [
+        "  checked: a, b, c, d, e (exhaustive: 3 states)",
+        "  checked: 4 of the above (sampled: 8 states)",
+        "    also (sampled: 9 states)",
+        "  checked: a, b, c, f (sampled: 7 states)",
+    ]
+
+
+def test_many_lemmas_are_counted():
+    scope = VerdictScope(tuple(CheckedClaim(name, "inductive", "any size") for name in "abcdef"))
+    write_scope(out := Transcript(), scope, "any size", kinds=dict.fromkeys("abcd", "lemma") | {"e": "reachable"})
+    assert out.text == "  checked: e, f, 4 lemmas (inductive)"
+
+
+def test_only_excused_faults_without_effect_share_a_reason():
+    idle = [SkippedClaim(name, FAULT_ROWS[name].no_effect, excused=True) for name in ("loss", "reset")]
+    others = [SkippedClaim("pause", FAULT_ROWS["pause"].no_effect), SkippedClaim("power_loss", "out of reach", True)]
+    loss, reset, *rest = join_idle_faults([*idle, *others])
+    assert loss.reason == reset.reason and rest == others
+
+
+@pytest.mark.processes
+def test_a_campaign():
+    lines = run.campaign("crdt_counter", seconds=0.2, jobs=1).text.splitlines()
+    assert lines[-1] == "passed: every step was a step of the specification"
+    assert max(map(len, lines)) <= WIDTH and any(line.startswith("  skipped: ") for line in lines)
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize(("claim", "is_hinted"), [("x < 9", True), ("x != 7", False)])
+def test_a_proof_that_lacks_only_the_refinement_names_the_option(tmp_path, claim, is_hinted):
+    (tmp_path / "coarse.pspec").write_text("protocol coarse\nvar y: 0..9 = 0\naction turn: y = 1\n")
+    text = "protocol fine\nvar x: 0..9 = 0\naction turn: x = 7 if x == 5 else 1\nrefines coarse with y = x\n"
+    (tmp_path / "fine.pspec").write_text(f"{text}invariant safe: {claim}\n")
+    result = run.prove(tmp_path / "fine.pspec", threads=1)
+    assert result.exit_code == 1 and ("--no-refinement" in result.text) == is_hinted
