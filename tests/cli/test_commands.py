@@ -90,8 +90,7 @@ def test_a_spec_that_holds(call: Any, engine: str) -> None:
     done = call(f"check lights.pspec --engine {engine}")
     assert done.code == exits.OK, done.err
     assert "holds: every property" in done.out
-    assert "invariant safe" in done.out
-    assert "reachable busy" in done.out
+    assert "checked: safe, busy" in done.out
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -38,7 +38,8 @@ def test_the_late_write_is_refused_at_the_last_line(tmp_path: Path) -> None:
     result = check(tmp_path, TOKENS, with_flaws=True)
     line = TOKENS.splitlines().index("    write(a)") + 1
     assert result.ok and [flaw.verdict for flaw in result.flaws] == ["caught"]
-    assert f"impossible, from line {line} on; possible with no_fence, in 4 steps" in result.text
+    alone = check(tmp_path, TOKENS, only="late_write")
+    assert f"impossible, from line {line} on; possible with no_fence, in 4 steps" in alone.text
     assert lint(load_text(TOKENS)) == []
 
 

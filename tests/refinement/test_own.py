@@ -56,7 +56,7 @@ def test_a_mapping_in_a_package_finds_its_core_and_its_specification(project: Pa
     edit(project / "highest_mapping.py", "import highest\n", "from . import highest\n")
     shutil.move(project, project.with_name("impl"))
     code, said = run(project.parent, "refine", "campaign", name, "--seconds", "0.2", "--jobs", "1")
-    assert code == 0 and "highest: every step" in said
+    assert code == 0 and "passed: every step" in said
 
 
 @pytest.mark.parametrize(
