@@ -63,10 +63,11 @@ def test_a_schedule_replays_with_the_same_events(example, adapter, release, run_
 
 
 @pytest.mark.parametrize("name", ["raft", "paxos", "zab"])
-def test_a_search_of_a_copy_resumes_with_its_pinned_counts(name, run_release):
+def test_a_search_of_a_copy_resumes_with_its_pinned_counts(name, run_release, tmp_path):
     command = f"check {name}.pspec --engine native --threads 1"
     run_release(f"{command} --max-states 100 --checkpoint saved", exit_code=3)
-    assert "resumed with" in run_today(f"{command} --resume saved")
+    assert "as expected" in run_today(f"{command} --resume saved")
+    assert not (tmp_path / "saved" / "earlier-1").exists()  # where a restart keeps the files
 
 
 def test_a_generated_test_is_accepted(run_release):
@@ -83,6 +84,7 @@ def test_a_generated_test_is_accepted(run_release):
 )
 def test_a_folder_is_recognized_and_written_again(command, index, run_release, tmp_path):
     run_release(command)
-    os.utime(tmp_path / "saved" / index, (0, 0))
+    (written,) = (tmp_path / "saved").rglob(index)
+    os.utime(written, (0, 0))
     run_today(command)
-    assert (tmp_path / "saved" / index).stat().st_mtime > 0
+    assert written.stat().st_mtime > 0
