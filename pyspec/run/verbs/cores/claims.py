@@ -48,6 +48,7 @@ def name_actions(spec: str) -> str:
 
 
 def name_property(row: Json, own_spec: str) -> str:
+    """The claim for a row of `not_evaluated`."""
     name: str = row["name"] if row["spec"] == own_spec else f"{row['name']} of {row['spec']}"
     return f"{name} at some steps" if row["partly"] else name
 
