@@ -13,6 +13,8 @@ NOT_CHOSEN = "left out by the model"
 SETTLED = "true by the settings alone"
 #: The reason for a claim that only a search of a model covers.
 ONLY_SEARCHED = "only `pyspec check` decides this"
+#: The reason for the claims of an imported file that the importer does not name.
+NOT_IMPORTED = "an import leaves out properties"
 #: How the name of an `assert` begins, in a specification that claims nothing else.
 ASSERTION = "the assertion in line"
 #: The reason for a check that more time or memory would have made. Such a result is not cached.

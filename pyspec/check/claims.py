@@ -6,7 +6,7 @@ import re
 from collections.abc import Container, Iterator
 from dataclasses import replace
 
-from pyspec.base.scope import ASSERTION, CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.scope import ASSERTION, NOT_IMPORTED, CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.realtime.gaps import list_time_assumptions
@@ -501,8 +501,7 @@ def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
         if flaw.is_stale:
             yield SkippedClaim(f"flaw {flaw.name}", STALE, excused=True)
     for protocol, names in spec.unimported:
-        listed = ", ".join(names) if len(names) <= MOST_NAMES else f"the {len(names)} properties"
-        yield SkippedClaim(f"{listed} of {protocol}", "an import leaves out properties", excused=True)
+        yield SkippedClaim(f"{', '.join(names)} of {protocol}", NOT_IMPORTED, excused=True)
     for refined in spec.refines:
         if refined.has_assertions:
             reason = f"a refinement leaves them out: check {refined.other} itself"

@@ -208,7 +208,7 @@ class Checker:
         return (
             monitor.skipped
             | dict.fromkeys(tolerated, "it reads variables that are inferred, perhaps with a tolerated flaw")
-            | dict.fromkeys(of_all_runs, "only `pyspec check` decides liveness and refinement")
+            | dict.fromkeys(of_all_runs, "liveness and refinement of specifications are not tested on runs")
         )
 
     @cached_property

@@ -3,11 +3,9 @@
 import pytest
 
 from pyspec import run
-from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
-from pyspec.codecheck.faults import FAULT_ROWS
+from pyspec.base.scope import CheckedClaim, VerdictScope
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import WIDTH, Transcript
-from pyspec.run.verbs.refine.code_findings import join_idle_faults
 
 DIAL = """protocol dial
 const WILD: bool = false
@@ -36,7 +34,9 @@ def dial(tmp_path, monkeypatch):
     [
         (run.check, {"engine": "python"}, "holds: "),
         pytest.param(run.prove, {}, "PROVED for any size: ", marks=pytest.mark.solver),
-        pytest.param(run.prove, {"model": "ci"}, "INDUCTIVE at TOP = 2: ", marks=pytest.mark.solver),
+        pytest.param(
+            run.prove, {"model": "ci"}, "INDUCTIVE at TOP = 2, other constants off: ", marks=pytest.mark.solver
+        ),
         pytest.param(run.prove, {"suggest": True}, "inductive: ", marks=pytest.mark.solver),
     ],
 )
@@ -77,11 +77,20 @@ def test_many_lemmas_are_counted():
     assert out.text == "  checked: e, f, 4 lemmas (inductive)"
 
 
-def test_only_excused_faults_without_effect_share_a_reason():
-    idle = [SkippedClaim(name, FAULT_ROWS[name].no_effect, excused=True) for name in ("loss", "reset")]
-    others = [SkippedClaim("pause", FAULT_ROWS["pause"].no_effect), SkippedClaim("power_loss", "out of reach", True)]
-    loss, reset, *rest = join_idle_faults([*idle, *others])
-    assert loss.reason == reset.reason and rest == others
+@pytest.mark.solver
+def test_a_proof_names_the_imported_invariants_that_it_leaves_out(dial, tmp_path):
+    (tmp_path / dial).write_text(DIAL + "".join(f"invariant untrue_{name}: x == 0\n" for name in "abcde"))
+    (tmp_path / "proof.pspec").write_text("protocol proof\nimport dial\ninvariant dial.stays_low\n")
+    result = run.prove("proof.pspec", threads=1)
+    assert "untrue_e" in result.text and "untrue_e" in str(result.skipped)
+    assert result.text.splitlines()[-1] == "PROVED for any size: only the properties listed as checked"
+
+
+def test_an_impossible_scenario_names_the_line_that_no_run_passes(dial, tmp_path):
+    (tmp_path / dial).write_text(
+        DIAL + "action jump:\n    when x > 5\n    x = 0\nscenario leap is impossible:\n    jump\n"
+    )
+    assert "scenario leap (exhaustive: impossible from line 17 on, 1 state)" in run.check(dial, engine="python").text
 
 
 @pytest.mark.processes

@@ -72,7 +72,7 @@ def reductions(report: Report) -> list[str]:
         out.append(
             f"states that differ by a permutation of {', '.join(report['symmetry'])} count once (see --no-symmetry)"
         )
-    if report["limited"]:
+    if report["limited"] and not _is_clean_pass(report):  # whose verdict names the limit
         out.append("states beyond the model's limit were checked but not expanded")
     if report.get("viewed"):
         from pyspec.lang.core import LIVENESS

@@ -190,7 +190,8 @@ def _describe_extent(scenario: core.Scenario, decision: _Decision) -> CheckedCla
     sizes = describe_constants(run.trace.instance) if run.trace and run.trace.instance else ""
     settings = ", ".join(filter(None, (sizes, *(f"flaw {name}" for name in decision.claim.flaws))))
     is_complete = run.outcome == "impossible"
-    extent = f"{plural(run.states, 'state')} of the runs that fit it" if is_complete else "one run that fits it"
+    place = f" from line {run.blocked.span.line} on" if run.blocked else ""
+    extent = f"impossible{place}, {plural(run.states, 'state')}" if is_complete else "one run that fits it"
     evidence: Evidence = "exhaustive" if is_complete else "bounded"
     return CheckedClaim(f"scenario {scenario.name}", evidence, f"{extent}, with {settings}" if settings else extent)
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import ONLY_SEARCHED, SETTLED, VerdictScope
+from pyspec.base.scope import NOT_IMPORTED, ONLY_SEARCHED, SETTLED, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
@@ -461,7 +461,11 @@ def _is_clean_pass(report: ProofReport) -> bool:
 
 
 def _name_setting(report: ProofReport) -> str:
-    return plain(omit_off(report["setting"]) or report["setting"])
+    """A proof covers both values of a constant unless it says otherwise, so those that are off need a mention."""
+    shown = omit_off(report["setting"])
+    if shown and shown != report["setting"]:
+        return plain(f"{shown}, other constants off")
+    return plain(report["setting"])
 
 
 def _numbers(report: ProofReport) -> str:
@@ -582,7 +586,7 @@ def _conclusion(report: ProofReport) -> Line:
         return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
-    if any(omission["reason"] in (NOT_NAMED, SETTLED) for omission in report.get("skipped", ())):
+    if any(omission["reason"] in (NOT_NAMED, NOT_IMPORTED, SETTLED) for omission in report.get("skipped", ())):
         lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
         return Line(f"{lead} {_name_setting(report)}: only the properties listed as checked{cached}", "bold green")
     if report["verdict"] == "proved":

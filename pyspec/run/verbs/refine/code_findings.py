@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import os
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
 from itertools import groupby
 from typing import Any
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
-from pyspec.codecheck.faults import FAULT_ROWS
 from pyspec.codecheck.findings import Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
@@ -20,12 +19,6 @@ from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Transcript, plain, wrap
 
 MOST_EVENTS = 40
-
-
-def join_idle_faults(skipped: Sequence[SkippedClaim]) -> tuple[SkippedClaim, ...]:
-    """Gives one reason, and so one line, to the faults that nobody asked for and that had no effect."""
-    idle = {SkippedClaim(name, row.no_effect, excused=True) for name, row in FAULT_ROWS.items()}
-    return tuple(replace(claim, reason="never took effect") if claim in idle else claim for claim in skipped)
 
 
 @dataclass(frozen=True)
@@ -135,8 +128,7 @@ class AdapterCheck:
             extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
             checked.append(CheckedClaim("faults that took effect", "sampled", extent))
         lines: list[Line] = []
-        shortened = replace(scope, checked=tuple(checked), skipped=join_idle_faults(scope.skipped))
-        write_scope(Transcript(lines.append), shortened)
+        write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)), kinds={})
         return lines
 
     def _counterexample(self, found: Counterexample) -> Iterator[str]:
