@@ -197,8 +197,6 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
             scope = replace(scope, skipped=(*scope.skipped, *undrawn))
     changes = _changes(*verdicts)
     redefined = definitions.list_changes(behaviour, changes["changed"]) if definitions else []
-    if behaviour.limited:
-        notes.append("runs were compared up to the `limit` of the model")
     return {
         "old": _of_version(old, before),
         "new": _of_version(new, after),

@@ -47,10 +47,11 @@ def of_comparison(
     """The lists for versions whose runs, definitions and verdicts were compared."""
     from pyspec.check.claims import list_untried_values
 
-    limited = ", up to the limit" if behaviour.limited else ""
     extent = f"model {definitions.new.instance.model.name}"
     if any(behaviour.states):
-        extent += f", {count(behaviour.states[0])} old and {plural(behaviour.states[1], 'new state')}{limited}"
+        extent += f", {count(behaviour.states[0])} old and {plural(behaviour.states[1], 'new state')}"
+    if behaviour.limited:
+        extent += ", up to the limit"
     skipped = [SkippedClaim(item.name, item.reason, excused=not item.in_both) for item in projection.omitted]
     claims = []
     for claim, run in (("new runs", behaviour.added), ("lost runs", behaviour.removed)):
