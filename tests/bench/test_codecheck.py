@@ -44,13 +44,11 @@ def test_checked_steps(publish, tmp_path, monkeypatch):
     if shutil.which("go"):
         subprocess.run(["go", "build", "-o", "node", "."], cwd="etcd_raft", check=True)
         commands["etcd's Raft"] = f"etcd_raft/test_etcd_raft.py --runs {RUNS}"
-    commands |= {f"campaign {name}": f"campaign {name} --seconds {RUNS}" for name in ("raft", "multi_paxos")}
 
     def measure_rate(command):
         words = [sys.executable, "-m", "pyspec", "refine", *command.split(), "--jobs", "1", "--json"]
         output, seconds, *_ = measured(words)
-        result = json.loads(output)
-        return result.get("checks", [result])[0]["steps"] / seconds
+        return json.loads(output)["checks"][0]["steps"] / seconds
 
     measure_rate("primary_backup/test_replica.py --runs 1")  # fills the caches
     print(f"{'steps per CPU second':>40}")
@@ -73,10 +71,10 @@ def time_run(file, name, forks, progress):
     return 1000 * (read_cpu_seconds() - began) / totals.runs
 
 
-def test_cost_of_forking(publish):
+def test_cost_of_forking():
+    """`pytest -s` shows the table."""
     print(f"{'CPU ms for a run':34}{'in one process':>16}{'forked':>8}{'ratio':>8}")
     for title, example in EXAMPLES.items():
         in_new_process = partial(with_fixed_hash, progress=print, temporary=parent_folder(), interactive=False)
         shared, forked = side_by_side(in_new_process, [partial(time_run, *example, forks) for forks in (False, True)])
         print(f"{title:34}{shared:16.0f}{forked:8.0f}{forked / shared:8.2f}")
-    publish("A process for each run")
