@@ -273,9 +273,10 @@ def test_prove_names_the_command_that_checks_the_scenarios(tmp_path):
     (reason,) = {
         skipped.reason for skipped in run.prove(path, cache=False).scope.skipped if "scenario" in skipped.claim
     }
-    result = CliRunner().invoke(check_command.command, [str(path), *reason.split("`")[1].split()[3:], "--json"])
+    assert "`pyspec check`" in reason
+    result = CliRunner().invoke(check_command.command, [str(path), "--json"])
     verdicts = {prop["name"]: prop["verdict"] for prop in json.loads(result.stdout)["properties"]}
-    assert verdicts == {"s": "violated", "t": "holds"}
+    assert verdicts == {"even": "holds", "s": "violated", "t": "holds"}
 
 
 @pytest.mark.parametrize(("top", "code"), [(4, 0), (9, 1)])
