@@ -84,6 +84,7 @@ def test_a_proof_names_the_imported_invariants_that_it_leaves_out(dial, tmp_path
     result = run.prove("proof.pspec", threads=1)
     assert "untrue_e" in result.text and "untrue_e" in str(result.skipped)
     assert result.text.splitlines()[-1] == "PROVED for any size: only the properties listed as checked"
+    assert run.prove("proof.pspec", suggest=True, threads=1).text.rstrip().endswith("except for what is skipped")
 
 
 def test_an_impossible_scenario_names_the_line_that_no_run_passes(dial, tmp_path):

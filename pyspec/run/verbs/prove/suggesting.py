@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.base.scope import NOT_IMPORTED, SkippedClaim, VerdictScope
 from pyspec.base.source import Source
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import exits
@@ -374,4 +374,8 @@ def write(out: Printer, report: SuggestionReport) -> None:
         verdict += ", once the false lemmas are deleted"
     elif report["status"] == "inductive" and unexcused_claims(report):
         verdict += ", except for what is SKIPPED"
+    elif report["status"] == "inductive" and any(
+        claim["reason"] == NOT_IMPORTED for claim in report.get("skipped", ())
+    ):
+        verdict += ", except for what is skipped"
     out.print(plain(verdict))
