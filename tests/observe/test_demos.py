@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -79,3 +80,20 @@ def servers_in(folder: Path) -> list[int]:
         if folder in here.parents:
             found.append(int(process.name))
     return found
+
+
+@pytest.mark.slow
+def test_the_lock_is_lost_although_the_replica_lags(monkeypatch, capsys):
+    """If the cut also swallows a release, the lock stays taken on the replica, and nobody gets it a second time."""
+    needs("redis-lock")
+    send = socket.socket.sendall
+
+    def send_releases_late(link, data):
+        if b"\r\ndel\r\n" in data.lower():
+            time.sleep(0.3)
+        send(link, data)
+
+    monkeypatch.setattr(socket.socket, "sendall", send_releases_late)
+    assert guarded(["observe", "redis-lock", "--demo", "--seconds", "2", "--json"]) == 0
+    runs = json.loads(capsys.readouterr().out)["runs"]
+    assert [trace["verdict"] for run in runs for trace in run["traces"]] == VERDICTS["redis-lock"]

@@ -8,7 +8,11 @@ import contextlib
 import random
 import socket
 import subprocess
+import threading
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -79,22 +83,19 @@ def drive(cluster: Cluster, setting: str, seconds: float) -> list[Path]:
     for port, file in zip(ports.values(), files):
         cluster.run(_monitor, cluster, port, file)
     until(lambda: all(file.stat().st_size for file in files), "MONITOR answers")
-    now = {"master": ports["a"]}
-    for name in ("ann", "bob", "cid"):
-        cluster.run(_work, cluster, now, name, setting == "wait")
-    time.sleep(seconds / 2)
-    now["master"] = 0  # nobody else asks for the lock for a moment
-    until(lambda: not _asked(ports["a"], "EXISTS", "job"), "the lock is free")
-    with Client(ports["a"]) as last:  # one more client takes it, and the replica does not hear of that
-        until(lambda: last.ask("WAIT", 1, 1000), "the replica has everything")
-        link.whole = False
+    numbers = count(1)
+    _compete(ports["a"], setting == "wait", seconds / 2, numbers)
+    # WAIT would not do: it covers only the writes of its own connection.
+    until(lambda: _read_offset(ports["a"]) == _read_offset(ports["b"]), "the replica has everything")
+    link.whole = False
+    with Client(ports["a"]) as last:  # one more client takes the lock, and the replica does not hear of that
         last.ask("SET", "job", "the last one", "NX", "PX", 30000)
         if setting == "wait":
             last.ask("WAIT", 1, 100)
+        last.ask("PING")  # MONITOR may get a command only after its client has the answer
         master.kill()
     _asked(ports["b"], "REPLICAOF", "NO", "ONE")
-    now["master"] = ports["b"]
-    time.sleep(seconds / 2)
+    _compete(ports["b"], setting == "wait", seconds / 2, numbers)
     cluster.clients_end()
     return files
 
@@ -102,6 +103,11 @@ def drive(cluster: Cluster, setting: str, seconds: float) -> list[Path]:
 def _asked(port: int, *words: object) -> Any:
     with Client(port) as client:
         return client.ask(*words)
+
+
+def _read_offset(port: int) -> int:
+    """How far a server is in the replication stream."""
+    return int(_asked(port, "INFO", "replication").split("master_repl_offset:")[1].split()[0])
 
 
 def _monitor(cluster: Cluster, port: int, file: Path) -> None:
@@ -116,16 +122,24 @@ def _monitor(cluster: Cluster, port: int, file: Path) -> None:
                     out.write(data)
 
 
-def _work(cluster: Cluster, now: dict[str, int], name: str, careful: bool) -> None:
+def _compete(port: int, careful: bool, seconds: float, numbers: Iterator[int]) -> None:
+    """Lets three clients compete for the lock, and returns when none of them is in a request."""
+    over = threading.Event()
+    with ThreadPoolExecutor() as clients:
+        try:
+            for name in ("ann", "bob", "cid"):
+                clients.submit(_work, over, port, name, careful, numbers)
+            time.sleep(seconds)
+        finally:
+            over.set()
+
+
+def _work(over: threading.Event, port: int, name: str, careful: bool, numbers: Iterator[int]) -> None:
     """A client that takes the lock, works for a moment, and gives it back."""
     dice = random.Random(name)
-    number = 0
-    while not cluster.over.wait(dice.uniform(0.02, 0.1)):
-        if not now["master"]:
-            continue
-        number += 1
-        value = f"{name}-{number}"
-        with contextlib.suppress(OSError, ValueError), Client(now["master"]) as client:
+    while not over.wait(dice.uniform(0.02, 0.1)):
+        value = f"{name}-{next(numbers)}"
+        with contextlib.suppress(OSError, ValueError), Client(port) as client:
             if client.ask("SET", "job", value, "NX", "PX", 30000):
                 if not careful or client.ask("WAIT", 1, 200) > 0:
                     time.sleep(dice.uniform(0.01, 0.05))
