@@ -33,7 +33,8 @@ class Comparison:
         if ours.error is not None and (theirs.verdict == "error" or theirs.violated == "TypeOK"):
             return []
         if theirs.verdict == "violated" and theirs.kind != "postcondition":
-            return [] if _is_among(theirs, failed) else [f"only TLC finds {theirs.kind} {theirs.violated} violated"]
+            named = self._name_violation()
+            return [] if _is_among(theirs.kind, named, failed) else [f"only TLC finds {theirs.kind} {named} violated"]
         if theirs.verdict not in ("holds", "violated") or ours.error is not None or failed.keys() - goals:
             return [f"pyspec: {ours.error or ours.verdict} {sorted(failed)}, TLC: {theirs.verdict}"]
         printed = re.search(r'"Not reachable:",\s*\{(.*?)\}', theirs.output, re.DOTALL)
@@ -43,12 +44,21 @@ class Comparison:
             found.append(f"{ours.distinct} distinct states, and for TLC {theirs.distinct}")
         return found
 
+    def _name_violation(self) -> str:
+        """For a conjunct of a property, such as the steps of a refinement, TLC gives only a position."""
+        said = self.theirs.violated or ""
+        position = re.fullmatch(r"line (\d+), .* of module (\w+)", said)
+        if position is None:
+            return said
+        lines = self.export.files[f"{position[2]}.tla"].splitlines()[: int(position[1])]
+        return re.findall(r"^(\w+) ==", "\n".join(lines), re.MULTILINE)[-1]
 
-def _is_among(theirs: TlcResult, failed: Mapping[str, str]) -> bool:
+
+def _is_among(kind: str | None, named: str, failed: Mapping[str, str]) -> bool:
     kinds = {"deadlock": {"deadlock_free"}, "assumption": {"law"}, "initial": {"refines", "initially"}}
-    if theirs.kind in kinds:  # TLC does not name these
-        return bool(kinds[theirs.kind] & set(failed.values()))
-    names = re.findall(r"\w+", theirs.violated or "")
+    if kind in kinds:  # TLC does not name these
+        return bool(kinds[kind] & set(failed.values()))
+    names = re.findall(r"\w+", named)
     return any(name in failed or name.removesuffix("_idle") in failed for name in names)
 
 

@@ -74,7 +74,8 @@ def test_case(name: str, tmp_path: Path) -> None:
 
 
 def without(spec: core.Spec, names: set[str]) -> core.Spec:
-    return replace(spec, properties=tuple(one for one in spec.properties if one.name not in names))
+    kept = tuple(one for one in spec.properties if one.name not in names)
+    return replace(spec, properties=kept, refines=tuple(r for r in spec.refines if f"refines_{r.other}" not in names))
 
 
 def with_model(path: Path, settings: str, folder: Path) -> core.Spec:
@@ -91,8 +92,9 @@ def test_library_model(path: Path, tmp_path: Path) -> None:
     settings = "" if full else SMALLER.get(path.stem, "")
     spec, seconds = with_model(path, settings, tmp_path), 36_000 if full else 900
     spec = without(spec, NOT_FOR_TLC.get(path.stem, set()))
-    failing = {one.name for one in choose_model(spec, "ci").expects if one.kind == "violated"}
-    if failing:  # TLC stops at these, so its count comes from a run without them
+    model = choose_model(spec, "ci")
+    failing = {one.name for one in model.expects if one.kind == "violated"} | set(model.left_out)
+    if failing:  # TLC may stop at these, so its count comes from a run without them
         assert_agree(compare(spec, tmp_path, "compared", check=native, seconds=seconds))
         spec = without(spec, failing)
     found = compare(spec, tmp_path, "compared", check=native, seconds=seconds)
