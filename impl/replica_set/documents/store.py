@@ -222,7 +222,12 @@ def _update(edit: Edit, index: int, statement: Document) -> Document:
     if not found and statement.get("upsert"):
         return {"n": 1, "upserted": [{"index": index, "_id": edit.upsert(statement["q"], statement["u"])["_id"]}]}
     changed = (queries.updated(old, fill_in_positions(statement["u"], statement["q"], old)) for old in found)
-    return {"n": len(found), "nModified": sum(map(edit.put, changed))}
+    modified = sum(map(edit.put, changed))
+    # MongoDB compares a replacement with the stored bytes before it adds `_id` (ObjectReplaceExecutor). The reply to a
+    # logged write is part of the replicated state, so there it must stay as earlier releases compute it.
+    if queries.UNLOGGED.get() and not queries.operators(statement["u"]) and next(iter(statement["u"]), "") != "_id":
+        modified = len(found)
+    return {"n": len(found), "nModified": modified}
 
 
 def _delete(edit: Edit, index: int, statement: Document) -> Document:

@@ -99,3 +99,13 @@ def test_the_ids_of_upserted_documents_grow(service):
     items = connect()
     ids = [items.update_one({"n": n}, {"$set": {"a": 1}}, upsert=True).upserted_id for n in range(8)]
     assert ids == sorted(ids)
+
+
+@driven(MongoDB())
+def test_a_replacement_modifies_unless_it_is_the_stored_document_byte_for_byte(service):
+    """The counts are those of MongoDB 8.3.7."""
+    items = connect()
+    items.insert_one({"_id": 1, "b": 2})
+    replacements = [{"b": 2}, {"_id": 1, "b": 2}, {"b": 2, "_id": 1}]
+    assert [items.replace_one({"_id": 1}, one).modified_count for one in replacements] == [1, 0, 1]
+    assert items.update_one({"_id": 1}, {"$set": {"b": 2}}).modified_count == 0

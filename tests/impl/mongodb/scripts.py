@@ -216,12 +216,22 @@ def replies(client: pymongo.MongoClient, seed: int) -> list[list[Any]]:
     return found
 
 
-def compared(seed: int, ours: list[list[Any]], real: list[list[Any]]) -> int:
+def _allow_idle_replacements(command: dict[str, Any], ours: dict[str, Any], real: dict[str, Any]) -> dict[str, Any]:
+    """Return our reply with MongoDB's `nModified`, if the difference is the documented one of clusters."""
+    if "nModified" not in ours.keys() & real.keys():
+        return ours
+    replacements = sum(not any(name.startswith("$") for name in one["u"]) for one in command["updates"])
+    missing = int(real["nModified"]["$numberInt"]) - int(ours["nModified"]["$numberInt"])
+    return ours | {"nModified": real["nModified"]} if 0 < missing <= replacements else ours
+
+
+def compared(seed: int, ours: list[list[Any]], real: list[list[Any]], *, is_cluster: bool = False) -> int:
     """Check that a seed's replies agree, until a refused write makes the data differ. Return how many were equal."""
     equal, documents = 0, None
     for command, mine, theirs in zip(Commands(seed).script(), ours, real, strict=True):
         if not is_refusal(mine[0]):
-            assert mine == theirs, f"seed {seed}: {command} on {documents}"
+            reply = _allow_idle_replacements(command, mine[0], theirs[0]) if is_cluster else mine[0]
+            assert [reply, mine[1]] == theirs, f"seed {seed}: {command} on {documents}"
             equal += 1
         elif mine[1] != theirs[1]:
             break

@@ -59,7 +59,8 @@ def test_the_replies_are_those_of_mongodb(live: Live, real: pymongo.MongoClient)
     seeds = sweeps.choose_seeds("real_mongodb")
     with driver(live) as client:
         equal = sum(
-            scripts.compared(seed, scripts.replies(client, seed), scripts.replies(real, seed)) for seed in seeds
+            scripts.compared(seed, scripts.replies(client, seed), scripts.replies(real, seed), is_cluster=True)
+            for seed in seeds
         )
     print(equal, "equal replies")
     assert equal > 9 * len(seeds), "few commands are refused"
