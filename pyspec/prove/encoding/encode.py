@@ -109,13 +109,17 @@ class Encoder:
         # place.
         return self.repeated.truth(expr, env) if self.finite and not self.u.bound else self.value(expr, env)
 
+    def can_list(self, domain: core.Expr, env: Env) -> bool:
+        """Whether few enough values may be in a collection to take them one by one (finite setting)."""
+        return cardinality(item_type(domain, env.types)) <= ENUMERABLE
+
     def elements(self, domain: core.Expr, env: Env, what: str) -> list[Val]:
         """All values that may be in a collection, in order (finite setting)."""
         if not self.finite:
             raise unsupported(what, domain.span, _HINTS.get(what, "state it with quantifiers, or prove it for a model"))
-        of = item_type(domain, env.types)
-        if cardinality(of) > ENUMERABLE:
+        if not self.can_list(domain, env):
             raise too_large(what, domain.span, "state it with quantifiers")
+        of = item_type(domain, env.types)
         return [lift(self.u, of, value) for value in values_of(of)]
 
     def longest(self, expr: core.Expr, value: SeqVal, what: str) -> int:

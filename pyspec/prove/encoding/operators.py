@@ -198,7 +198,9 @@ def choose(
         ordered = False
     # An instance must agree with the interpreter, which takes the first in the order of values.
     if e.finite and not ordered:
-        return _first(e, collection, env, domain, test)
+        if e.can_list(collection, env) or not order.is_comparable(item):
+            return _first(e, collection, env, domain, test)
+        ordered = True
     x = e.choices.name(item, lambda y: conj((domain.contains(y), test(y))), greatest)
     has_candidate = domain.each("exists", test)
 

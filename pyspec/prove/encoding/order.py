@@ -6,6 +6,7 @@ from __future__ import annotations
 import z3
 
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.prove.encoding.logic import Term, Truth, at_most, conj, disj, ite, less, neg
 from pyspec.prove.encoding.universe import Universe
 from pyspec.prove.encoding.values import Val
@@ -78,12 +79,19 @@ def _order(u: Universe, of: ty.Sort) -> Truth:
     ))  # fmt: skip
 
 
+def is_comparable(of: ty.Type) -> bool:
+    """Whether `before` and `until` encode the canonical order of this type of an instance."""
+    if isinstance(of, ty.Option | ty.Record | ty.Tuple):
+        return all(map(is_comparable, type_parts(of)))
+    return isinstance(of, ty.Bool | ty.Int | ty.Range | ty.Enum | ty.Sort)
+
+
 def before(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
     """a < b in an ordered type."""
     if isinstance(of, ty.Option):
         both = conj((a.defined, b.defined, before(u, of.item, a.value, b.value)))
         return disj((conj((neg(a.defined), b.defined)), both))
-    if _only_compared(u, of):
+    if isinstance(of, ty.Bool | ty.Record | ty.Tuple) or _only_compared(u, of):
         return neg(until(u, of, b, a))
     if isinstance(of, ty.Enum | ty.Sort):
         return less(index(u, of, a), index(u, of, b))
@@ -94,6 +102,13 @@ def until(u: Universe, of: ty.Type, a: Val, b: Val) -> Truth:
     """a <= b in an ordered type."""
     if isinstance(of, ty.Option):
         return disj((neg(a.defined), conj((b.defined, until(u, of.item, a.value, b.value)))))
+    if isinstance(of, ty.Bool):
+        return disj((neg(a), b))
+    if isinstance(of, ty.Record | ty.Tuple):
+        rest: Truth = True
+        for part, x, y in reversed(list(zip(type_parts(of), a.items, b.items, strict=True))):
+            rest = disj((before(u, part, x, y), conj((until(u, part, x, y), rest))))
+        return rest
     if isinstance(of, ty.Sort) and _only_compared(u, of):
         u.axiom(f"order of {of.name}", f"{of.name} is totally ordered", lambda: _total(u, of))
         return a.eq(b) or u.apply(f"until:{of.name}", (a, b), ty.Bool())
