@@ -15,6 +15,7 @@ import pytest
 
 from pyspec.cli.main import guarded
 from pyspec.observe.cluster import missing
+from pyspec.observe.redis_lock import drive as redis_demo
 from pyspec.observe.systems import system
 from tests.waiting import WAIT_LIMIT
 
@@ -97,3 +98,9 @@ def test_the_lock_is_lost_although_the_replica_lags(monkeypatch, capsys):
     assert guarded(["observe", "redis-lock", "--demo", "--seconds", "2", "--json"]) == 0
     runs = json.loads(capsys.readouterr().out)["runs"]
     assert [trace["verdict"] for run in runs for trace in run["traces"]] == VERDICTS["redis-lock"]
+
+
+def test_an_error_in_a_client_of_the_lock_is_not_hidden(monkeypatch):
+    monkeypatch.setattr(redis_demo, "_work", lambda *_: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        redis_demo._compete(0, False, 0, iter(()))

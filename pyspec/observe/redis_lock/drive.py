@@ -127,11 +127,12 @@ def _compete(port: int, careful: bool, seconds: float, numbers: Iterator[int]) -
     over = threading.Event()
     with ThreadPoolExecutor() as clients:
         try:
-            for name in ("ann", "bob", "cid"):
-                clients.submit(_work, over, port, name, careful, numbers)
+            started = [clients.submit(_work, over, port, name, careful, numbers) for name in ("ann", "bob", "cid")]
             time.sleep(seconds)
         finally:
             over.set()
+    for client in started:
+        client.result()
 
 
 def _work(over: threading.Event, port: int, name: str, careful: bool, numbers: Iterator[int]) -> None:
