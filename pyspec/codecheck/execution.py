@@ -114,6 +114,8 @@ class Run(RunRecord):
         self._operations: dict[str, int] = {}  # on the files of each node, up to its latest step
         self._answered = -1  # the latest step in which a call of a client returned
         self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
+        # Their disks may differ from their views: a thread can undo a saved change, and stall before it saves again.
+        self._stalled_after_write: set[str] = set()
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
         self._is_application = bool(adapter.services) and schedule.form >= 5  # earlier forms lack its rules
         self._step_limit = adapter.steps
@@ -236,7 +238,7 @@ class Run(RunRecord):
             if self.adapter.has("client"):
                 sim.call(arguments[0], partial(self._client, *arguments))
         elif action in ("kill", "power_loss"):
-            if arguments[1] is None:
+            if arguments[1] is None and arguments[0] not in self._stalled_after_write:
                 self._killed_idle.add(arguments[0])
             sim.kill(arguments[0], power_loss=action == "power_loss", after_writes=arguments[1])
         elif action in SERVICE_ACTIONS:
@@ -495,6 +497,10 @@ class Run(RunRecord):
         )
         self._operations[node] = self.disk_marks[-1].operations
         self._killed_idle.discard(node)
+        if not (self.sim.has_threads and self.sim.is_midway(node)):
+            self._stalled_after_write.discard(node)
+        elif observation.wrote:
+            self._stalled_after_write.add(node)
         self.observations.append(self.services.bypass(observation))
         return signature
 

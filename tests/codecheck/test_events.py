@@ -3,8 +3,10 @@
 import pytest
 
 import pyspec
-from pyspec.codecheck import shrinking
+from pyspec.codecheck import campaign, shrinking
 from pyspec.codecheck.arrivals import WireContents
+from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.codecheck.search import prepared
 from pyspec.sim.records import StreamRead
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.event_programs import (
@@ -21,6 +23,7 @@ from tests.codecheck.event_programs import (
     TallyOverTcp,
     Upload,
     UploadCountedEarly,
+    spawn,
 )
 
 
@@ -46,6 +49,25 @@ def test_a_correct_program_passes(adapt, program, runs):
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_a_faulty_program_is_rejected(adapt, program):
     assert checked(adapt(program, then=[]), 20).counterexample.kind == "rejected"
+
+
+@pytest.mark.parametrize("then", [None, []])
+def test_a_crash_may_cut_short_a_stalled_thread_that_has_restored_the_view(adapt, then):
+    class Rebooked(Rooms):
+        def client(self, me, random):
+            for guest in (None, "bob") if me.state["holder"] else ("bob",):
+                spawn(self.serve, me, guest)
+
+    adapter = prepared(adapt(Rebooked, faulty=False, then=then))
+    events = (
+        Event(1, "client", ("n1", 0)),
+        Event(2, "preemption", (0.1,)),
+        Event(3, "client", ("n1", 0)),
+        Event(3.0001, "kill", ("n1", None)),
+        Event(4, "restart", ("n1",)),
+    )
+    verdicts = [campaign.replay(adapter, Schedule(seed, 1, 5, events)).verdict for seed in range(40)]
+    assert verdicts == ["passed"] * 40
 
 
 def test_a_rejection_has_the_expected_step_and_what_differs(adapt):
