@@ -117,7 +117,6 @@ def test_the_recorded_replies_to_what_only_the_service_has():
 @pytest.mark.slow
 def test_the_replies_of_redis(tmp_path):
     with real_servers.redis(tmp_path) as address:
-        check_redis_corners(address)
         for seed in sweeps.choose_seeds("services"):
             assert simulate_redis(seed) == list_redis_replies(address, seed), f"seed {seed}"
 
@@ -165,3 +164,11 @@ def check_redis_corners(address):
 
 def test_the_corners_of_redis():
     drive(Redis(), lambda service: check_redis_corners("service:6379"))
+
+
+@pytest.mark.slow
+def test_the_corners_of_a_real_redis(tmp_path):
+    with real_servers.redis(tmp_path) as address, redis.Redis(*address.split(":")) as client:
+        if not client.command_list(pattern="delex"):
+            pytest.skip("needs a Redis with the command DELEX, such as 8.8")
+        check_redis_corners(address)
