@@ -30,6 +30,7 @@ STRATEGIES = (
     ("enum-inst", "sub-cbqi", *_UNSPLIT),
     ("enum-inst", "enum-inst-interleave", "enum-inst-rd=false", *_AS_WRITTEN),
     ("finite-model-find",),
+    ("finite-model-find", "fmf-bound"),
 )
 #: The attempts in order, each with its share of the limit. Only the first two strategies gain much from a long one.
 SCHEDULE = (
@@ -37,6 +38,8 @@ SCHEDULE = (
     *((0.25, options) for options in STRATEGIES[:2]),
     *((0.05, options) for options in STRATEGIES[2:]),
 )
+_LOGIC = "(set-logic ALL)"
+_QUOTIENT = "(declare-fun quotient (Int Int) Int)"
 
 
 def recheck(results: Iterable[ObligationResult], options: Options, progress: Progress | None) -> dict[str, Outcome]:
@@ -54,6 +57,13 @@ def _counter(progress: Progress | None, total: int) -> Callable[[Task, Outcome],
 
 def _confirm(task: Task) -> Outcome:
     started = cpu_time()
+    # cvc5 does not see that equal operands have equal quotients, unless division is an uninterpreted function.
+    # That drops its laws, so only "unsat" counts.
+    if "(div " in task.text:
+        script = task.text.replace("(div ", "(quotient ").replace(_LOGIC, _LOGIC + _QUOTIENT)
+        answer, _ = cvc5_solver.run(script, ("enum-inst",), min(0.05 * task.seconds, task.until - cpu_time()))
+        if answer == "unsat":
+            return Outcome("proved", cpu_time() - started, "--enum-inst, with div uninterpreted")
     for share, options in SCHEDULE:
         answer, _ = cvc5_solver.run(task.text, options, min(share * task.seconds, task.until - cpu_time()))
         if answer != "unknown":

@@ -11,6 +11,7 @@ import z3
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.model.instances.instance import instantiate
+from pyspec.prove import recheck
 from pyspec.prove.conditions import cvc5_solver, solve
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.smtlib import Writer
@@ -91,6 +92,26 @@ def test_cvc5_confirms_a_proof(prove):
     result = prove(recheck=True)
     assert result.exit_code == 0
     assert {one["recheck"] for one in result.to_json()["obligations"]} == {"confirmed"}
+
+
+def test_cvc5_confirms_a_proof_with_a_remainder(prove):
+    pytest.importorskip("cvc5")
+    text = """protocol p
+ordered sort Node
+var ballot: map[Node, int?] = {n: none for n in Node}
+action prepare(n: Node, b: 0..99):
+    when b % len(Node) == index(n)
+    ballot[n] = b
+invariant owned: all n in Node where ballot[n] != none: ballot[n] % len(Node) == index(n)
+model ci: Node = 2
+"""
+    assert prove(text, recheck=True, seconds=4).exit_code == 0
+
+
+def test_a_model_without_the_laws_of_division_contradicts_nothing(monkeypatch):
+    monkeypatch.setattr(cvc5_solver, "run", lambda script, *_: ("unknown" if "(div " in script else "sat", ()))
+    task = solve.Task("half", "(set-logic ALL)(assert (= (div 4 2) 3))(check-sat)", (), 1)
+    assert recheck._confirm(task).status == "unknown"
 
 
 def test_no_answer_is_no_success_even_after_a_cached_one(prove, monkeypatch):
