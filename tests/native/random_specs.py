@@ -86,7 +86,9 @@ class Maker(Expressions):
             elif way == 8:
                 kind, name = self.r.choice(ITEMS), self.name()
                 domain = self.set_of(kind, 2, env) if self.r.random() < 0.6 else self.expr(t.Seq(kind, LIT3), 2, env)
-                inside = split and self.r.random() < 0.2
+                # Choices for each of the twelve pairs can give one state millions of successors.
+                is_long = kind == PAIR and isinstance(domain, core.Domain)
+                inside = split and self.r.random() < 0.2 and not is_long
                 out.append(core.For(name, domain, self.block({**env, name: kind}, depth - 1, inside)))
             elif self.risky():
                 out.append(core.Assert(self.expr(BOOL, 2, env)))
