@@ -60,7 +60,7 @@ def find_torn_step(run: RunRecord, index: int, execute: Executor) -> TornStep | 
 def judge_torn_steps(run: RunRecord, execute: Executor) -> Failure | None:
     """An action that explains a torn step is an extra step: it is rejected with `then`, and counted without."""
     checker, outcome = run.adapter.checker, run.outcome
-    if checker is None or outcome is None or not outcome.leniencies.counts["steps_at_crash"]:
+    if checker is None or outcome is None or not outcome.leniencies.explained_crashes:
         return None
     following = (action for name in checker.then or () for action in find_actions(checker.spec.actions, name))
     # An event may pass through several values of these.
@@ -70,7 +70,9 @@ def judge_torn_steps(run: RunRecord, execute: Executor) -> Failure | None:
         action, written = move.rule.action, move.rule.writes & stable
         if action.kind != "action" or action.restarts or not written or written & rewritten:
             continue
-        if run.steps[index].kind != "crash" or not (torn := find_torn_step(run, index, execute)) or not torn.is_single:
+        if index not in outcome.leniencies.explained_crashes:
+            continue
+        if not (torn := find_torn_step(run, index, execute)) or not torn.is_single:
             continue
         name = declared_name(action)
         problem = f"a crash inside a write left {actor} as if it had taken {name}"

@@ -83,6 +83,7 @@ class LeniencyTally:
     extra_steps: Counter[str] = field(default_factory=Counter)
     extra_examples: dict[str, str] = field(default_factory=dict)
     unasked: set[str] = field(default_factory=set)  # the handlers of `unasked_answers`, which `then` would need too
+    explained_crashes: set[int] = field(default_factory=set)  # of one run: the observations of `steps_at_crash`
 
     def add(self, other: LeniencyTally) -> None:
         """Counts another run."""

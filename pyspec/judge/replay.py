@@ -30,6 +30,7 @@ class _Outage:
     watched: bool
     is_idle: bool = True  # whether its start has neither sent nor written anything
     only_started: bool = True  # whether the node has had no other event
+    crashes: list[int] = field(default_factory=list)  # their observations
     changes: list[tuple[str, set[Cell]]] = field(default_factory=list)
 
 
@@ -58,6 +59,7 @@ class _Trial:
         self.undoing: set[str] = set()  # the nodes with steps that their next crash is to take back
         self.writing_ahead: set[str] = set()  # the nodes that have saved something without a change of their view
         self.refused = ""
+        self.index = 0  # of the observation that is being judged
 
     def allow(self, leniency: Leniency, example: str) -> None:
         if leniency in self.rules.ruled_out:
@@ -73,6 +75,7 @@ class _Trial:
         self.state = starts[0]
         waiting = deque(self.proposal.steps)
         for index, seen in enumerate(self.run):
+            self.index = index
             due = []
             while waiting and waiting[0].observation <= index:
                 due.append(waiting.popleft())
@@ -95,6 +98,7 @@ class _Trial:
         if seen.kind == "crash":
             self.undoing.discard(node)
             self.outages.setdefault(node, _Outage(node in self.current)).watched &= seen.between_steps
+            self.outages[node].crashes.append(self.index)
         elif node in self.outages:
             self.outages[node].watched &= not seen.causes
             self.outages[node].is_idle &= not (seen.sent or seen.wrote)
@@ -162,6 +166,7 @@ class _Trial:
             # A step that a crash cut short may well have saved its new values.
             if is_loss or (changed and outage.watched):
                 self.allow("steps_at_crash", example)
+                self.tally.explained_crashes.update(outage.crashes)
             is_unprompted = outage.watched and outage.only_started and node not in self.writing_ahead
             if changed and is_unprompted and self.rules.then is not None and action not in self.rules.then:
                 name = declared_name(self.steps.actions[action])

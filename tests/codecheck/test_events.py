@@ -23,6 +23,7 @@ from tests.codecheck.event_programs import (
     TallyOverTcp,
     Upload,
     UploadCountedEarly,
+    save,
     spawn,
 )
 
@@ -102,6 +103,27 @@ def test_without_then_what_explains_a_torn_write_is_an_extra_step(adapt, faulty)
     result = checked(adapt(HitsWithReset, faulty), 20)
     assert result.verdict == "passed"
     assert any("inside a write" in line and 'then=["reset"]' in line for line in result.scope.assumed) == faulty
+
+
+def test_a_later_loss_is_not_blamed_on_a_crash_that_kept_the_first_of_two_writes(adapt):
+    class InTwoWrites(HitsWithReset):
+        spec = HitsWithReset.spec.replace("    action hit", "    action begin: hits = 2\n    action hit")
+
+        def client(self, me, random):
+            if me.hits:
+                open(f"{me.folder}/state", "w").close()
+            for me.state in (1, 2):
+                save(me)
+            me.hits = 2
+
+    adapter = prepared(adapt(InTwoWrites, then=[]))
+    events = []
+    for time, writes in ((1, 5), (4, 1)):
+        events += [Event(time, "kill", ("n1", writes)), Event(time + 1, "client", ("n1", 0))]
+        events.append(Event(time + 2, "restart", ("n1",)))
+    found = campaign.replay(adapter, Schedule(0, 1, 7, tuple(events))).counterexample
+    assert found.reason[0].endswith("as if it had taken reset")
+    assert campaign.replay(adapter, found.schedule).verdict == "failed"
 
 
 def test_a_restart_may_finish_a_request_that_was_written_ahead(adapt):
