@@ -48,6 +48,7 @@ PROVIDED_BY = {
     # servers
     "apt-get install redis-server": "redis-server",
     "needs redis-server 7.0": f"redis-server {IMAGE}",
+    "needs a Redis with the command DELEX, such as 8.8": "redis-server 8.8",
     "apt-get install zookeeper": "zookeeper",
     "needs mongod": "mongodb",
     "mongodump is not installed": "mongo-tools",

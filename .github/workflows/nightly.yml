@@ -34,12 +34,12 @@ jobs:
           apt-get install -y -q --no-install-recommends chromium graphviz procps spin rustc-web texlive-latex-base texlive-pictures \
             cargo-web rustfmt-web rust-web-clippy redis-server redis-tools etcd-server etcd-client postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
             zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
-      - name: code-server, MongoDB and MySQL, which Debian does not have
+      - name: code-server, MongoDB, MySQL and Redis 8.8, which Debian does not have
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-root-path: /opt/mamba
           environment-name: tools
-          create-args: -c conda-forge code-server mongodb mongo-tools mysql-server mysql-client
+          create-args: -c conda-forge code-server mongodb mongo-tools mysql-server mysql-client redis-server=8.8
           init-shell: none
       - name: ZooKeeper 3.9 and Curator, for the tests of the Zab cluster
         run: |
