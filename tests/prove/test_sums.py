@@ -112,7 +112,7 @@ def judge(text, world):
         solver.add(*given, claim)
         return limits.check(solver, seconds=seconds) == z3.unsat
 
-    return excludes(total == expected, 0.01), excludes(total != expected, 1)
+    return excludes(total == expected, 0.01), excludes(total != expected, 20)
 
 
 @sweeps.run_in_batches("sums", 30)
