@@ -79,11 +79,12 @@ def test_pytest_and_the_command_agree_whatever_the_hash_seed(tmp_path):
     ("text", "suffix", "code", "message"),
     [
         (None, "", "E0870", "no such file"),
+        (None, "::Mine", "E0870", "docs/your-code.md"),
         ("import nowhere", "", "E0870", "mine.py:1: ModuleNotFoundError"),
         (HASHED, "::Other", "E0870", "it has Hashed"),
         ("import os; os._exit(9)", "", "E0876", "exit code 9"),
     ],
-    ids=["missing", "import", "class", "death"],
+    ids=["missing", "hint", "import", "class", "death"],
 )
 def test_a_wrong_file_gives_an_error(tmp_path, text, suffix, code, message):
     if text is not None:

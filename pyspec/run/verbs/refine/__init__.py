@@ -108,7 +108,8 @@ def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:
     else:
         path, _, name = os.fspath(target).partition("::")
     if not (path.endswith(".py") and os.path.isfile(path)):
-        raise error("E0870", "not a Python file" if os.path.exists(path) else "there is no such file", Span(path))
+        problem = "not a Python file" if os.path.exists(path) else "there is no such file"
+        raise error("E0870", problem, Span(path), "name the file with your adapter; docs/your-code.md shows one")
     try:
         return path, user_modules.parse(os.path.abspath(path), "__name__"), name or None
     except LoadError as wrong:
