@@ -4,6 +4,7 @@ import pytest
 
 from pyspec import run
 from pyspec.base.scope import CheckedClaim, VerdictScope
+from pyspec.refine.strategies.report import count_runs
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import WIDTH, Transcript
 
@@ -45,6 +46,18 @@ def test_a_pass(dial, verb, options, verdict):
     assert result.ok and result.text.splitlines()[-1].startswith(verdict)
     assert result.text.count("stays_low") == result.text.count("moved") == 1
     assert result.text.count("once") <= 1 and "WILD" not in result.text
+
+
+@pytest.mark.parametrize(
+    ("setting", "evidence"), [("", "(exhaustive)"), ("crashes <= 1", "(exhaustive, with crashes <= 1)")]
+)
+def test_the_evidence_leaves_the_count_to_the_verdict(tmp_path, setting, evidence):
+    text = "protocol lamp\nrole Lamp:\n    level: 0..2 = 0\n    action switch: level = 1\n"
+    text += f"invariant dim: all l in Lamp: l.level < 2\nmodel ci: Lamp = 1    {setting}\n"
+    (tmp_path / "lamp.pspec").write_text(text)
+    result = run.check(tmp_path / "lamp.pspec", engine="python")
+    assert f"  checked: dim, evaluation {evidence}" in result.text.splitlines()
+    assert all(" states" in claim.extent for claim in result.checked)
 
 
 def test_a_goal_that_was_asked_for_has_its_distance(dial):
@@ -96,9 +109,16 @@ def test_an_impossible_scenario_names_the_line_that_no_run_passes(dial, tmp_path
 
 @pytest.mark.processes
 def test_a_campaign():
-    lines = run.campaign("crdt_counter", seconds=0.2, jobs=1).text.splitlines()
+    progress = []
+    lines = run.campaign("crdt_counter", seconds=0.2, jobs=1, on_progress=progress.append).text.splitlines()
+    assert "\n".join(progress + lines).count("crdt_counter, seed 0") == 1 and "crdt_counter" not in progress[0]
     assert lines[-1] == "passed: every step was a step of the specification"
     assert max(map(len, lines)) <= WIDTH and any(line.startswith("  skipped: ") for line in lines)
+
+
+def test_one_run_of_a_kind_is_singular():
+    runs = {"drills": 1, "episodic walks": 1200, "runs judged by their end": 1, "simulations": 1}
+    assert count_runs(runs) == "1 single-fault test, 1,200 phased walks, 1 unchecked pre-run, 1 simulation"
 
 
 @pytest.mark.solver

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace
 from typing import Any
 
+from pyspec.base.words import plural
 from pyspec.model.traces.mermaid import escaped, identifier, participant
 from pyspec.refine import unevaluated
 from pyspec.refine.checker.nearest import nearest
@@ -52,12 +53,9 @@ KINDS = {
 
 NAMES = {
     "episodic walk": "phased walk",
-    "episodic walks": "phased walks",
     "steered walk": "coverage-guided walk",
-    "steered walks": "coverage-guided walks",
     "drill": "single-fault test",
-    "drills": "single-fault tests",
-    "runs judged by their end": "unchecked pre-runs",
+    "runs judged by their end": "unchecked pre-run",
 }
 """The names of strategies in text reports, where they differ from those in JSON."""
 
@@ -295,7 +293,8 @@ def clean(text: str, most: int = 200) -> str:
 
 def count_runs(runs: dict[str, int]) -> str:
     """How many runs of each kind a campaign made."""
-    return ", ".join(f"{count} {NAMES.get(name, name)}" for name, count in sorted(runs.items()))
+    totals = [(total, name.removesuffix("s")) for name, total in sorted(runs.items())]  # JSON names them in the plural
+    return ", ".join(plural(total, NAMES.get(way, way)) for total, way in totals)
 
 
 def campaign_data(report: Campaign) -> dict[str, Any]:

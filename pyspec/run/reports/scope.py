@@ -21,7 +21,7 @@ def write_scope(
 ) -> None:
     """Writes a line for each group of checked claims, each assumption, and each reason for which claims were skipped.
 
-    `constants` are the settings that a heading has named. An extent then shows only those that differ.
+    `constants` are the settings and the count of states that a heading has named. An extent shows only what differs.
     `kinds` has the kind of each property, for a result without a table of them. Its guarantees are then all named.
     """
     for line in _describe_checked(scope.checked, constants, kinds):
@@ -47,8 +47,7 @@ def _describe_checked(
         by_evidence[claim.evidence, claim.extent].append(claim.claim)
     by_claims: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for (evidence, extent), names in by_evidence.items():
-        detail = "" if extent == constants else f": {_omit_settings(extent, constants)}"
-        by_claims[tuple(names)].append(f"({evidence}{detail})")
+        by_claims[tuple(names)].append(f"({_describe_evidence(evidence, extent, constants)})")
     named: set[str] = set()
     for claims, grounds in by_claims.items():
         if kinds is None:
@@ -79,14 +78,17 @@ def bracket_constants(constants: str) -> str:
     return f" ({shown})" if shown else ""
 
 
-def _omit_settings(extent: str, constants: str) -> str:
+def _describe_evidence(evidence: str, extent: str, heading: str) -> str:
+    """The evidence and its extent, without the amount and the settings that the `heading` has."""
+    if extent == heading:
+        return evidence
+    named = heading.split(", ")
     amount, _, rest = extent.partition(", with ")
     settings, semicolon, remark = rest.partition(";")
-    if not settings:
-        return extent
-    named = constants.split(", ")
-    others = ", ".join(setting for setting in settings.split(", ") if setting not in named)
-    return f"{amount}{', with ' if others else ''}{others}{semicolon}{remark}"
+    text = evidence if amount in named else f"{evidence}: {amount}"
+    if others := ", ".join(setting for setting in settings.split(", ") if setting not in named):
+        text += f", with {others}"
+    return f"{text}{semicolon}{remark}"
 
 
 def _name_some(claims: Sequence[str], reason: str) -> str:

@@ -353,6 +353,7 @@ def write(
         for line in expectation_lines(report):
             out.print(line)
     in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
+    in_heading.append(plural(report["distinct"], "state"))
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if is_clean else None
     write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
     if untried:

@@ -50,7 +50,7 @@ def campaign(
     left_out = unevaluated.in_campaigns(mapping)
     # No two shards of a command, with this seed or another, make the same runs.
     own_seed = seed * shard.of + shard.number - 1 if shard else seed
-    on_progress(f"{name}: seed {own_seed}, {seconds:g} s")
+    on_progress(f"testing for {seconds:g} s")
 
     def run_share(number: int) -> Campaign | CoreConclusion | UnusableInput:
         try:
