@@ -118,6 +118,7 @@ class _FileWatch:
         self._is_inherited: dict[str, bool] = {}  # as of the first use
         self._looked_at: set[str] = set()
         self._appended: set[str] = set()
+        self._is_listing = False  # the watch's own listing of a folder is audited too
         self._stat = os.stat
         os.stat = self._look_at  # it has no audit event
         sys.addaudithook(self._audit)
@@ -142,7 +143,7 @@ class _FileWatch:
         return status
 
     def _audit(self, event: str, args: tuple[Any, ...]) -> None:
-        if event not in (*_USES, "os.remove") or not isinstance(args[0], str | bytes | os.PathLike):
+        if self._is_listing or event not in (*_USES, "os.remove") or not isinstance(args[0], str | bytes | os.PathLike):
             return
         path = os.path.abspath(os.fsdecode(args[0]))
         if event == "sqlite3.connect":
@@ -158,8 +159,24 @@ class _FileWatch:
     def _is_of_earlier_run(self, path: Any) -> bool:
         try:
             with outside():
-                status = self._stat(path)
+                return self._was_changed(path) and not self._has_only_gained_byte_code(path)
         except (OSError, ValueError):
             return False
+
+    def _was_changed(self, path: Any) -> bool:
+        status = self._stat(path)
         is_stored = stat.S_ISREG(status.st_mode) or stat.S_ISDIR(status.st_mode)
         return is_stored and self._search_began < status.st_ctime < self._run_began
+
+    def _has_only_gained_byte_code(self, path: Any) -> bool:
+        """The first import of a package changes its folder, as in a fresh clone or a new environment."""
+        folder = os.fsdecode(path)
+        if not stat.S_ISDIR(self._stat(folder).st_mode):
+            return False
+        self._is_listing = True
+        try:
+            names = set(os.listdir(folder))
+        finally:
+            self._is_listing = False
+        others = (os.path.join(folder, name) for name in names - {"__pycache__"})
+        return "__pycache__" in names and not any(map(self._was_changed, others))

@@ -266,6 +266,32 @@ def test_a_failure_that_isolation_does_not_cause_stays_one(refine, source, names
     assert result.exit_code == 1 and ("journal0, which an earlier run left" in result.text) == names_file
 
 
+@pytest.mark.parametrize(("leftover", "exit_code"), [("", 1), ("open(PLUGINS + '/seen', 'w').close()", 2)])
+def test_byte_code_is_nothing_that_an_earlier_run_left(refine, tmp_path, monkeypatch, leftover, exit_code):
+    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/__init__.py").touch()
+    source = f"""
+        import itertools, os
+        PLUGINS = os.path.join(os.path.dirname(__file__), "plugins")
+        names, numbers = [], itertools.count()
+        @pyspec.implements(nodes=1, timescale=1, faults=[])
+        class TestPlugins:
+            def __init__(self):
+                open(f"{{PLUGINS}}{{next(numbers)}}.log", "w").close()
+            def start(self, me):
+                import plugins
+                names[:] = names or os.listdir(PLUGINS)
+                {leftover}
+                return me
+            def check(self, nodes):
+                assert False, "a real bug"
+    """
+    result = refine(source)
+    assert (tmp_path / "plugins/__pycache__").is_dir()
+    assert (result.exit_code, "earlier run left" in result.text) == (exit_code, bool(leftover))
+
+
 def test_a_pass_warns_of_results_that_no_later_run_sees(refine):
     source = """
         totals, scratch = [], []
