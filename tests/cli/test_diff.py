@@ -101,6 +101,13 @@ def test_markdown(diff: Any) -> None:
     assert "**Newly possible: a run of 3 steps**\n\n```mermaid\nsequenceDiagram" in done.out
 
 
+@pytest.mark.parametrize("options", ["", "--markdown"])
+def test_versions_that_are_not_searched_have_no_results_of_a_search(diff: Any, options: str) -> None:
+    done = diff(OLD, f"# A comment.\n{OLD}", options)
+    assert done.code == 0 and "nothing was searched" in done.out and done.out.count("the same") == 2
+    assert "Compared" not in done.out and "possible" not in done.out
+
+
 @pytest.mark.parametrize(
     "line",
     ["spec.pspec", "spec.pspec spec.pspec --base HEAD", "spec.pspec gone", "spec.pspec .", "a b --json --markdown"],

@@ -165,9 +165,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
     if is_same or definitions is None:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
         verdicts: tuple[Verdicts, Verdicts] = ({}, {})
-        same = "the versions are the same up to comments, docstrings and local names"
-        why = "the specification and its imports are unchanged" if unchanged else same
-        notes.append(f"{why}, so nothing was searched")
+        notes.append("nothing was searched" + ("" if unchanged else "; comments and local names are ignored"))
         if unchanged:
             scope = diff_scope.of_unchanged(new.request.path)
         elif definitions is None:

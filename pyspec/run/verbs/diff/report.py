@@ -37,14 +37,19 @@ def introduction(report: DiffReport) -> Iterator[str]:
     )
     yield f"Old: {report['old']['file']}, {old}"
     yield f"New: {report['new']['file']}" + ("" if new == old else f", {new}")
-    yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
-    for one in report["left_out"]:
-        yield f"Left out: {one['name']} ({one['reason']})"
+    if _was_searched(report):
+        yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
+        for one in report["left_out"]:
+            yield f"Left out: {one['name']} ({one['reason']})"
     is_in_verdict = report["not_exercised"] and all(action["change"] == "changed" for action in report["actions"])
     if report["actions"] and not is_in_verdict:
         yield f"Edited: {', '.join(map(_name_edit, report['actions']))}"
     for note in report["notes"]:
         yield f"Note: {note}"
+
+
+def _was_searched(report: DiffFindings) -> bool:
+    return report["engine"] is not None
 
 
 def _name_edit(action: ActionChangeReport) -> str:
@@ -101,8 +106,9 @@ def definition_line(change: DefinitionChangeReport) -> str:
 
 def sections(report: DiffFindings) -> Iterator[tuple[str, TraceReport | None]]:
     """Each finding as one line, with its trace if it has one."""
-    for direction in DIRECTIONS:
-        yield run_line(direction, report[direction]), report[direction]["trace"]
+    if _was_searched(report):
+        for direction in DIRECTIONS:
+            yield run_line(direction, report[direction]), report[direction]["trace"]
     for change in report["changed"]:
         yield f"Changed: {verdict_line(change)}", change["trace"]
     for definition in report["definitions"]:
