@@ -129,3 +129,13 @@ def test_a_proof_that_lacks_only_the_refinement_names_the_option(tmp_path, claim
     (tmp_path / "fine.pspec").write_text(f"{text}invariant safe: {claim}\n")
     result = run.prove(tmp_path / "fine.pspec", threads=1)
     assert result.exit_code == 1 and ("--no-refinement" in result.text) == is_hinted
+
+
+@pytest.mark.processes
+def test_a_check_of_code_counts_its_runs_once(tmp_path):
+    adapter = "import pyspec\n@pyspec.implements(nodes=1, timescale=1, faults=[])\nclass TestIdle:\n"
+    (tmp_path / "adapter.py").write_text(f"{adapter}    def start(self, me):\n        return me\n")
+    result = run.refine(tmp_path / "adapter.py", runs=2, jobs=1)
+    assert result.ok and result.text.count("2 runs") == 1
+    assert "  checked: exceptions (sampled)" in result.text.splitlines()
+    assert result.checked[0].extent.startswith("2 runs, ")

@@ -79,9 +79,10 @@ class AdapterCheck:
         result, found = self.findings, self.findings.counterexample
         against = f"against {os.path.basename(result.spec)}" if result.spec else "without a specification"
         how = "replay" if self.seed is None else f"seed {self.seed}"
-        yield Line(f"{self.name} {against}, {how}: {plural(result.runs, 'run')}, {plural(result.steps, 'step')}")
+        amount = f"{plural(result.runs, 'run')}, {plural(result.steps, 'step')}"
+        yield Line(f"{self.name} {against}, {how}: {amount}")
         if found is None or found.kind == "unknown":
-            for line in (*map(wrap, self._coverage()), *self._list_claims()):
+            for line in (*map(wrap, self._coverage()), *self._list_claims(amount)):
                 _, style = line.parts[0]
                 yield from (Line(text, style) for text in line.splitlines())
         yield from diagnostics.rendered(result.warnings)
@@ -119,8 +120,8 @@ class AdapterCheck:
         if (result.unexposed_flaws or result.guards_never_false) and result.infers_messages:
             yield "    only known messages count here; `view_message` makes all known"
 
-    def _list_claims(self) -> list[Line]:
-        """The three lists, with all faults that took effect on one line."""
+    def _list_claims(self, amount: str) -> list[Line]:
+        """The three lists, with all faults that took effect on one line, and without the heading's `amount`."""
         scope: VerdictScope = self.findings.scope
         counts = self.findings.fault_counts
         checked = [claim for claim in scope.checked if claim.claim not in counts]
@@ -128,7 +129,7 @@ class AdapterCheck:
             extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
             checked.append(CheckedClaim("faults that took effect", "sampled", extent))
         lines: list[Line] = []
-        write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)), kinds={})
+        write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)), amount, kinds={})
         return lines
 
     def _counterexample(self, found: Counterexample) -> Iterator[str]:
