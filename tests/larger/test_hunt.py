@@ -86,6 +86,14 @@ def test_an_expected_violation_excuses_only_what_needs_that_models_settings(chec
     assert check(broken + "model bad from ci: ROUNDS = 2, crashes <= 1 expect violated recent\n").exit_code == 1
 
 
+def test_a_pass_of_several_files_counts_the_larger_models(tmp_path, little_work):
+    for name in ("one", "two"):
+        (tmp_path / f"{name}.pspec").write_text(CORRECT)
+    result = run.check(tmp_path, larger=True, cache=False, threads=1)
+    sampled = [len(report["larger"]["sampled"]) for report in result.to_json()["results"]]
+    assert result.text.splitlines()[-1].endswith(f" in 2 models, {sum(sampled)} larger models sampled")
+
+
 def test_a_range_that_is_too_small_hides_no_other_violation(check):
     assert "violated: small" in check(COUNTS + "var m: 0..2 = 0\naction jump: m = N\n").text
 
