@@ -28,7 +28,7 @@ class BinlogMapping(ListClients, TentativeMapping):
     hands_over = False
     spec = "binlog.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "snapshots and Redis commands, which checks in Python cover; authentication"
+    uncovered = "snapshots and Redis commands (tested in Python); authentication"
     role = "Server"
     length = "MAX"
     sizes = {"Server": 3, "MAX": 200, "Server.crashes": 1 << 20, "capacity set": 1 << 16}

@@ -32,7 +32,7 @@ class AccountMapping(CausalMapping):
     protocol = PROTOCOL
     spec = "causal_crdt.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     sizes = {"Site": 3, "MAX": 1 << 15, "capacity set": 1 << 15}
     small_sizes = {"Site": 2, "MAX": 1}
     exemptions = (

@@ -29,7 +29,7 @@ class CounterMapping(JoinedMapping):
     kind = Counters()
     spec = "crdt_counter.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     sizes = {"Replica": 36, "MAX": 80, "capacity set": 1 << 14}
     live_sizes = {"MAX": 100_000}
     small_sizes = {"Replica": 2, "MAX": 1}

@@ -23,7 +23,7 @@ class MapMapping(CausalMapping):
     protocol = PROTOCOL
     spec = "crdt_op.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     sizes = {"Site": 3, "Key": 2, "MAX": 1 << 15, "capacity set": 1 << 15}
     small_sizes = {"Site": 2, "Key": 1, "MAX": 1}
     exemptions = (

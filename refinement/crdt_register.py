@@ -25,7 +25,7 @@ class RegisterMapping(StringsMapping):
     kind = Registers()
     spec = "crdt_register.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     sort = "Site"
     sizes = {"Site": 6, "MAX": 1 << 30, "capacity set": 1 << 14}
     small_sizes = {"Site": 2, "MAX": 1}

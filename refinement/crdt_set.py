@@ -42,7 +42,7 @@ class SetMapping(ProtocolMapping):
     protocol = PROTOCOL
     spec = "crdt_set.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     model = "ci"
     sizes = {"Replica": 36, "Element": 24, "MAX": 1, "capacity set": 4096}
     small_sizes = {"Replica": 2, "Element": 1, "MAX": 2}

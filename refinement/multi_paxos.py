@@ -39,8 +39,7 @@ class PaxosMapping(OrderedMapping):
     spec = "multi_paxos.pspec"
     wire_clients = (RedisClient,)
     uncovered = (
-        "read rounds, sessions, snapshots and Redis commands and expiry, which a model in Python checks; scripts, "
-        "authentication"
+        "read rounds, sessions, snapshots, Redis commands and expiry (tested in Python); scripts, authentication"
     )
     sizes = {"Acceptor": 3, "Value": 64, "LAST": 300, "SLOTS": 60, "crashes": 1 << 20, "capacity set": 1 << 16}
     small_sizes = {"Acceptor": 3, "Value": 1, "LAST": 1, "SLOTS": 1, "crashes": 0}

@@ -27,7 +27,7 @@ class MapMapping(HashesMapping):
     kind = Maps()
     spec = "crdt_map.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "the results of commands, which checks in Python cover; authentication"
+    uncovered = "the results of commands (tested in Python); authentication"
     role = "Replica"
     sizes = {"Replica": 48, "Key": 4, "MAX": 99, "Packet": 1, "capacity set": 1 << 14}
     small_sizes = {"Replica": 2, "Key": 1, "MAX": 1, "Packet": 1}

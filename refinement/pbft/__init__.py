@@ -29,9 +29,7 @@ class PbftMapping(VotesMapping):
     protocol = code.PROTOCOL
     spec = "pbft_messages.pspec"
     wire_clients = (RedisClient,)
-    uncovered = (
-        "signatures, the client's vote on replies, and Redis commands, which checks in Python cover; authentication"
-    )
+    uncovered = "signatures, the client's vote on replies, and Redis commands (tested in Python); authentication"
     nodes = ("n1", "n2", "n3", "n4")
     sizes = {"Replica": 4, "Request": 64, "VIEWS": 14, "NUMBERS": 60, "byzantine": 0, "capacity set": 1 << 16}
     small_sizes = {"Replica": 4, "Request": 1, "VIEWS": 2, "NUMBERS": 1, "byzantine": 0}

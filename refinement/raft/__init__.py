@@ -32,10 +32,7 @@ class RaftMapping(histories.StoreClients, RaftSteps):
     """Maps Raft."""
 
     wire_clients: tuple[type[WireClient], ...] = (RedisClient,)
-    uncovered = (
-        "pre-vote, learners, log time and Redis commands and expiry, which a model in Python checks; scripts, "
-        "authentication"
-    )
+    uncovered = "pre-vote, learners, log time, Redis commands and expiry (tested in Python); scripts, authentication"
     whole_runs = (features.Reads, features.Snapshots, features.Membership, features.Sessions)
     steps_down = hands_over = True
     other_sizes = (4, 5)

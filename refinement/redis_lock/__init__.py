@@ -46,7 +46,7 @@ class LockMapping(ProtocolMapping):
     protocol = PROTOCOL
     spec = "redis_lock.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "elections and Redis commands and expiry, which a model in Python checks; scripts, authentication"
+    uncovered = "elections, Redis commands and expiry (tested in Python); scripts, authentication"
     sizes = {"Client": CLIENTS, "TOKENS": 400, "REPLICAS_ACK": True}
     live_sizes = {"TOKENS": 60_000}
     start = {"timely": False}

@@ -33,7 +33,7 @@ class VersionMapping(QuorumMapping):
     kind = Versions()
     spec = "vector_clock.pspec"
     wire_clients = (RedisClient,)
-    uncovered = "read repair and hints, which checks in Python cover (quorums are never sloppy); authentication"
+    uncovered = "read repair and hinted handoff (tested in Python; quorums are never sloppy); authentication"
     whole_runs = (Quorums,)
     sizes = {"Replica": 6, "Client": 1, "Packet": 1, "MAX": 200, "capacity set": 1 << 16}
     small_sizes = {"Replica": 2, "Client": 1, "Packet": 1, "MAX": 1}

@@ -21,7 +21,7 @@ class PurgingMapping(DocumentMapping):
     """Maps cross-datacenter replication with purging."""
 
     wire_clients = (RedisClient,)
-    uncovered = "tombstone purges and the results of commands, which checks in Python cover; authentication"
+    uncovered = "tombstone purges and the results of commands (tested in Python); authentication"
     options = {**DocumentMapping.options, "purge_ticks": 4}
     changing = (Change, Mutations)
 

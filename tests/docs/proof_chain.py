@@ -68,7 +68,7 @@ _TABLE_HEAD = """\
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
-_COVERAGE_HEAD = "| implementation | its campaign also checks | no specification covers |\n"
+_COVERAGE_HEAD = "| implementation | also tested against | no specification covers |\n"
 _MARKDOWN_HEAD = "| specification | implementation tested against it | proof for any size | guarantees proved |\n"
 
 

@@ -201,7 +201,7 @@ class Campaign:
                 self.checked.append(CheckedClaim(f"flaw {flaw.name}", claim.evidence, f"without it, {claim.extent}"))
         self.assumed += [assumption for assumption in control.assumed if assumption not in self.assumed]
         left_out = [omission.claim for omission in control.skipped if omission.reason == NOT_NAMED]
-        reason = "--named-only" if self._named_only else "not compared within the bounds of a flaw"
+        reason = "--named-only" if self._named_only else "a violation is expected, or a flaw's bounds may cause one"
         omissions = [SkippedClaim(f"{name} without a flaw", reason, excused=True) for name in left_out]
         if self._named_only and clean["ended_early"]:
             omissions.append(SkippedClaim("evaluation in all states without a flaw", reason, excused=True))

@@ -473,7 +473,7 @@ def _numbers(report: ProofReport) -> str:
         return f"no proof was tried: {_why_untried(report)}"
     total = plural(len(report["obligations"]), "obligation")
     kept = sum(one["cached"] for one in report["obligations"])
-    known = f", {kept} of them cached" if kept else ""
+    known = f", {kept} of them cached," if kept else ""
     building = f"{duration(report['build_seconds'])} of it building terms"
     return f"{total}{known} in {duration(report['seconds'])} ({building}); {report['solver']}"
 
