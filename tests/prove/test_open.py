@@ -122,3 +122,10 @@ def test_a_formula_that_takes_too_long_to_build_ends_at_the_limit():
     text += "\nmodel ci: int in 0..999\n"
     result = prove_instance(instantiate(load_text(text)), Options(max_seconds=0.3, threads=1))
     assert (result.verdict, result.out_of_time, result.properties[0].fate) == ("undecided", True, "undecided")
+
+
+@pytest.mark.parametrize(("claim", "verdict"), [("x > 0", "inductive"), ("x < 3", "refuted")])
+def test_a_sequence_over_a_wide_range_is_not_written_out(claim, verdict):
+    text = "protocol p\nvar n: 0..1000000000 = 0\naction up:\n    when n < 3\n    n += 1\n"
+    instance = instantiate(load_text(f"{text}invariant claim: all x in [i for i in 1..n]: {claim}\n"))
+    assert prove_instance(instance, Options(max_seconds=5, threads=1)).verdict == verdict

@@ -35,6 +35,9 @@ from pyspec.prove.encoding.values import BagVal, MapVal, Opt, SeqVal, SetVal, Va
 if TYPE_CHECKING:
     from pyspec.prove.encoding.encode import Encoder, Env
 
+#: A range that may be longer counts as unbounded, since a bounded sequence is written out position by position.
+LONGEST_RANGE = 4096
+
 # ------------------------------------------------------------------------------------------------- booleans
 
 
@@ -417,6 +420,8 @@ def _range_seq(e: Encoder, expr: core.Op, env: Env) -> SeqVal:
     low, high = (e.value(part, env) for part in expr.args)
     least, greatest = (bounds(part, env.types) for part in expr.args)
     most = None if least is None or greatest is None else max(0, greatest[1] - least[0] + 1)
+    if most is not None and most > LONGEST_RANGE:
+        most = None
 
     def some(body: Callable[[Val], Truth]) -> Truth:
         return e.u.quantify("exists", ty.Int(), lambda i: conj((i >= low, i <= high, body(i))))
