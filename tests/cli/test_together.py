@@ -10,6 +10,7 @@ import pytest
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.runner import Request, cached_or_search, load, prepare_search
 from pyspec.run.search.together import Together
+from tests.repository import ROOT
 
 pytestmark = [pytest.mark.compiler, pytest.mark.usefixtures("unoptimized")]
 
@@ -24,14 +25,16 @@ def told(flaws: list[dict[str, Any]]) -> list[object]:
 @pytest.mark.parametrize("name", ["two_phase_commit", "raft_prevote", "crdt_map"])
 @pytest.mark.sampled(3)
 def test_flaws_are_caught_as_if_each_was_compiled_alone(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    spec, request = load(f"specs/{name}.pspec"), Request(f"specs/{name}.pspec", threads=1, use_cache=False)
+    path = f"{ROOT}/specs/{name}.pspec"
+    spec, request = load(path), Request(path, threads=1, use_cache=False)
     together = Campaign(spec, request, True).run(spec.flaws)
     monkeypatch.setattr(Together, "of", lambda *_: None)
     assert told(together) == told(Campaign(spec, request, True).run(spec.flaws)) and together
 
 
 def test_what_differs_in_more_than_actions_has_a_library_of_its_own() -> None:
-    spec, request = load("specs/two_phase_commit.pspec"), Request("specs/two_phase_commit.pspec", unpinned=True)
+    path = f"{ROOT}/specs/two_phase_commit.pspec"
+    spec, request = load(path), Request(path, unpinned=True)
     group = Together()
     alone, flawed, larger = (
         prepare_search(one, spec)[:2]
@@ -47,7 +50,7 @@ def test_what_differs_in_more_than_actions_has_a_library_of_its_own() -> None:
 
 def test_one_library_serves_searches_with_and_without_reduction_by_symmetry() -> None:
     """Liveness is decided on the full graph: such a search asks the same library to leave the reduction out."""
-    name = "specs/raft_prevote.pspec"
+    name = f"{ROOT}/specs/raft_prevote.pspec"
     spec, request = load(name), Request(name, threads=1, use_cache=False, unpinned=True)
     group = Together()
     for one in (request, replace(request, only=("election_safety",))):
