@@ -65,6 +65,17 @@ def test_an_edit_of_any_source_is_noticed_even_during_the_search(main, tmp_path,
     assert cache.load(key) is None
 
 
+def test_a_file_that_would_hide_a_module_of_the_library_is_known_before_it_exists(main, tmp_path):
+    """`watch` and `--changed` skip a specification unless one of these paths is touched."""
+    (tmp_path / "third.pspec").write_text("module third\nimport lib.store\n")
+    before = sources.resolve(main)
+    own = tmp_path / "lib" / "store.pspec"
+    assert str(own) in before.absent
+    own.parent.mkdir()
+    own.write_text("module store\n")
+    assert sources.resolve(main).fingerprint != before.fingerprint
+
+
 def test_a_report_is_stored_only_if_the_key_covers_its_files(main):
     for path, read, stored in ((main, "other.pspec", None), (main + "x", main + "x", None), (main, main, REPORT)):
         key = cache.key(path, {})
@@ -98,7 +109,7 @@ class ReadsData(ForeignPath):
     source = None
 
     def files(self):
-        return self, self.replace("main.pspec", "first.pspec")
+        return self, self.replace("main.pspec", "main.cfg")
 
     def reads_input(self):
         return True
@@ -109,5 +120,5 @@ def test_a_module_in_another_language_depends_on_its_files_and_must_list_its_dat
     for report, is_stored in ((REPORT, False), ({**REPORT, "inputs": {}}, True)):
         cache.store(key, report, [main])
         assert bool(cache.load(key)) == is_stored
-    (tmp_path / "first.pspec").write_text("edited")
+    (tmp_path / "main.cfg").write_text("edited")
     assert cache.key(ReadsData(main), {}).name != key.name
