@@ -11,7 +11,7 @@ from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.search import WATCHED, Totals
-from pyspec.codecheck.unrun import LineWatch, list_unrun
+from pyspec.codecheck.unrun import LinesRun, LineWatch, UnrunLine, list_unrun
 from pyspec.inference import Checker
 from pyspec.inference.caveats import describe_then, list_unproven, skip_durations
 from pyspec.inference.gaps import list_open_properties
@@ -208,6 +208,17 @@ def _judge_methods(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
             yield SkippedClaim(name, "no run got so far")
 
 
+def _name_uncalled(unrun: list[UnrunLine], lines_run: LinesRun) -> list[str]:
+    """Names the functions that never ran. One whose name another ran under, such as an override, gets its place."""
+    called = {function for lines in lines_run.values() for function, _ in lines}
+    names = (
+        f"{line.function} at {os.path.basename(line.file)}:{line.line}" if line.function in called else line.function
+        for line in unrun
+        if not line.is_called
+    )
+    return list(dict.fromkeys(names))
+
+
 def _judge_lines(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
     if not totals.reach.lines_run and not LineWatch.is_possible():
         yield SkippedClaim("which lines and assertions ran", "a tool such as coverage.py is tracing", excused=True)
@@ -218,7 +229,7 @@ def _judge_lines(adapter: Adapter, totals: Totals) -> Iterator[Claim]:
     if not adapter.has_lines:
         return
     runs = "any run" if places or totals.runs <= WATCHED else "the sample of runs whose lines were traced"
-    if names := list(dict.fromkeys(line.function for line in unrun if not line.is_called)):
+    if names := _name_uncalled(unrun, totals.reach.lines_run):
         claim = f"the {'function' if len(names) == 1 else 'functions'} {name_files(names, MOST_FUNCTIONS)}"
         yield SkippedClaim(claim, f"never called in {runs}", excused=True)
     lines = [line for line in unrun if line.is_called and not line.is_assertion]

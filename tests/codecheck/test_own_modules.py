@@ -213,6 +213,13 @@ def test_a_worker_without_other_threads_does_not_stall_at_its_locks():
         assert sim.steps == 1
 
 
+def test_a_function_that_never_ran_is_told_apart_from_one_of_its_name_that_did(write):
+    write(shop="class Base:\n    def order(self): pass\nclass Shop(Base):\n    def order(self): pass")
+    members = {"start": lambda self, me: me.load("shop"), "client": lambda self, shop, random: shop.Shop().order()}
+    (skipped,) = checked(plain(members), runs=2).scope.skipped
+    assert skipped.claim == "the function order at __init__.py:2"
+
+
 def test_reading_a_proxy_runs_none_of_its_code():
     class Proxy:
         __dict__ = property(lambda self: 1 / 0)
