@@ -157,7 +157,7 @@ def majorities(e: Encoder, sort: ty.Type) -> SetVal:
     system: SetVal = e.u.load(ty.Set(ty.Set(sort)), name)
     e.u.axiom(name, f"any two majorities of {sort.name} have an element in common", lambda: intersecting(system))
     # The formula says less than its text: only that some majority exists. It is true because sorts are not empty.
-    whole = f"all of {sort.name} are a majority"
+    whole = f"the whole of {sort.name} is a majority"
     e.u.axiom(f"{INITIALLY}{sort.name}", whole, lambda: system.each("exists", lambda q: True))
     return system
 
