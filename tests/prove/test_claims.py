@@ -292,7 +292,7 @@ def test_each_safety_flaw_breaks_the_proof(name: str, flaw: str) -> None:
 
 #: The guarantees of the specifications to program from that their proofs do not state.
 UNSTATED = {
-    "replica_set_nodes": ("no_two_primaries_in_one_term", "commit_points_are_durable", "leader_completeness"),
+    "replica_set_nodes": ("commit_points_are_durable", "leader_completeness"),
     "vector_clock_nodes": ("only_readers_replace", "siblings_have_concurrent_clocks", "same_writes_converge"),
 }
 
