@@ -18,6 +18,11 @@ class Overflow(NamedTuple):
     is_range: bool = False
     setting: str = ""  # the NAME of the `capacity NAME = ...` that makes room
 
+    @property
+    def is_at_lower_end(self) -> bool:
+        """Whether a number fell below its range."""
+        return self.needed < self.allowed
+
 
 @dataclass(frozen=True, slots=True)
 class Diagnostic:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Protocol, Self
 
 if TYPE_CHECKING:
+    from pyspec.model.data.errors import ErrorSite
     from pyspec.model.data.state import State
     from pyspec.model.interpreter.machine import Machine
 
@@ -66,7 +67,8 @@ class SearchOptions:
     guided: bool = False  # only look for violations, in a model that is too large to exhaust
     seed: int = 0  # of a guided search, or of the sample for `recheck`
     max_work: int | None = None  # of a guided search: see WORK_PER_SECOND
-    tolerated: tuple[str, ...] = ()  # the kinds of evaluation errors that only end a walk of a guided search
+    #: The evaluation errors that only end a walk of a guided search: whole kinds, and single sites.
+    tolerated: tuple[str | ErrorSite, ...] = ()
     #: A long native search gives a part of its time to a guided one. That changes no result of a search that finishes.
     hunt: bool = field(default=False, compare=False)
     recheck: bool = False  # audit native code, and search again with no shortcut

@@ -40,7 +40,11 @@ class Failure(NamedTuple):
     def trace(self, machine: Machine, states: Sequence[State]) -> Trace | None:
         """The run to the error."""
         trace = replay(machine, list(states)) if states else None
-        if trace is None or self.runner is None:
+        return None if trace is None else self.append_to(trace)
+
+    def append_to(self, trace: Trace) -> Trace:
+        """A run to the state of the error, with the step that fails."""
+        if self.runner is None:
             return trace
         return trace.followed_by(self.runner.name, step_of(self.runner, self.args, None).args)
 
@@ -68,16 +72,17 @@ def find_failures(
     For the empty run, they are those of the initial values.
     """
     if not states:
-        yield from _catch(machine.initial)
+        yield from catch(machine.initial)
         return
     if action is not None:
-        yield from _try_action(machine, next(runner for runner in machine.runners if runner.name == action), states[-1])
+        yield from try_action(machine, next(runner for runner in machine.runners if runner.name == action), states[-1])
     for prop in properties:
-        yield from _catch(partial(_evaluate, machine, prop, states))
-    yield from _catch(partial(machine.within_limits, states[-1]))
+        yield from catch(partial(_evaluate, machine, prop, states))
+    yield from catch(partial(machine.within_limits, states[-1]))
 
 
-def _try_action(machine: Machine, runner: Runner, state: State) -> Iterator[Failure]:
+def try_action(machine: Machine, runner: Runner, state: State) -> Iterator[Failure]:
+    """Yields the first error of an action in a state, if it has one."""
     args: Args = ()
     try:
         for args in machine.each_arguments(runner, state):
@@ -98,7 +103,8 @@ def _evaluate(machine: Machine, prop: core.Property, states: Sequence[State]) ->
         machine.holds(prop.name, states[-1])
 
 
-def _catch(work: Callable[[], object]) -> Iterator[Failure]:
+def catch(work: Callable[[], object]) -> Iterator[Failure]:
+    """Yields the error of something other than an action, if it has one."""
     try:
         work()
     except EvaluationError as problem:

@@ -12,6 +12,7 @@ from dataclasses import replace
 from itertools import islice
 
 from pyspec.base.deadline import is_overdue
+from pyspec.check.renaming import Failure, try_action
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.interpreter.machine import Machine
@@ -41,19 +42,18 @@ def shorten_to_error(machine: Machine, error: EvaluationError, trace: Trace) -> 
     failing = trace.steps[-1]
     runner = next(candidate for candidate in machine.runners if candidate.name == failing.action)
 
-    def find_error(state: State | None) -> EvaluationError | None:
+    def find_failure(state: State | None) -> Failure | None:
         assert state is not None
-        if not machine.within_limits(state):
-            return None
-        try:
-            for args in machine.arguments(runner, state):
-                list(machine.runs(runner, state, args))
-        except EvaluationError as problem:
-            return problem if (problem.kind, problem.span) == (error.kind, error.span) else None
-        return None
+        failure = next(try_action(machine, runner, state), None) if machine.within_limits(state) else None
+        return failure if failure and _identify(failure.error) == _identify(error) else None
 
-    steps = _shorten(machine, trace.steps[:-1], lambda _, after: find_error(after) is not None)
-    return find_error(steps[-1].state) or error, replace(trace, steps=(*steps, failing))
+    steps = _shorten(machine, trace.steps[:-1], lambda _, after: find_failure(after) is not None)
+    failure = find_failure(steps[-1].state)
+    return (failure.error, failure.append_to(replace(trace, steps=steps))) if failure else (error, trace)
+
+
+def _identify(error: EvaluationError) -> object:
+    return error.kind, error.span, error.overflow and error.overflow.is_at_lower_end
 
 
 def _shorten(machine: Machine, steps: tuple[Step, ...], is_end: IsEnd) -> tuple[Step, ...]:

@@ -9,14 +9,18 @@ from __future__ import annotations
 
 import random
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import chain
 
 from pyspec.check import laws
+from pyspec.check.renaming import catch, try_action
 from pyspec.check.search import SEARCHED, diagnostic_of
 from pyspec.check.shorten import shortened
 from pyspec.lang import core
 from pyspec.lang.core import LIVENESS
-from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.errors import ErrorSite, EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine, Runner
@@ -26,6 +30,13 @@ from pyspec.model.traces.trace import Failing, Step, Trace
 from pyspec.model.traces.vacuity import no_initial_state
 
 Choice = tuple[Runner, Args, State]
+
+
+def _differs(error: EvaluationError, site: ErrorSite) -> tuple[bool, bool, bool]:
+    """In kind, in the end of a range, and in place."""
+    is_lower_end = error.overflow is not None and error.overflow.is_at_lower_end
+    is_at_site = error.span.file == site.span.file and site.span.line <= error.span.line <= site.span.end_line
+    return error.kind != site.kind, is_lower_end != site.is_lower_end, not is_at_site
 
 
 @dataclass
@@ -78,37 +89,39 @@ class Walks:
             properties = [prop for prop in properties if prop.kind in core.STEP_KINDS]
         return [prop for prop in properties if self._decides(prop, steps)]
 
-    def confirm(self, prop: core.Property | None, trace: Trace) -> None:
+    def confirm(self, prop: core.Property | None, trace: Trace, site: ErrorSite | None = None) -> None:
         """Record another engine's trace, which must decide `prop` at its end, or for None hit an evaluation error
-        there.
+        there. Of several errors, the one that is most like the engine's `site` is taken.
 
         Raises EngineDisagreement if it does not.
         """
         steps = list(trace.steps)
         last = trace.states()[-1]
         if prop is None:
-            self._confirm_error(trace)
+            self._confirm_error(trace, site)
         elif is_deadlock(self.machine, last) if prop.kind == "deadlock_free" else self._decides(prop, steps):
             self.found[prop.name] = replace(trace, failing=None if prop.kind == "reachable" else Failing(prop.name))
         else:
             raise EngineDisagreement(f"{prop.name} is not decided in {last!r}")
 
-    def _confirm_error(self, trace: Trace) -> None:
+    def _confirm_error(self, trace: Trace, site: ErrorSite | None) -> None:
+        errors = self._list_errors(trace)
+        found = min(errors, key=lambda pair: _differs(pair[0], site), default=None) if site else next(errors, None)
+        if found is None:
+            raise EngineDisagreement(f"only native code hits an evaluation error in {trace.states()[-1]!r}")
+        self.record_error(*found)
+
+    def _list_errors(self, trace: Trace) -> Iterator[tuple[EvaluationError, Trace]]:
+        """The first error of each property and each action at the end of a trace, with the trace that shows it."""
         last = trace.states()[-1]
-        shown = trace
-        try:
-            for prop in self.machine.instance.spec.properties:
-                self._decides(prop, list(trace.steps))
-            self.is_inside(last)
-            for runner in self.machine.runners:
-                shown = trace.followed_by(runner.name, ())
-                self._all_runs(runner, last)
-            shown = trace
-            is_deadlock(self.machine, last)
-        except EvaluationError as problem:
-            self.record_error(problem, shown)
-        else:
-            raise EngineDisagreement(f"only native code hits an evaluation error in {last!r}")
+        properties = self.machine.instance.spec.properties
+        tests = [partial(self._decides, prop, list(trace.steps)) for prop in properties]
+        failures = chain(
+            *map(catch, (*tests, partial(self.is_inside, last))),
+            *(try_action(self.machine, runner, last) for runner in self.machine.runners),
+            catch(partial(is_deadlock, self.machine, last)),
+        )
+        return ((failure.error, failure.append_to(trace)) for failure in failures)
 
     def _choose(self, state: State, steps: list[Step]) -> Choice | None:
         """Pick a random action, then one of its runs, so that actions with many arguments are not favoured."""
@@ -117,9 +130,9 @@ class Walks:
         for runner in runners:
             try:
                 choices = self._all_runs(runner, state)
-            except EvaluationError as problem:
-                trace = Trace(tuple(steps), instance=self.machine.instance)
-                self.record_error(problem, trace.followed_by(runner.name, ()))
+            except EvaluationError:
+                failure = next(try_action(self.machine, runner, state))
+                self.record_error(failure.error, failure.append_to(Trace(tuple(steps), instance=self.machine.instance)))
                 return None
             if choices:
                 return self.chance.choice(choices)

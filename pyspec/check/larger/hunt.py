@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import SpecError
@@ -18,11 +19,13 @@ from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check import plan
 from pyspec.check.larger.ladder import FittedModel, fit_model, plan_ladder
 from pyspec.check.larger.lowering import LargerFinding, Lowering
-from pyspec.check.larger.misfits import NO_ROOM, has_error, has_grown_range, is_underflow, is_unwritten
+from pyspec.check.larger.misfits import NO_ROOM, has_error, is_unwritten
+from pyspec.check.larger.range_blame import Blame, assign_blame, may_blame_capacity
 from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
 from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.plan.engines import Engines
 from pyspec.check.room import SearchedInstance
+from pyspec.model.data.errors import ErrorSite
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 
@@ -38,6 +41,7 @@ SUPPORTING = ("lemma", "refines")
 #: Called before each search with its model, and with the instances of that search and the next ones. It returns the
 #: work of compiling.
 OnModel = Callable[[LargerModel, Iterator[Instance]], int]
+_Tolerated = tuple[str | ErrorSite, ...]
 
 
 @dataclass
@@ -48,6 +52,7 @@ class HuntRecord:
     unsampled: dict[LargerModel, str] = field(default_factory=dict)  # with the reason
     refused: dict[str, str] = field(default_factory=dict)  # why a setting could not be raised
     expected: list[tuple[LargerFinding, str]] = field(default_factory=list)  # each with the model that expects it
+    doubts: list[LargerFinding] = field(default_factory=list)  # runs out of a range that may only be too small
     finding: LargerFinding | None = None
     is_interrupted: bool = False
     is_late: bool = False
@@ -70,7 +75,10 @@ class LargerHunt:
         self._engines = engines
         self._on_model = on_model
         self._without = set(without)
-        self._tolerated: tuple[str, ...] = NO_ROOM
+        #: Errors that only end a walk. Each rung must meet one itself, since the blame depends on its sizes.
+        self._excused: dict[LargerModel, set[ErrorSite]] = {}
+        #: Errors that were lowered and then excused, each with the blame that it had before. Lowering is costly.
+        self._weighed: set[tuple[StartingModel, ErrorSite | None, Blame]] = set()
         self._unwritten: set[tuple[StartingModel, GrowingSetting]] = set()  # the settings that stay from now on
         self._is_over = False
         self._record = HuntRecord()
@@ -117,7 +125,9 @@ class LargerHunt:
                 return 0
             instances = (self._fit(later).instance for later in waiting)
             self._compiled += self._on_model(fitted.model, filter(None, instances))
-        result = self._search(fitted.model, fitted.instance, share)
+        watches_capacity = may_blame_capacity(fitted.model, fitted.instance)
+        kinds = [kind for kind in NO_ROOM if not (kind == "capacity" and watches_capacity)]
+        result = self._search(fitted.model, fitted.instance, share, (*kinds, *self._excused.get(rung, ())))
         if result is None:
             del self._ladder[rung]
             return 0
@@ -161,7 +171,7 @@ class LargerHunt:
                 left_out.add(finding.violated.name)
         return [name for name in start.claims if name not in left_out]
 
-    def _search(self, model: LargerModel, instance: Instance, work: int) -> CheckResult | None:
+    def _search(self, model: LargerModel, instance: Instance, work: int, tolerated: _Tolerated) -> CheckResult | None:
         """One guided search; None if the model cannot be searched."""
         self._searches += 1
         options = SearchOptions(
@@ -170,7 +180,7 @@ class LargerHunt:
             seed=self._options.seed << 32 | self._searches,
             max_work=work,
             max_seconds=self._require_time(),
-            tolerated=self._tolerated,
+            tolerated=tolerated,
             threads=self._options.threads,
             memory=self._options.memory,
             draft=self._options.draft,
@@ -186,17 +196,12 @@ class LargerHunt:
 
     def _judge(self, rung: LargerModel, found: LargerFinding) -> None:
         """Takes a finding as the result, or changes the later searches so that they do not meet it again."""
-        is_out_of_range = has_error(found, "range") and not is_unwritten(found)
-        if has_error(found, *self._tolerated) and not is_unwritten(found):  # the replay met it before another error
-            self._give_up(rung, found)
+        is_short_of_room = has_error(found, "range", *NO_ROOM) and not is_unwritten(found)
+        finding = self._accuse_despite_room(rung, found) if is_short_of_room else self._lower(rung, found)
+        if finding is None:
+            self._excuse(rung, found)
             return
-        if is_out_of_range and not has_grown_range(found):
-            self._tolerated = (*NO_ROOM, "range")
-            return
-        finding = self._lower(rung, found)
-        if is_out_of_range and (finding.model.drops_limit or not (is_underflow(finding) or has_grown_range(finding))):
-            self._tolerated = (*NO_ROOM, "range")
-        elif is_unwritten(finding) and finding.result.error and finding.model.raised:
+        if is_unwritten(finding) and finding.result.error and finding.model.raised:
             self._unwritten.update((rung.start, setting) for setting in finding.model.raised)
             self._record.refused.update((s.name, finding.result.error.message) for s in finding.model.raised)
         elif expecting := _find_expecting(finding):
@@ -208,24 +213,50 @@ class LargerHunt:
             self._without |= supporting
         self._fitted.clear()
 
-    def _give_up(self, rung: LargerModel, finding: LargerFinding) -> None:
-        assert finding.result.error is not None
-        self._record.unsampled[finding.model] = finding.result.error.message
-        del self._ladder[rung]
+    def _accuse_despite_room(self, rung: LargerModel, found: LargerFinding) -> LargerFinding | None:
+        """The lowered finding, if the protocol is to blame for it. One that is in doubt is recorded."""
+        site = found.result.error_site
+        blame = assign_blame(found) if has_error(found, "range", "capacity") else "model"
+        if (rung.start, site, blame) in self._weighed:
+            return None
+        # For a range, the settings that the run does not need may be what makes it look harmless.
+        if blame == "model" and not has_error(found, "range"):
+            return None
+        finding = self._lower(rung, found)
+        lowered_blame = "protocol" if is_unwritten(finding) else assign_blame(finding)
+        if lowered_blame == "protocol":
+            return finding
+        self._weighed.add((rung.start, site, blame))
+        if lowered_blame == "doubt" and all(known.failure != finding.failure for known in self._record.doubts):
+            self._record.doubts.append(finding)
+        return None
+
+    def _excuse(self, rung: LargerModel, found: LargerFinding) -> None:
+        site = found.result.error_site
+        excused = self._excused.setdefault(rung, set())
+        if site is None or site in excused:  # a later stage of the plan met it, and would meet it again
+            assert found.result.error is not None
+            self._record.unsampled[found.model] = found.result.error.message
+            del self._ladder[rung]
+        else:
+            excused.add(site)
 
     def _lower(self, rung: LargerModel, finding: LargerFinding) -> LargerFinding:
-        lowering = Lowering(finding, self._list_claims(rung), self._hunt_briefly)
+        """Only the same failure is looked for, so all other lack of room is tolerated, as far as it is known."""
+        kinds = [kind for kind in ("range", *NO_ROOM) if not has_error(finding, kind)]
+        sites = set().union(*self._excused.values()) - {finding.result.error_site}
+        lowering = Lowering(finding, self._list_claims(rung), partial(self._hunt_briefly, (*kinds, *sites)))
         try:
             lowering.run()
         except KeyboardInterrupt:
             self._record.is_interrupted = True
         return lowering.finding
 
-    def _hunt_briefly(self, model: LargerModel, instance: Instance) -> CheckResult | None:
+    def _hunt_briefly(self, tolerated: _Tolerated, model: LargerModel, instance: Instance) -> CheckResult | None:
         with suppress(OutOfTime):
             with time_limit(self._require_time()):
                 self._on_model(model, iter([instance]))
-            result = self._search(model, instance, int(LOWERING * USUAL_WORK))
+            result = self._search(model, instance, int(LOWERING * USUAL_WORK), tolerated)
             if result is not None and result.verdict != "violated":
                 self._require_time()
             return result

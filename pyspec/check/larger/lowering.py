@@ -34,7 +34,10 @@ class LargerFinding:
     def failure(self) -> object:
         """What two findings of the same bug have in common."""
         error = self.result.error
-        return self.violated.name if self.violated else error and (error.code, error.span)
+        if self.violated or error is None:
+            return self.violated and self.violated.name
+        is_lower_end = error.overflow is not None and error.overflow.is_at_lower_end
+        return error.code, error.span, is_lower_end
 
 
 class Lowering:

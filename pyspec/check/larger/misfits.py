@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from pyspec.check.larger.lowering import LargerFinding
-from pyspec.check.larger.sizes import LargerModel
 from pyspec.lang import core
 from pyspec.lang.core.walk import bodies, descendants
 from pyspec.model.data.errors import EVALUATION_ERRORS
 
-#: These kinds of errors never accuse. They end a run, which is listed as skipped.
+#: These kinds of errors end a run, which is listed as skipped. `range_blame.py` has the exception for capacities.
 NO_ROOM = ("overflow", "capacity", "recursion")
 
 
@@ -29,22 +28,3 @@ def is_unwritten(finding: LargerFinding) -> bool:
     nodes = descendants(tuple(bodies(finding.instance.spec)))
     failed = (node for node in nodes if isinstance(node, core.Op) and node.span == error.span)
     return has_error(finding, "index", "key") and any(isinstance(node.args[0], core.Lit) for node in failed)
-
-
-def has_grown_range(finding: LargerFinding) -> bool:
-    """Whether the variable that left its range has another one than in the starting model.
-
-    Then its author has said what it may hold at these sizes. A range that is written as a number says nothing.
-    """
-    error = finding.result.error
-    if error is None or error.overflow is None:
-        return False
-    before = {var.name: var.type for var in LargerModel.of(finding.model.start).instantiate(()).spec.vars}
-    named = error.overflow.place.split()
-    return any(var.name in named and var.type != before.get(var.name) for var in finding.instance.spec.vars)
-
-
-def is_underflow(finding: LargerFinding) -> bool:
-    """Whether a count fell below its least value, which more room would not change."""
-    overflow = finding.result.error.overflow if finding.result.error else None
-    return overflow is not None and overflow.needed < overflow.allowed and overflow.allowed >= 0

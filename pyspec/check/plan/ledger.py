@@ -87,6 +87,7 @@ FINDINGS: Mapping[str, MergeRule] = {
 ENDINGS: Mapping[str, MergeRule] = {
     "error": _take_first_known,
     "error_trace": _take_first_known,
+    "error_site": _take_first_known,
     "stopped_by": _take_first_known,
 }
 #: Stages state these with `Ledger.state`, since they are about the check and not about one search.

@@ -1,7 +1,7 @@
 """Run-time errors of a specification. Like a violated property, they end a search with a trace."""
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import Overflow
 from pyspec.base.source import NOWHERE, Span
@@ -22,6 +22,14 @@ EVALUATION_ERRORS: dict[str, tuple[str, str]] = {
     "recursion": ("E0612", "a recursion is deeper than its bound"),
     "choice": ("E0613", "the value of `choose any` depends on the element chosen"),
 }
+
+
+class ErrorSite(NamedTuple):
+    """A test in generated C that an evaluation error fails. Its span need not be the one that the interpreter gives."""
+
+    kind: str  # a key of EVALUATION_ERRORS
+    span: Span
+    is_lower_end: bool = False  # of a range, whose two ends are two sites
 
 
 @dataclass

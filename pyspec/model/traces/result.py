@@ -13,6 +13,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
+from pyspec.model.data.errors import ErrorSite
 from pyspec.model.traces.sample import StateSample
 from pyspec.model.traces.trace import Trace
 
@@ -145,6 +146,7 @@ class CheckResult:
     hunted: bool = field(default=False, kw_only=True)
     #: The actions that never fire; None unless some search saw every state.
     idle_actions: tuple[str, ...] | None = field(default=None, kw_only=True)
+    error_site: ErrorSite | None = field(default=None, kw_only=True)  # where a guided search met `error`
 
     @property
     def ok(self) -> bool:

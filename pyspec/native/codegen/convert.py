@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from pyspec.base.source import Span
-from pyspec.native.codegen.emitter import KINDS, Em, V
+from pyspec.native.codegen.emitter import E_BELOW, KINDS, Em, V
 from pyspec.native.data import domains as d
 from pyspec.native.data.domains import Dom
 
@@ -27,8 +27,10 @@ def as_key(em: Em, key: V, dom: Dom, span: Span) -> V:
         return key
     with em.capture() as lines:
         value = convert(em, key, dom, span)
-    text = f"fail(cx, {KINDS['range']}, {em.span(span)})"
-    em.out += [line.replace(text, f"fail(cx, {KINDS['key']}, {em.span(span)})") for line in lines]
+    for kind in (KINDS["range"], E_BELOW):
+        text = f"fail(cx, {kind}, {em.span(span)})"
+        lines = [line.replace(text, f"fail(cx, {KINDS['key']}, {em.span(span)})") for line in lines]
+    em.out += lines
     return value
 
 
@@ -52,7 +54,10 @@ def _int(em: Em, value: V, to: Any, span: Span) -> V:
     tests = []
     if have.card:
         value = em.named(value) if not value.text.lstrip("-").isdigit() else value
-        if have.lo < to.lo:
+        if have.lo < to.lo and em.tells_ends_apart:
+            em.may_fail()
+            em.line(f"if (UNLIKELY({value.text} < {_bound(to.lo)})) fail(cx, {E_BELOW}, {em.span(span)});")
+        elif have.lo < to.lo:
             tests.append(f"{value.text} < {_bound(to.lo)}")
         if have.hi > to.hi:
             tests.append(f"{value.text} > {_bound(to.hi)}")

@@ -28,6 +28,7 @@ from pyspec.native.data.values import encode, initializer, number, signed, tight
 
 E_ROOM = 11  # as in runtime/base.h; the kinds of errors that only generated code raises are numbered after it
 KINDS = {kind: i if i < E_ROOM else i + 1 for i, kind in enumerate(EVALUATION_ERRORS)}
+E_BELOW = max(KINDS.values()) + 1  # the kind "range" at the lower end, in code that `tells_ends_apart`
 PLAIN = re.compile(r"(\(\([UI]\))*-?\w+\)*")  # a name or a number, with casts
 
 
@@ -78,6 +79,7 @@ class Em:
         self._counter = 0
         self.once = not os.environ.get("PYSPEC_NO_REUSE")  # see runtime/once.h
         self.calls: dict[str, tuple[str, int, int]] = {}  # cached functions: C type, cache size, variables read
+        self.tells_ends_apart = False  # a hunt may tolerate errors at one end of a range
         self.is_tuned = False  # see tuned.py
         self.is_incremental = False  # see incremental.py
         self.looping: set[str] = set()  # the C functions that run a loop at every call, if only in another function

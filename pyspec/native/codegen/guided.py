@@ -29,6 +29,7 @@ class GuidedModel(Model):
 
     def __init__(self, instance: Instance) -> None:
         super().__init__(instance, symmetry=False)
+        self.em.tells_ends_apart = True
         self._facts = FactWriter(self.em)
         self._node_bits = list_node_bits(self.em, self.layout)
         self._targets: list[int] = []

@@ -40,7 +40,7 @@ typedef struct {
     uint32_t *visited; /* a hash of each visited state */
     uint32_t *ends;    /* for each property with a finding: the position of the last state of its run */
     U work;            /* the most to do (work.h); afterwards, what was done */
-    U tolerated;       /* a bit for each kind of evaluation error that only ends a walk */
+    const U *tolerated; /* for each span: a bit for each kind of evaluation error that only ends a walk */
     I cut_kind, cut_span; /* of the last such error; unchanged if there was none */
 } Trial;
 
@@ -85,10 +85,10 @@ static uint32_t keep(Guide *k, uint32_t parent, const U *w, unsigned n) {
     return (uint32_t)at;
 }
 
-/* Takes back a new evaluation error, if it is of a tolerated kind. */
+/* Takes back a new evaluation error, if it is tolerated. */
 static void tolerate_error(Search *g, Trial *t) {
     Finding *error = &g->found[P_ERROR];
-    if (error->set != 1 || !(t->tolerated >> error->kind & 1)) return;
+    if (error->set != 1 || !(t->tolerated[error->span] >> error->kind & 1)) return;
     t->cut_kind = error->kind;
     t->cut_span = error->span;
     error->set = g->bad_state = g->bad_step = 0;

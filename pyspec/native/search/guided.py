@@ -22,13 +22,12 @@ from pathlib import Path
 from pyspec.base.deadline import phase, uninterrupted
 from pyspec.base.resources import memory_limit, peak_memory, processors, resident_memory
 from pyspec.base.scope import SkippedClaim
-from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.options import SearchOptions
 from pyspec.check.shorten import shorten_to_error
 from pyspec.check.simulate import Walks, result_of
 from pyspec.check.temporal.graph import LIVENESS
-from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
+from pyspec.model.data.errors import EVALUATION_ERRORS, ErrorSite, EvaluationError
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import EngineDisagreement, replay
@@ -141,7 +140,8 @@ class Swarm:
         self.distinct = 0  # at least so many, since hashes collide
         self.depth = 0
         self.limited = False
-        self.cuts: dict[tuple[str, Span], None] = {}  # the tolerated errors
+        self.cuts: dict[ErrorSite, None] = {}  # the tolerated errors
+        self.error_site: ErrorSite | None = None  # of the error among the runs
         self.work = 0
         self._most_work = asked.max_work or ANY_WORK
         self._trial_work = self._most_work // LEAST_TRIALS
@@ -242,6 +242,7 @@ class Swarm:
         self.limited = self.limited or bool(progress.outside)
         self.fired = [before + now for before, now in zip(self.fired, trial.fired, strict=True)]
         self.runs = trial.runs | self.runs
+        self.error_site = self.error_site or trial.error
         self.work += trial.work
         if trial.cut is not None:
             self.cuts[trial.cut] = None
@@ -273,7 +274,7 @@ def _replay_runs(walks: Walks, swarm: Swarm) -> None:
     known: Known = {}
     for number, run in sorted(swarm.runs.items()):
         states = [walks.machine.state(decode_state(made.em, made.layout, words, known)) for words in run]
-        walks.confirm(properties[number], replay(walks.machine, states))
+        walks.confirm(properties[number], replay(walks.machine, states), swarm.error_site)
 
 
 def confirm_findings(swarm: Swarm) -> CheckResult:
@@ -316,12 +317,14 @@ def confirm_findings(swarm: Swarm) -> CheckResult:
         notes=(f"{note}; {ENDINGS[budget]}" if budget in ENDINGS else note,),
         guided=True,
         work=swarm.work,
-        omitted=tuple(_skip_cut(kind, span) for kind, span in swarm.cuts),
+        omitted=tuple(dict.fromkeys(map(_skip_cut, swarm.cuts))),
+        error_site=swarm.error_site,
     )
 
 
-def _skip_cut(kind: str, span: Span) -> SkippedClaim:
-    code, description = EVALUATION_ERRORS[kind]
+def _skip_cut(site: ErrorSite) -> SkippedClaim:
+    code, description = EVALUATION_ERRORS[site.kind]
+    span = site.span
     return SkippedClaim(f"runs past {Path(span.file).name}:{span.line}", f"{code}: {description}", excused=True)
 
 

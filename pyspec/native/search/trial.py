@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import ctypes as c
 import mmap
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 
 from pyspec.base.source import Span
-from pyspec.native.codegen.emitter import KINDS
+from pyspec.model.data.errors import ErrorSite
+from pyspec.native.codegen.emitter import E_BELOW, KINDS
 from pyspec.native.search.library import I64, U64, P, Progress, Search
 
 MOST_ROOTS = 256  # as in runtime/guided.h
@@ -18,6 +19,9 @@ USUAL_BYTES = 64 << 20  #: of one trial, unless memory is short
 #: A slot of the table of features takes 16 bytes, its distance 4, and its place in the list of the used half 2.
 FEATURE_BYTES = 22
 ANY_WORK = 1 << 63
+#: By the number of a kind of error in generated code.
+_SITES = {number: ErrorSite(kind, Span()) for kind, number in KINDS.items()}
+_SITES[E_BELOW] = ErrorSite("range", Span(), is_lower_end=True)
 
 
 class _Trial(c.Structure):
@@ -26,7 +30,7 @@ class _Trial(c.Structure):
     _fields_ = (
         ("seed", U64), ("budget", U64), ("aims", U64), ("kept", P), ("kept_words", U64), ("features", P),
         ("used", P), ("distances", P), ("features_log2", U64), ("visited", P), ("ends", P),
-        ("work", U64), ("tolerated", U64), ("cut_kind", I64), ("cut_span", I64),
+        ("work", U64), ("tolerated", P), ("cut_kind", I64), ("cut_span", I64),
     )  # fmt: skip
 
 
@@ -39,7 +43,8 @@ class TrialResult:
     visited: bytes  # four for each visit, a hash of the state
     runs: dict[int, list[list[int]]]  # by the number of a property: the packed states that decide it
     work: int = 0
-    cut: tuple[str, Span] | None = None  # the kind and the place of a tolerated error
+    cut: ErrorSite | None = None  # of a tolerated error
+    error: ErrorSite | None = None  # of the error that ended the trial
 
 
 def run_trial(
@@ -50,7 +55,7 @@ def run_trial(
     *,
     aims: bool,
     work: int = ANY_WORK,
-    tolerated: Collection[str] = (),
+    tolerated: Collection[str | ErrorSite] = (),
 ) -> TrialResult:
     """Visits at most `budget` states, in about `room` bytes. `search` must be new; stopping it ends the trial.
 
@@ -65,6 +70,8 @@ def run_trial(
     # The runtime numbers two findings after the properties: a deadlock and an evaluation error (runtime/cx.h).
     numbers = range(len(search.made.properties) + 2)
     ends = (c.c_uint32 * len(numbers))()
+    spans = search.made.spans or [Span()]
+    masks = (U64 * len(spans))(*_list_masks(spans, tolerated))
     with ExitStack() as stack:
 
         def allocate(size: int) -> int:
@@ -85,7 +92,7 @@ def run_trial(
             visited=allocate(4 * budget),
             ends=c.addressof(ends),
             work=work,
-            tolerated=sum(1 << KINDS[kind] for kind in tolerated),
+            tolerated=c.addressof(masks),
             cut_kind=-1,
         )
         if not search.lib.guided_trial(search.handle, c.byref(trial)):
@@ -93,8 +100,24 @@ def run_trial(
         progress = search.progress()
         runs = {number: _read_run(trial.kept, ends[number]) for number in numbers if search.finding(number)}
         visited = c.string_at(trial.visited, 4 * progress.generated)
-        cuts = ((kind, search.made.spans[trial.cut_span]) for kind in tolerated if KINDS[kind] == trial.cut_kind)
-        return TrialResult(progress, search.counters()[0], visited, runs, trial.work, next(cuts, None))
+        cut = _decode_site(trial.cut_kind, spans[trial.cut_span])
+        finding = search.finding(numbers[-1])
+        error = _decode_site(finding.kind, spans[finding.span]) if finding else None
+        return TrialResult(progress, search.counters()[0], visited, runs, trial.work, cut, error)
+
+
+def _list_masks(spans: Sequence[Span], tolerated: Collection[str | ErrorSite]) -> list[int]:
+    """For each span, a bit for each kind of error that is tolerated there."""
+    everywhere = sum(1 << number for number, site in _SITES.items() if site.kind in tolerated)
+    masks = dict.fromkeys(spans, everywhere)
+    for site in tolerated:
+        if isinstance(site, ErrorSite) and site.span in masks:
+            masks[site.span] |= 1 << (E_BELOW if site.is_lower_end else KINDS[site.kind])
+    return [masks[span] for span in spans]
+
+
+def _decode_site(number: int, span: Span) -> ErrorSite | None:
+    return _SITES[number]._replace(span=span) if number in _SITES else None
 
 
 def _read_run(kept: int, at: int) -> list[list[int]]:

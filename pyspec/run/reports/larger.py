@@ -22,6 +22,7 @@ def of_no_hunt(seed: int, reason: str, *, excused: bool = True) -> LargerReport:
         "sampled": [],
         "found": None,
         "notes": [],
+        "warnings": [],
         "interrupted": False,
         **VerdictScope(skipped=(SkippedClaim(LARGER_MODELS, reason, excused),)).to_json(),
     }
@@ -37,6 +38,7 @@ def join_larger(report: Report, larger: LargerReport) -> Report:
         **report,
         "larger": larger,
         "notes": notes,
+        "warnings": [*report["warnings"], *larger["warnings"]],
         "cached": report["cached"] and (larger["cached"] or not larger["seconds"]),
         "checked": [*report["checked"], *larger["checked"]],
         "skipped": [*report["skipped"], *larger["skipped"]],

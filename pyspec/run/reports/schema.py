@@ -241,6 +241,7 @@ class LargerReport(ScopeFields):
     sampled: list[LargerModelReport]
     found: LargerFindingReport | None
     notes: list[str]
+    warnings: list[DiagnosticReport]
     interrupted: bool
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from pyspec.base import system
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.resources import processors
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration
@@ -51,6 +52,7 @@ def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | 
             f"{finding.failure} is violated with {finding.model.describe()}, as model {name} expects"
             for finding, name in record.expected
         ],
+        "warnings": [diagnostics.to_json(_warn_of_range(finding)) for finding in record.doubts],
         "interrupted": record.is_interrupted,
         **scope.to_json(),
     }
@@ -115,6 +117,14 @@ def _of_finding(finding: LargerFinding) -> LargerFindingReport:
         "error": diagnostics.to_json(error) if error else None,
         "error_trace": of_trace(finding.result.error_trace) if error else None,
     }
+
+
+def _warn_of_range(finding: LargerFinding) -> Diagnostic:
+    error = finding.result.error
+    assert error is not None
+    message = f"with {finding.model.describe() or 'the same sizes'}, {error.message}"
+    hint = f"`{write_model_line(finding)}` shows the run; if that run is correct, write the range in terms of the sizes"
+    return Diagnostic("W0805", message, error.span, hint, severity="warning")
 
 
 def _list_checked(record: HuntRecord) -> Iterator[CheckedClaim]:
