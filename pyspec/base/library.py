@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import os
+import warnings
 from collections.abc import Sequence
 from pathlib import Path
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.folders import files_in
 
 _PACKAGE = Path(__file__).resolve().parents[1]
 
@@ -57,11 +61,47 @@ def is_installed() -> bool:
     return home() != _PACKAGE.parent
 
 
-def find(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
-    """The path for a path or a library name. An existing file wins over the library; so does a folder, if `folders`."""
+class UnreadFileWarning(UserWarning):
+    """A name was taken for a file of the library, although the current folder has a file of that name."""
+
+    def __init__(self, diagnostic: Diagnostic) -> None:
+        super().__init__(diagnostic)
+        self.diagnostic = diagnostic
+
+    def __str__(self) -> str:
+        return f"{self.diagnostic.message}; {self.diagnostic.hint}"
+
+
+def find(spec: str | os.PathLike[str], *, folders: bool = True, warns: bool = True) -> str:
+    """The path for a path or a library name. An existing file wins over the library; so does a folder, if `folders`.
+
+    A caller that turns off `warns` must report `describe_namesake` itself.
+    """
     name = os.fspath(spec)
     is_name = all(part.isidentifier() for part in name.split("/"))  # `raft`, or `liveness/paxos_duel`
     if not is_name or (os.path.exists(name) and (folders or not os.path.isdir(name))):
         return name
     path = home() / "specs" / f"{name}.pspec"
-    return str(path) if os.path.isfile(path) else name
+    if not os.path.isfile(path):
+        return name
+    if warns:
+        warn_of_namesake(name, path)
+    return str(path)
+
+
+def describe_namesake(name: str, path: str | os.PathLike[str]) -> Diagnostic | None:
+    """A warning if a name that stands for a file of the library could also mean something in the current folder."""
+    own = f"{name}.pspec"
+    if os.path.isfile(own) and not os.path.samefile(own, path):
+        hint = f"write `{own}` for that file"
+    elif os.path.isdir(name) and not Path(path).is_relative_to(os.path.realpath(name)) and files_in(name):
+        own, hint = f"the folder {name}", "name one of its files to use that"
+    else:
+        return None
+    return Diagnostic("W0001", f"`{name}` means the library's file, not {own} here", hint=hint, severity="warning")
+
+
+def warn_of_namesake(name: str, path: str | os.PathLike[str]) -> None:
+    """Issues `describe_namesake` as a Python warning, which the command line prints like any other."""
+    if diagnostic := describe_namesake(name, path):
+        warnings.warn(UnreadFileWarning(diagnostic), stacklevel=3)

@@ -20,6 +20,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.cli.output.help import MANUAL, UncutGroup
 from pyspec.cli.output.streams import OutputLost, WatchedOutput, prepare_streams
+from pyspec.cli.output.unread_files import showing_unread_files
 from pyspec.run.reports import exits
 
 #: task -> command -> its module in pyspec.cli.commands (imported only when it runs) and its line in `--help`
@@ -150,7 +151,8 @@ def guarded(arguments: list[str]) -> int:
     """Runs a command and returns its exit code. Every exception becomes a message and a code."""
     as_json = "--json" in arguments
     try:
-        code = cli.main(arguments, prog_name="pyspec", standalone_mode=False)
+        with showing_unread_files():
+            code = cli.main(arguments, prog_name="pyspec", standalone_mode=False)
         return code if isinstance(code, int) else exits.OK
     except click.exceptions.Exit as end:
         return end.exit_code

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from pyspec.base import implementations, user_modules
+from pyspec.base.library import library, warn_of_namesake
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.runtime.core.protocol import Protocol
@@ -30,9 +31,12 @@ def find(name: str) -> ProtocolMapping:
     if own is not None:
         return _checked(own.load(), own)
     try:
-        return _checked(implementations.load(f"refinement.{name}").MAPPING, name)
+        mapping = _checked(implementations.load(f"refinement.{name}").MAPPING, name)
     except ModuleNotFoundError as missing:
         raise LoadError(f"{name} needs the package {missing.name}: pip install {missing.name}") from None
+    if path := library().get(name):
+        warn_of_namesake(name, path)
+    return mapping
 
 
 def load(module: str, attribute: str, folder: Path | None = None) -> ProtocolMapping:

@@ -116,7 +116,7 @@ def write(found: Sections) -> str:
 
 def merged(old: Sections, new: Sections) -> Sections:
     """Updates the old sections with the new ones, and drops those of deleted files."""
-    kept = {name: lines for name, lines in old.items() if Path(find(_file_of(name))).exists()}
+    kept = {name: lines for name, lines in old.items() if Path(find(_file_of(name), warns=False)).exists()}
     return {**kept, **new}
 
 
@@ -171,7 +171,7 @@ def _accept_growth(old: Sections, new: Sections, reports: Sequence[ModelReport])
         if heading in old:
             if _has_only_grown(old[heading], lines, files.get(heading, ())):
                 accepted[heading] = lines
-        elif heading in files and file in compared and name_in_library(find(file, folders=False)):
+        elif heading in files and file in compared and name_in_library(find(file, folders=False, warns=False)):
             accepted[heading] = lines  # a pattern such as `ci*` matches a model that the library gained
     return accepted
 

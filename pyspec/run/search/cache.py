@@ -1,8 +1,9 @@
 """The verdict cache: an unchanged specification is answered without a search.
 
-The key is made from the specification with its imports, the name of its main file, the options that affect the result
-(model, overrides, flaws, symmetry), and pyspec's own code. Keys and records contain no paths, so another checkout can
-use them. Threads, budgets and output format do not affect a complete search and are not in the key.
+The key is made from the specification with its imports, the name of its main file, which of the files are the
+library's, the options that affect the result (model, overrides, flaws, symmetry), and pyspec's own code. Keys and
+records contain no paths, so another checkout can use them. Threads, budgets and output format do not affect a complete
+search and are not in the key.
 
 A result that was made after the C compiler failed is marked, and is used only on a machine that has no compiler.
 """
@@ -18,6 +19,7 @@ from pathlib import Path
 
 from pyspec.base.cache import read, write
 from pyspec.base.failed_builds import FAILED_BUILDS
+from pyspec.base.library import name_in_library
 from pyspec.base.origin import ForeignPath
 from pyspec.base.program import SEARCHING, digest, digest_text, identity
 from pyspec.run.reports.paths import renamed
@@ -47,7 +49,9 @@ class Key:
 def key(path: str, request: dict[str, object], packages: tuple[str, ...] = ()) -> Key:
     """The key of the record for a specification file and a request about it. It covers `packages`, or all."""
     sources = resolve(path)
-    text = json.dumps([identity(*packages), Path(path).name, sources.fingerprint, request], sort_keys=True)
+    # The laws of the library's modules are checked only with the library, so a copy of either gets another answer.
+    places = [name_in_library(os.path.realpath(file)) for file in sources.files]
+    text = json.dumps([identity(*packages), Path(path).name, sources.fingerprint, places, request], sort_keys=True)
     return Key(digest_text(text), sources)
 
 

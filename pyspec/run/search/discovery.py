@@ -6,17 +6,17 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.folders import ENVIRONMENT, SKIPPED, distinct, files_in
-from pyspec.base.library import find, in_folders, library
+from pyspec.base.library import describe_namesake, find, in_folders, library
 from pyspec.run.search import sources, tla
 
 __all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate", "specifications"]
 
 
-def locate(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
+def locate(spec: str | os.PathLike[str], *, folders: bool = True, warns: bool = True) -> str:
     """The path for a path or a library name, as `find` gives it. Raises SpecError, with a hint, for an unknown name."""
-    name = find(spec, folders=folders)
+    name = find(spec, folders=folders, warns=warns)
     if tla.is_tla(name) and not os.path.isdir(name):
         return tla.model(name)
     if os.path.exists(name) or not name.isidentifier():
@@ -28,6 +28,16 @@ def locate(spec: str | os.PathLike[str], *, folders: bool = True) -> str:
     near = name if name in known else nearest(name, known)
     hint = f"did you mean `{known[near]}`?" if near else "`pyspec list` shows those that come with pyspec"
     raise error("E0001", f"there is no file and no specification {name}", hint=hint)
+
+
+def list_namesakes(names: Sequence[str]) -> dict[str, Diagnostic]:
+    """By the path of a file of the library: the warning that its name also fits a file which is not among `names`."""
+    paths = {name: find(name, warns=False) for name in names}
+    named = set(map(os.path.realpath, names))
+    taken = {
+        name: path for name, path in paths.items() if path != name and os.path.realpath(f"{name}.pspec") not in named
+    }
+    return {path: warning for name, path in taken.items() if (warning := describe_namesake(name, path))}
 
 
 def specifications(names: Sequence[str]) -> list[str]:

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import NOT_CHOSEN, SkippedClaim, VerdictScope
-from pyspec.run.reports import outcomes, summary
+from pyspec.run.reports import diagnostics, outcomes, summary
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import only_searched
 from pyspec.run.reports.scope import join_reports, write_scope
 from pyspec.run.reports.text import Line, OnLine, Transcript, wrap
 from pyspec.run.search import discovery, sources, tla
-from pyspec.run.search.discovery import locate
 from pyspec.run.search.files import searched
 from pyspec.run.search.runner import Request
 from pyspec.run.search.shards import Shard, portable
@@ -101,7 +101,8 @@ def check(
     if seed is not None and not (guided or recheck or larger):
         raise UsageError("--seed needs --larger, --guided or --recheck")
     settings = as_constants(consts)
-    names = tuple(map(locate, as_paths(specs))) if changed else located(specs)
+    given = as_paths(specs)
+    names = located(given, warns=False) if given or not changed else ()
     base = Request(
         path="",
         model=model,
@@ -132,7 +133,8 @@ def check(
     plan = _Plan(
         base, strict, with_flaws, dict(budgets or {}), changed, _path(snapshot), update_snapshot, shard, with_tla
     )
-    return _check(names, replace(plan, scenario_file=_path(save_scenario)), progress, Transcript(on_line))
+    plan = replace(plan, scenario_file=_path(save_scenario), namesakes=discovery.list_namesakes(given))
+    return _check(names, plan, progress, Transcript(on_line))
 
 
 def _path(given: PathLike | None) -> str | None:
@@ -153,6 +155,7 @@ class _Plan:
     shard: Shard | None
     with_tla: bool
     scenario_file: str | None = None
+    namesakes: Mapping[str, Diagnostic] = field(default_factory=dict)  # see `discovery.list_namesakes`
 
     def validate(self, files: int) -> None:
         base = self.base
@@ -194,6 +197,7 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
     shard = plan.shard
     mine = shard.share(paths) if shard else paths
     coming = searched(mine, plan.base, not progress, plan.budgets, plan.with_flaws)
+    coming = (([_add_namesake(report, plan) for report in of_file], group) for of_file, group in coming)
     reports, flawed = gathered(coming, paths, out, strict, len(mine))
     known_properties(() if shard or plan.changed else tuple(plan.budgets.items()), reports)
     drift = snapshot_drift(snapshot, reports, flawed, update=plan.update)
@@ -226,6 +230,14 @@ def _check(names: Sequence[str], plan: _Plan, progress: bool, out: Transcript) -
         label["skipped"] = of_run.to_json()["skipped"]  # no report of a search has these, so `merge` cannot derive them
         return replace(run, _json={**portable(run._json, mine), "shard": label})
     return run
+
+
+def _add_namesake(report: ModelReport, plan: _Plan) -> ModelReport:
+    """This warning depends on the current folder, so it is added after the cache."""
+    warning = plan.namesakes.get(report["file"])
+    if warning is None or report["verdict"] == "error":
+        return report
+    return {**report, "warnings": [diagnostics.to_json(warning), *report["warnings"]]}
 
 
 def _save_scenario(path: str, request: Request, reports: Sequence[ModelReport], out: Transcript) -> None:
