@@ -37,7 +37,7 @@ MARK: Final = "mark__"
 DECLARATIONS: Final = (
     "action", "assume", "byzantine role", "const", "deadlock free", "def", "enum", "fair action", "flaw", "ghost var",
     "hint", "import", "init where", "initially", "invariant", "law", "lemma", "liveness", "machine", "message", "model",
-    "network", "bound", "process",
+    "network", "bound", "process", "fault action", "fault bound",
     "ordered sort", "procedure", "quorum", "reachable", "record", "refines", "role", "scenario", "signed message",
     "sort", "step", "terminal", "type", "union", "var", "clocks tick", "delay of",
 )  # fmt: skip
@@ -175,7 +175,7 @@ def _wants_type(before: str, head: str) -> bool:
     inside = r"(?:(?:set|bag|seq|map)\[(?:[\w?]+, *)?|\()*$"
     if re.match(r"type \w+ = " + inside, before):
         return True
-    declares = r"(?:(?:ghost )?var|const|bound|stable|volatile|ghost|record|message|union)\b"
+    declares = r"(?:(?:ghost )?var|const|(?:fault )?bound|stable|volatile|ghost|record|message|union)\b"
     if re.match(rf"\s*{declares}[^=]*: *" + inside, before) or re.match(r"\s*def [^:]*\(.*\) *-> *" + inside, before):
         return True
     if re.match(

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from pyspec.lang import syntax as s
+from pyspec.lang.queries.unparse import constant_keyword
 
 _SHOWN = 200
 
@@ -72,9 +73,7 @@ HEADS: Final[Mapping[type, Callable[[Any, str], str]]] = {
     s.TimeoutDecl: lambda d, name: f"on timeout {d.timer.name}",
     s.RecordDecl: lambda d, name: f"record {d.name}({_fields(d.fields)})",
     s.MessageDecl: _message,
-    s.ConstDeclaration: lambda d, name: (
-        f"{'bound' if d.is_bound else 'const'} {d.name}: {text_of(d.type)}{_given(d.default)}"
-    ),
+    s.ConstDeclaration: lambda d, name: f"{constant_keyword(d)} {d.name}: {text_of(d.type)}{_given(d.default)}",
     s.AliasDecl: lambda d, name: f"type {d.name}{_given(d.type)}",
     s.EnumDecl: lambda d, name: f"enum {d.name}: {', '.join(m.name for m in d.members)}",
     s.SortDecl: lambda d, name: f"{'ordered ' if d.ordered else ''}sort {name}",

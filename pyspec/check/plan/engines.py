@@ -11,6 +11,7 @@ from pyspec.check.plan.liveness import settle_liveness
 from pyspec.check.plan.rounds import Attempt
 from pyspec.check.renaming import REPEATED, UnconfirmedError
 from pyspec.check.room import SearchedInstance
+from pyspec.lang import core
 from pyspec.lang.core import LIVENESS, Lit
 from pyspec.lang.core.types import Sort
 from pyspec.model.instances.instance import Instance
@@ -58,7 +59,7 @@ def _record_extent(instance: Instance, result: CheckResult, options: SearchOptio
     if is_cut or (ended_at_violation(result) and not options.keep_going):
         return result
     bounds = name_bounds(limited=result.limited, viewed=result.viewed)
-    excused = {action.name for action in instance.spec.actions if action.step and action.step.is_control}
+    excused = {action.name for action in instance.spec.actions if not _must_fire(action)}
     if any(action.fired for action in result.actions):
         excused |= _name_left_out(instance)
     return replace(
@@ -66,6 +67,14 @@ def _record_extent(instance: Instance, result: CheckResult, options: SearchOptio
         properties=tuple(prop if prop.kind == "law" else replace(prop, within=bounds) for prop in result.properties),
         idle_actions=tuple(action.name for action in result.actions if not action.fired and action.name not in excused),
     )
+
+
+def _must_fire(action: core.Action) -> bool:
+    """Whether it is worth a warning if an action never fires. A fault need not, nor a step that nobody wrote."""
+    is_fault = action.kind == "fault" or action.is_declared_fault
+    is_passing_of_time = action.timing in ("tick", "elapse", "expiry")
+    is_control = action.step is not None and action.step.is_control
+    return not (is_fault or is_passing_of_time or is_control)
 
 
 def _name_left_out(instance: Instance) -> set[str]:

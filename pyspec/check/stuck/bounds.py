@@ -11,7 +11,6 @@ from dataclasses import replace
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.lazy import cached_property
-from pyspec.base.library import name_in_library
 from pyspec.check.claims import list_bounds
 from pyspec.check.stuck.goals import ProgressGoal, list_declared_terminals, with_goals
 from pyspec.model.data.errors import EvaluationError
@@ -28,9 +27,8 @@ MOST_STATES = 20_000
 
 
 def _list_excusing_bounds(instance: Instance) -> dict[str, int]:
-    """`TIMEOUTS` in the library's modules is a budget of faults. One more fault is no way out: it need not come."""
-    bundled = (const.name for const in instance.spec.consts if name_in_library(const.span.file))
-    budgets = {name for name in bundled if name.endswith(".TIMEOUTS")}
+    """One more fault is no way out, since it need not come."""
+    budgets = {const.name for const in instance.spec.consts if const.counts_faults}
     return {name: value for name, value in list_bounds(instance).items() if name not in budgets}
 
 

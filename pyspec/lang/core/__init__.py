@@ -155,6 +155,8 @@ class Action:
     #: Which fault it is. Its name does not tell, since that may begin with the role's or end with a number.
     fault: FaultKind | None = field(default=None, compare=False, repr=False, kw_only=True)
     step: ProcessStep | None = field(default=None, compare=False, repr=False, kw_only=True)
+    #: A `fault action`: an ordinary action that need not ever fire. No engine reads it.
+    is_declared_fault: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
         given: object = self.restarts
@@ -337,6 +339,8 @@ class ConstDecl:
     is_variant: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Declared with `bound`. Only the checks of real runs read it, so digests of a model leave it out.
     is_bound: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Declared with `fault bound`: a bound on something that may happen, but need not.
+    counts_faults: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.source import Span
@@ -160,7 +160,8 @@ def lower_action(d: s.ActionDecl, role: Role | None, out: Lowered) -> None:
     stmts = (*node_guards(role, env, d.span), *guards, *block(body, env))
     name = choose_name(d.name, role, out, d.span)
     owner = role.name if role else None
-    out.actions.append(c.Action(name, first + params, stmts, "action", owner, None, d.fair, doc, d.restarts, d.span))
+    action = c.Action(name, first + params, stmts, "action", owner, None, d.fair, doc, d.restarts, d.span)
+    out.actions.append(replace(action, is_declared_fault=True) if d.is_fault else action)
 
 
 def choose_name(name: str, role: Role | None, out: Lowered, span: Span, numbered: bool = False) -> str:

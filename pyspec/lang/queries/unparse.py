@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from pyspec.base.nodes import tree_node
 from pyspec.lang import core as c
+from pyspec.lang import syntax as s
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS, SIGNS
 from pyspec.lang.core.temporal import ASSUMING, CHANGING, FAIRNESS, OR_STUTTER, TEMPORAL
@@ -266,7 +267,7 @@ def spec_lines(spec: c.Spec) -> Iterator[str]:
     yield f"protocol {spec.name}"
     yield ""
     yield from (line for of in spec.types.values() for line in _type_lines(of))
-    yield from (f"{'bound' if of.is_bound else 'const'} {const_text(of)}" for of in spec.consts)
+    yield from (f"{constant_keyword(of)} {const_text(of)}" for of in spec.consts)
     yield from (f"flaw {of.name} violates {', '.join(of.violates)}" for of in spec.flaws)
     yield ""
     yield from (var_text(of) for of in spec.vars)
@@ -335,9 +336,16 @@ def var_text(of: c.Var) -> str:
     return head + ("" if of.init is None else f" = {expr_text(of.init)}")
 
 
+def constant_keyword(of: c.ConstDecl | s.ConstDeclaration) -> str:
+    """The words with which a constant is declared."""
+    if of.counts_faults:
+        return "fault bound"
+    return "bound" if of.is_bound else "const"
+
+
 def action_head(of: c.Action) -> str:
     """`action prepare(r in RM)`, a handler or fault marked as such."""
     params = ", ".join(f"{p.name} in {expr_text(p.domain)}" for p in of.params)
     fair = {None: "", "weak": "fair ", "strong": "strongly fair "}[of.fair]
-    restart = "restart " if of.restarts else ""
-    return f"{fair}{restart}{of.kind} {of.name}" + (f"({params})" if params else "")
+    purpose = "restart " if of.restarts else "fault " if of.is_declared_fault else ""
+    return f"{fair}{purpose}{of.kind} {of.name}" + (f"({params})" if params else "")

@@ -169,6 +169,7 @@ class ConstDeclaration(Decl):
     doc: str | None
     edits: tuple[FlawEdit, ...] = ()  # those of a variant, until the linker applies them
     is_bound: bool = False
+    counts_faults: bool = field(default=False, repr=False, kw_only=True)  # a `fault bound`
     is_variant: bool = field(default=False, compare=False, repr=False, kw_only=True)  # its edits have been applied
 
 
@@ -276,6 +277,7 @@ class ActionDecl(Decl):
     fair: str | None
     body: Suite
     restarts: bool = False
+    is_fault: bool = field(default=False, repr=False, kw_only=True)
 
 
 @tree_node

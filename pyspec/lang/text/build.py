@@ -387,6 +387,9 @@ DECLARATIONS: dict[str, Rule] = {
     "alias": lambda sp, c: s.AliasDecl(c[0].name, c[1], unquote(c[2]), span=sp),
     "const": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], *_split_edits(c[3], c[4]), span=sp),
     "bound": lambda sp, c: s.ConstDeclaration(c[0].name, c[1], c[2], unquote(c[3]), is_bound=True, span=sp),
+    "fault_bound": lambda sp, c: s.ConstDeclaration(
+        c[0].name, c[1], c[2], unquote(c[3]), is_bound=True, counts_faults=True, span=sp
+    ),
     "quorum": _quorum,
     "quorum_kind": lambda sp, c: (c[0].name, None),
     "quorum_sets": lambda sp, c: (None, c[0]),
@@ -407,6 +410,7 @@ DECLARATIONS: dict[str, Rule] = {
     "byzantine_role": _role(True),
     "restart_item": lambda sp, c: s.RestartItem(c[0], span=sp),
     "action": lambda sp, c: s.ActionDecl(c[1].name, c[2] or (), c[0], c[3], span=sp),
+    "fault_action": lambda sp, c: s.ActionDecl(c[0].name, c[1] or (), None, c[2], is_fault=True, span=sp),
     "restart_action": lambda sp, c: s.ActionDecl(c[0].name, c[1] or (), None, c[2], restarts=True, span=sp),
     "weak": lambda sp, c: "weak",
     "strong": lambda sp, c: "strong",

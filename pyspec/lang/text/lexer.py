@@ -39,7 +39,7 @@ SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry procedure hint initially
-    clocks delay machine bound""".split()  # noqa: SIM905 - a list would take a line for each
+    clocks delay machine bound fault""".split()  # noqa: SIM905 - a list would take a line for each
 ) | {word.text for word in select_words("soft")}
 #: The settings of a model that list names.
 _LISTING = ("check", "skip", "keep")
@@ -54,6 +54,7 @@ FOLLOW = {
     "strongly": {"fair"},
     "fair": {"action", "on"},
     "restart": {"action"},
+    "fault": {"action", "bound"},
     "byzantine": {"role"},
     "ghost": {"var"},
     "signed": {"message"},
@@ -193,7 +194,9 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
                 soft = token.span.column == 1  # a name, unless it begins a declaration
             if token.text in ("bound", "machine") and soft:  # a mapping's expression may be `bound - 1`
                 precedes_name = following is not None and following.kind == "name" and following.text not in HARD
-                soft = token.span.column == 1 and precedes_name
+                soft = (token.span.column == 1 or before == "fault") and precedes_name
+            if token.text == "fault" and soft:
+                soft = following is not None and following.text in FOLLOW["fault"]
             if token.text in HARD or (soft and not _used_as_name(token, following, first=i == 0)):
                 token = Token(token.text, token.text, token.span)
         out.append(token)
@@ -433,7 +436,9 @@ def _opens(line: Line) -> bool:
         return False
     if last.kind == ":" and (begins_sequence(line.tokens) or (line.is_sequential and opens_steps(line.tokens))):
         return True
-    return last.kind == ":" and (first.text in OPENERS or (first.text == "restart" and line.tokens[1].text == "action"))
+    if last.kind == ":" and first.text in ("restart", "fault"):
+        return line.tokens[1].text == "action"
+    return last.kind == ":" and first.text in OPENERS
 
 
 def _ends_with_binder(tokens: list[Token]) -> bool:

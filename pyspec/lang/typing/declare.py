@@ -116,7 +116,14 @@ def _const(d: s.ConstDeclaration, names: Names) -> None:
     default = check(d.default, env, value_type(kind), "the default") if d.default is not None else None
     names.declare(d.name, d.span)
     names.consts[d.name] = c.ConstDecl(
-        d.name, kind, default, doc=d.doc, span=d.span, is_bound=d.is_bound, is_variant=d.is_variant
+        d.name,
+        kind,
+        default,
+        doc=d.doc,
+        span=d.span,
+        is_bound=d.is_bound,
+        counts_faults=d.counts_faults,
+        is_variant=d.is_variant,
     )
 
 

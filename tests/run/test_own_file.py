@@ -1,0 +1,117 @@
+"""A result is about the files that it names: not about a namesake, and not about where a module lay before."""
+
+import shutil
+
+import pytest
+
+import pyspec
+from pyspec import run
+from pyspec.base.library import UnreadFileWarning, home
+from pyspec.cli.main import guarded
+
+BROKEN = "protocol two_phase_commit\nvar x: bool = false\ninvariant on: x\n"
+RETRY = """protocol retry
+enum Key: owner
+import lib.store(Key, bool, false) as db
+var beat: bool = false
+action heartbeat:
+    when beat or not beat
+    beat = not beat
+role Worker:
+    process work:
+        while db.swap(owner, false, true) == db.refused: pass
+deadlock free
+model ci: Worker = 2
+"""
+QUORUMS = "protocol p\nimport lib.quorums\nvar x: bool = false\naction flip: x = not x\nreachable on: x\n"
+
+
+@pytest.fixture
+def namesake(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "two_phase_commit.pspec").write_text(BROKEN)
+
+
+def list_codes(result):
+    return [warning["code"] for warning in result.to_json()["warnings"]]
+
+
+def copy_module(name, folder):
+    (folder / "lib").mkdir()
+    return shutil.copy(home() / "specs" / "lib" / f"{name}.pspec", folder / "lib")
+
+
+def test_a_check_of_the_library_warns_of_the_users_namesake(namesake):
+    result = run.check("two_phase_commit", engine="python")
+    assert result.exit_code == 0
+    assert list_codes(result) == ["W0001"]
+    assert "two_phase_commit.pspec" in result.text
+
+
+def test_a_namesake_fails_a_strict_check_and_is_not_cached(namesake, tmp_path):
+    assert run.check("two_phase_commit", engine="python", strict=True).exit_code == 1
+    (tmp_path / "two_phase_commit.pspec").unlink()
+    assert run.check("two_phase_commit", engine="python", strict=True).exit_code == 0
+
+
+def test_a_namesake_that_is_checked_too_gives_no_warning(namesake):
+    assert "W0001" not in run.check(["two_phase_commit", "two_phase_commit.pspec"], engine="python").text
+
+
+def test_the_library_is_no_namesake_of_itself(monkeypatch):
+    monkeypatch.chdir(home() / "specs")
+    assert list_codes(run.check("two_phase_commit", engine="python")) == []
+
+
+def test_python_gets_a_warning(namesake):
+    with pytest.warns(UnreadFileWarning, match=r"two_phase_commit\.pspec"):
+        pyspec.load("two_phase_commit")
+
+
+def test_a_folder_of_specifications_is_a_namesake_too(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "two_phase_commit").mkdir()
+    pyspec.load("two_phase_commit")
+    (tmp_path / "two_phase_commit" / "mine.pspec").write_text(BROKEN)
+    with pytest.warns(UnreadFileWarning):
+        pyspec.load("two_phase_commit")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "show two_phase_commit",
+        "flaws two_phase_commit",
+        "simulate two_phase_commit --engine python --runs 1",
+        "diagram two_phase_commit -o out",
+        "export two_phase_commit -o out",
+        "new mine --from two_phase_commit",
+        "diff two_phase_commit two_phase_commit --engine python",
+    ],
+)
+def test_every_command_warns_once(namesake, capsys, command):
+    assert guarded(command.split()) == 0
+    assert capsys.readouterr().err.count("W0001") == 1
+
+
+def test_a_copy_of_a_module_keeps_its_fault_bound(tmp_path):
+    path = tmp_path / "retry.pspec"
+    path.write_text(RETRY)
+    copy_module("store", tmp_path)
+    assert list_codes(run.check(path, engine="python", cache=False)) == ["W0802"]
+
+
+def test_an_ordinary_bound_of_that_name_may_be_a_way_out(tmp_path):
+    path = tmp_path / "retry.pspec"
+    path.write_text(RETRY)
+    module = tmp_path / copy_module("store", tmp_path)
+    module.write_text(module.read_text().replace("fault bound", "bound"))
+    assert list_codes(run.check(path, engine="python", cache=False)) == []
+
+
+def test_a_cached_answer_follows_the_place_of_a_module(tmp_path):
+    path = tmp_path / "p.pspec"
+    path.write_text(QUORUMS)
+    assert "the 4 laws of lib.quorums" in run.check(path, engine="python").text
+    copy_module("quorums", tmp_path)
+    assert run.check(path, engine="python").checked == run.check(path, engine="python", cache=False).checked
