@@ -54,6 +54,11 @@ def test_a_namesake_fails_a_strict_check_and_is_not_cached(namesake, tmp_path):
     assert run.check("two_phase_commit", engine="python", strict=True).exit_code == 0
 
 
+def test_the_command_line_is_as_strict(namesake, capsys):
+    assert guarded(["check", "two_phase_commit", "--strict", "--engine", "python"]) == 1
+    assert "".join(capsys.readouterr()).count("warning W0001") == 1
+
+
 def test_a_namesake_that_is_checked_too_gives_no_warning(namesake):
     assert "W0001" not in run.check(["two_phase_commit", "two_phase_commit.pspec"], engine="python").text
 

@@ -14,14 +14,14 @@ from pyspec.cli.running import options, shards
 from pyspec.cli.running.calling import call, usage_errors
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 from pyspec.run.search.files import misread
-from pyspec.run.verbs.arguments import spec_files
+from pyspec.run.verbs.arguments import located, spec_files
 from pyspec.run.verbs.check import one_search
 
 __all__ = ["checked", "command"]
 
 
 @click.command("check", cls=ReportingCommand)
-@options.specs_argument(required=False)
+@options.specs_argument(required=False, keeps_names=True)
 @click.option("--changed", is_flag=True, help="SPEC... are changed files: check the protocols that depend on them.")
 @click.option("--tla", "with_tla", is_flag=True, help="In a folder, also check TLA+ modules that have a configuration.")
 @options.model_options()
@@ -74,7 +74,7 @@ def command(specs: tuple[str, ...], mpi: bool, **given: Any) -> int:
     if given["engine"] == "python":
         raise click.UsageError("--partial-order, --bitstate and --mpi need the native engine")
     with usage_errors():
-        several = len(spec_files(specs, with_tla=given["with_tla"])) > 1
+        several = len(spec_files(located(specs, warns=False), with_tla=given["with_tla"])) > 1
         one_search(1, given)
     if several or any(given[name] for name in ("with_flaws", "budgets", "shard", "threads", "changed")):
         raise click.UsageError("--mpi is for one specification, without --flaws, --budget, --shard and --threads")

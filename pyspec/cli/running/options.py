@@ -89,7 +89,21 @@ def _options(*decorators: Decorate) -> Decorate:
 
 def find_all(context: click.Context | None, parameter: click.Parameter | None, value: Any) -> Any:
     """Resolves library names in a SPEC argument to paths (a click callback)."""
-    paths = tuple(map(locate, value if isinstance(value, tuple) else (value,)))
+    return _apply_tla_options(context, value, locate)
+
+
+def _keep_names(context: click.Context | None, parameter: click.Parameter | None, value: Any) -> Any:
+    """Like `find_all`, for a command that resolves the names itself, since its result warns of a namesake."""
+
+    def validate(name: str) -> str:
+        path = locate(name, warns=False)
+        return path if tla.is_tla(path) else name
+
+    return _apply_tla_options(context, value, validate)
+
+
+def _apply_tla_options(context: click.Context | None, value: Any, resolve: Callable[[str], str]) -> Any:
+    paths = tuple(map(resolve, value if isinstance(value, tuple) else (value,)))
     given = context.meta if context else {}
     config, libraries = given.get("tla.config"), given.get("tla.library", ())
     if (config or libraries) and not any(map(tla.is_tla, paths)):
@@ -116,10 +130,11 @@ def spec_argument() -> Decorate:
     return _options(click.argument("spec", metavar="SPEC", callback=find_all), _tla_options())
 
 
-def specs_argument(library: bool = True, required: bool = True) -> Decorate:
+def specs_argument(library: bool = True, required: bool = True, *, keeps_names: bool = False) -> Decorate:
     """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
     argument = partial(click.argument, "specs", nargs=-1, required=required, metavar="SPEC...")
-    return _options(argument(callback=find_all), _tla_options()) if library else argument()
+    callback = _keep_names if keeps_names else find_all
+    return _options(argument(callback=callback), _tla_options()) if library else argument()
 
 
 def const_option() -> Decorate:
