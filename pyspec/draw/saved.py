@@ -19,7 +19,7 @@ from pyspec.check.stepping import make_room_for
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.queries.unparse import type_text
-from pyspec.model.data.domains import values_of
+from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, show
 from pyspec.model.instances.instance import Instance, choose_model
@@ -246,6 +246,8 @@ def _tuple(made: object, kind: ty.Tuple, where: str) -> Value:
 
 def _map(made: object, kind: ty.Map, where: str) -> Value:
     pairs = list(made.items()) if isinstance(made, Mapping) else [(pair[0], pair[1]) for pair in _rows(made)]
+    if len(pairs) < cardinality(kind.key):  # the trace is of a smaller model, and a step would read a missing key
+        raise ValueError
     return Map({_key(key, kind.key, where): value_of(value, kind.value, f"{where}[{key}]") for key, value in pairs})
 
 
