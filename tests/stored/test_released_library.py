@@ -43,12 +43,17 @@ def each_protocol(field: str) -> Any:
     """Runs a test for each protocol of each release whose record has this field."""
     # The cases of one file follow each other, so that the parser still has it.
     files = sorted({file for record in RELEASES.values() for file in record["protocols"]})
-    cases = [
-        pytest.param(release, file, protocol[field], id=f"{release}-{Path(file).stem}")
-        for file in files
-        for release, record in RELEASES.items()
-        if (protocol := record["protocols"].get(file)) and protocol[field] is not None
-    ]
+    cases = []
+    for file in files:
+        seen = []
+        for release, record in RELEASES.items():
+            recorded = record["protocols"].get(file, {}).get(field)
+            if recorded is not None:
+                # Many releases found the same counterexample. Their reports then differ only around it.
+                content = recorded["properties"][0]["trace"] if field == "report" else recorded
+                marks = pytest.mark.slow if field == "report" and content in seen else ()
+                seen.append(content)
+                cases.append(pytest.param(release, file, recorded, id=f"{release}-{Path(file).stem}", marks=marks))
     return pytest.mark.parametrize(("release", "file", field), cases)
 
 
@@ -60,9 +65,11 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_every_release_is_recorded() -> None:
     sizes = {release: len(record["protocols"]) for release, record in RELEASES.items()}
-    assert sizes == {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79, "95d9c8b0": 83, "09614407": 87}
-    reports = [protocol["report"] for record in RELEASES.values() for protocol in record["protocols"].values()]
-    assert {report["properties"][0]["verdict"] for report in reports} == {"violated"}
+    earlier = {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79, "95d9c8b0": 83}
+    assert sizes == {**earlier, "09614407": 87, "5ebd58f1": 120}
+    protocols = [protocol for record in RELEASES.values() for protocol in record["protocols"].values()]
+    flawed = [protocol for protocol in protocols if any(name.startswith("flaw ") for name in protocol["names"])]
+    assert {protocol["report"]["properties"][0]["verdict"] for protocol in flawed} == {"violated"}
 
 
 @each_protocol("names")

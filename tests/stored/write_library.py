@@ -86,7 +86,9 @@ def write_importer(path: Path, spec: Any) -> str | None:
 
 
 def save_counterexample(path: Path, spec: Any, flaw_name: str | None, engine: str) -> dict[str, Any] | None:
-    """Returns the JSON of `check --flaw` with one counterexample; None if time runs out."""
+    """Returns the JSON of `check --flaw` with one counterexample; None if time runs out, or there is no flaw."""
+    if not spec.flaws:
+        return None
     runner = import_runner()
     flaw = next((flaw for flaw in spec.flaws if flaw.name == flaw_name), spec.flaws[0])
     request = runner.Request(
