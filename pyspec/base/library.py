@@ -1,16 +1,24 @@
-"""The library of specifications that comes with pyspec, and lookup by name."""
+"""The library of specifications that comes with pyspec, and the one lookup of names and paths.
+
+A file's name is its path without the folder of its system: `specs/raft/proofs/raft_safety.pspec` is
+`proofs/raft_safety`. Up to 0.6.0 there were no such folders, and the paths of those releases still lead to their files.
+"""
 
 from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from functools import cache
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.folders import files_in
+from pyspec.base.systems import DESCRIPTION, System, read_system
 
 _PACKAGE = Path(__file__).resolve().parents[1]
+#: The folders inside that of a system.
+_SUBFOLDERS = ("liveness", "proofs")
 
 
 def home() -> Path:
@@ -30,30 +38,110 @@ def manual_page(name: str) -> str:
 
 
 def library() -> dict[str, Path]:
-    """The file of each specification in the library, by name."""
-    return {path.stem: path for path in sorted((home() / "specs").glob("*.pspec"))}
-
-
-def list_module_files(dotted: Sequence[str], importer: str | os.PathLike[str]) -> list[Path]:
-    """Where an `import` looks for its file, in order: beside the importer, in its `lib`, above it, in the library."""
-    relative = Path(*dotted).with_suffix(".pspec")
-    here = Path(os.path.realpath(importer)).parent
-    bundled = [home() / "specs"] if dotted[0] == "lib" else []
-    return [folder / relative for folder in (here, here / "lib", *here.parents, *bundled)]
+    """The file of each protocol in the library by name, without the proofs and the progress guarantees."""
+    return {name: path for name, path in list_library_files().items() if "/" not in name}
 
 
 def in_folders() -> dict[str, str]:
     """The full names of the library's progress guarantees and proofs, such as `liveness/paxos_duel`, by short name."""
-    paths = (path for folder in ("liveness", "proofs") for path in sorted((home() / "specs" / folder).glob("*.pspec")))
-    return {path.stem: f"{path.parent.name}/{path.stem}" for path in paths}
+    parts = (name.partition("/") for name in list_library_files())
+    return {short: f"{folder}/{short}" for folder, _, short in parts if folder in _SUBFOLDERS}
+
+
+def list_library_files() -> dict[str, Path]:
+    """Every specification and module of the library by name, in the order of the names."""
+    paths = (home() / "specs").rglob("*.pspec")
+    return dict(sorted((name_in_library(str(path)) or "", path) for path in paths))
 
 
 def name_in_library(file: str) -> str | None:
     """The name for which `find` gives this path, such as `raft` or `lib/logs`; None for any other path."""
     specs = home() / "specs"
-    if Path(file).suffix == ".pspec" and Path(file).is_relative_to(specs):
-        return Path(file).relative_to(specs).with_suffix("").as_posix()
+    if Path(file).suffix != ".pspec" or not Path(file).is_relative_to(specs):
+        return None
+    parts = Path(file).relative_to(specs).with_suffix("").parts
+    return "/".join(parts[1:] if len(parts) > 1 and parts[0] in _list_system_folders(specs) else parts)
+
+
+@cache
+def _list_system_folders(specs: Path) -> tuple[str, ...]:
+    return tuple(sorted(path.parent.name for path in specs.glob(f"*/{DESCRIPTION}")))
+
+
+def list_systems() -> list[System]:
+    """The systems of the library, in the order of their folders."""
+    specs = home() / "specs"
+    return [read_system(specs / folder) for folder in _list_system_folders(specs)]
+
+
+def find_system(word: str) -> System | None:
+    """The system that a word means, such as `MongoDB` or `redis-locks`."""
+    return next((one for one in list_systems() if _normalize(word) in (one.name, *one.other_names)), None)
+
+
+def _normalize(word: str) -> str:
+    return word.lower().replace("-", "_").replace(" ", "_")
+
+
+def _find_file(name: str) -> Path | None:
+    """The library's file of exactly this name."""
+    specs = home() / "specs"
+    if all(part.isidentifier() for part in name.split("/")):  # `raft`, or `liveness/paxos_duel`
+        for folder in ("", *_list_system_folders(specs)):
+            path = specs / folder / f"{name}.pspec"
+            if os.path.isfile(path):
+                return path
     return None
+
+
+def find_in_library(word: str) -> Path | None:
+    """The file that a name of the library means, in any letter case. A system's name means its main file."""
+    if path := _find_file(_normalize(word)):
+        return path
+    system = find_system(word)
+    return system and _find_file(system.main)
+
+
+def is_name_of_file(name: str) -> bool:
+    """Whether the library has a file of exactly this name."""
+    return name == _normalize(name) and _find_file(name) is not None
+
+
+def list_module_files(dotted: Sequence[str], importer: str | os.PathLike[str]) -> Iterator[Path]:
+    """Where `import` and `refines` look for a file, in order: beside, in `lib`, in the folders above, the library."""
+    relative = Path(*dotted).with_suffix(".pspec")
+    here = Path(os.path.realpath(importer)).parent
+    for folder in (here, here / "lib", *here.parents):
+        yield Path(follow_move(folder / relative))
+    if bundled := find_in_library("/".join(dotted)):
+        yield bundled
+
+
+def follow_move(path: str | os.PathLike[str]) -> str:
+    """The path itself, unless it lacks only the folder of its system, as `specs/raft.pspec` does.
+
+    That works in any copy of the library, and for no other folder of that name.
+    """
+    given = Path(path)
+    if given.suffix == ".pspec" and not os.path.lexists(given):
+        depth = 2 if given.parent.name in _SUBFOLDERS else 1
+        name = Path(*given.parts[-depth:])
+        bundled = _find_file(name.with_suffix("").as_posix())
+        folder = Path(*given.parts[:-depth], bundled.parents[depth - 1].name) if bundled else None
+        if folder and os.path.isfile(folder / DESCRIPTION) and os.path.isfile(folder / name):
+            return str(folder / name)
+    return os.fspath(path)
+
+
+def follow_moves(path: str) -> Iterator[str]:
+    """Like `follow_move`. A folder such as `specs/proofs` has become one in each system."""
+    given = Path(path)
+    if given.name in _SUBFOLDERS and not os.path.lexists(given):
+        folders = (description.with_name(given.name) for description in given.parent.glob(f"*/{DESCRIPTION}"))
+        if moved := sorted(str(folder) for folder in folders if folder.is_dir()):
+            yield from moved
+            return
+    yield follow_move(path)
 
 
 def is_installed() -> bool:
@@ -78,12 +166,14 @@ def find(spec: str | os.PathLike[str], *, folders: bool = True, warns: bool = Tr
     A caller that turns off `warns` must report `describe_namesake` itself.
     """
     name = os.fspath(spec)
-    is_name = all(part.isidentifier() for part in name.split("/"))  # `raft`, or `liveness/paxos_duel`
-    if not is_name or (os.path.exists(name) and (folders or not os.path.isdir(name))):
+    # In `specs` itself, `raft` stays the name of a file, although the system's folder has that name too.
+    is_own_folder = folders and os.path.isdir(name) and not os.path.isfile(os.path.join(name, DESCRIPTION))
+    if is_own_folder or (os.path.exists(name) and not os.path.isdir(name)):
         return name
-    path = home() / "specs" / f"{name}.pspec"
-    if not os.path.isfile(path):
-        return name
+    path = find_in_library(name)
+    # Only a file's exact name hides a namesake. For any other word, the error that names the user's file is safer.
+    if path is None or (not is_name_of_file(name) and os.path.isfile(f"{name}.pspec")):
+        return follow_move(name)
     if warns:
         warn_of_namesake(name, path)
     return str(path)
@@ -105,3 +195,11 @@ def warn_of_namesake(name: str, path: str | os.PathLike[str]) -> None:
     """Issues `describe_namesake` as a Python warning, which the command line prints like any other."""
     if diagnostic := describe_namesake(name, path):
         warnings.warn(UnreadFileWarning(diagnostic), stacklevel=3)
+
+
+def find_implementation(word: str, names: Sequence[str]) -> str | None:
+    """Which of the bundled implementations a word means: its name in any letter case, or that of its system."""
+    if _normalize(word) in names:
+        return _normalize(word)
+    system = find_system(word)
+    return next(iter(system.implementations), None) if system else None

@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.library import find_in_library, list_library_files
 from pyspec.base.library import home as library_home
 from pyspec.editor.answers import Answers, short
 from pyspec.editor.outline import Entry, outline
@@ -75,9 +76,7 @@ def sections(text: str) -> dict[str, str]:
 
 def library(name: str) -> str:
     """The text of a specification or module that comes with pyspec."""
-    folder = library_home() / "specs"
-    found = {".".join(p.relative_to(folder).with_suffix("").parts): p for p in sorted(folder.rglob("*.pspec"))}
-    if name not in found:
-        near = get_close_matches(name, found, 3)
-        raise Refused(f"the library has no {name[:40]!r}" + (f"; similar names: {', '.join(near)}" if near else ""))
-    return found[name].read_text(encoding="utf-8")
+    if path := find_in_library(name.replace(".", "/")):
+        return path.read_text(encoding="utf-8")
+    near = get_close_matches(name, [known.replace("/", ".") for known in list_library_files()], 3)
+    raise Refused(f"the library has no {name[:40]!r}" + (f"; similar names: {', '.join(near)}" if near else ""))

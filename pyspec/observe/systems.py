@@ -18,7 +18,7 @@ from typing import Any, Protocol
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.lazy import cached_property
-from pyspec.base.library import library, manual_page
+from pyspec.base.library import find_in_library, manual_page
 from pyspec.base.user_modules import describe
 from pyspec.observe.cluster import Cluster, DemoError
 from pyspec.observe.comparison import Comparison
@@ -79,10 +79,11 @@ class System:
         own = self.folder / f"{name.removesuffix('.pspec')}.pspec"
         if own.is_file():
             return own
-        if name not in library():
+        bundled = find_in_library(name)
+        if bundled is None:
             hint = "SPEC names a .pspec file in this folder, or a specification of `pyspec list`"
             raise unfit(f"there is no specification {name}", self.folder / "observe.py", hint)
-        return library()[name]
+        return bundled
 
     @cached_property
     def observer(self) -> Any:

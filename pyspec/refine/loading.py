@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from pyspec.base import implementations, user_modules
-from pyspec.base.library import library, warn_of_namesake
+from pyspec.base.library import find_implementation, find_in_library, warn_of_namesake
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.runtime.core.protocol import Protocol
@@ -16,11 +16,16 @@ def protocols() -> list[str]:
     return list(implementations.protocols("refinement"))
 
 
+def name_mapping(word: str) -> str:
+    """The bundled protocol that a word such as `MongoDB` means. Any other word is returned as it is."""
+    return find_implementation(word, protocols()) or word
+
+
 def reference(name: str) -> Reference | None:
     """What a user's `my_mapping.py` or `package.module:MAPPING` refers to; None for a name in `protocols()`."""
     if user_modules.is_reference(name):
         return user_modules.parse(name, "MAPPING")
-    if name not in protocols():
+    if name_mapping(name) not in protocols():
         raise LoadError(f"no protocol {name!r}; give a file such as my_mapping.py, or one of: {', '.join(protocols())}")
     return None
 
@@ -30,11 +35,12 @@ def find(name: str) -> ProtocolMapping:
     own = reference(name)
     if own is not None:
         return _checked(own.load(), own)
+    bundled = name_mapping(name)
     try:
-        mapping = _checked(implementations.load(f"refinement.{name}").MAPPING, name)
+        mapping = _checked(implementations.load(f"refinement.{bundled}").MAPPING, bundled)
     except ModuleNotFoundError as missing:
         raise LoadError(f"{name} needs the package {missing.name}: pip install {missing.name}") from None
-    if path := library().get(name):
+    if path := find_in_library(name):
         warn_of_namesake(name, path)
     return mapping
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable
 from functools import lru_cache
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.folders import files_in
+from pyspec.base.library import home, library, list_module_files, name_in_library
 from pyspec.draw.measures.graph import Edge, Graph, Node
 from pyspec.draw.measures.metrics import wrap
 from pyspec.draw.measures.sizes import DETAIL, LABEL
@@ -23,23 +25,32 @@ _parsed = lru_cache(maxsize=128)(parse)
 
 def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None) -> Graph:
     """The chain around a specification, or all chains of a folder. `among` lists the files to read, in the folder or
-    below it; by default, those beside a specification, or those of a folder and its subfolders. Files that cannot be
-    read or parsed are named in a note. Raises SpecError if there is none."""
+    below it; by default, those beside a specification, or those of a folder and its subfolders, with all that they
+    refine. Files that cannot be read or parsed are named in a note. Raises SpecError if there is none."""
     start = Path(path)
     folder = start if start.is_dir() else start.parent
     files: dict[str, s.File] = {}
     broken: list[str] = []
-    if among is None:
-        among = files_in(str(folder)) if start.is_dir() else folder.glob("*.pspec")
-    for file in sorted(map(Path, among)):
-        relative = file.relative_to(folder)
+    links: list[tuple[str, s.RefinesDecl]] = []
+    pairs: list[tuple[str, str]] = []
+    waiting = sorted(map(Path, _list_neighbours(start) if among is None else among))
+    for file in waiting:  # grows by the protocols that are refined from elsewhere
+        name = _name(file, folder)
+        if name in files or f"{name}.pspec" in broken:
+            continue
         try:
-            files[relative.with_suffix("").as_posix()] = _parsed(read(file))
+            files[name] = _parsed(read(file))
         except SpecError:
-            broken.append(relative.as_posix())
-    links = [(name, d) for name, f in files.items() for d in f.decls if isinstance(d, s.RefinesDecl)]
-    pairs = [(name, str(PurePosixPath(name).parent.joinpath(*d.other.split(".")))) for name, d in links]
-    kept = _around(start.stem, pairs) if not start.is_dir() else {end for pair in pairs for end in pair}
+            broken.append(f"{name}.pspec")
+            continue
+        for decl in (decl for decl in files[name].decls if isinstance(decl, s.RefinesDecl)):
+            dotted = decl.other.split(".")
+            other = next((found for found in list_module_files(dotted, file) if found.is_file()), None)
+            waiting += [other] if other and among is None else []
+            links.append((name, decl))
+            pairs.append((name, _name(other or file.parent.joinpath(*dotted), folder)))
+    own = _name(start, folder)
+    kept = _around(own, pairs) if not start.is_dir() else {end for pair in pairs for end in pair}
     if not kept:
         raise error(
             "E0808",
@@ -48,7 +59,7 @@ def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None
             else f"{start.name} refines no protocol, and none refines it",
         )
     name = folder.resolve().name if start.is_dir() else start.stem
-    nodes = [_node(one, files.get(one), one == start.stem and not start.is_dir()) for one in sorted(kept)]
+    nodes = [_node(one, files.get(one), one == own and not start.is_dir()) for one in sorted(kept)]
     edges = [_edge(one, other, d) for (one, d), (_, other) in zip(links, pairs) if one in kept and other in kept]
     notes = (f"Omitted because they cannot be read: {', '.join(broken)}.",) if broken else ()
     return Graph(
@@ -61,6 +72,22 @@ def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None
         directions=("TB",),
         notes=notes,
     )
+
+
+def _list_neighbours(start: Path) -> Iterable[str | Path]:
+    if start.is_dir():
+        return files_in(str(start))
+    is_protocol_of_library = start.resolve() in library().values()
+    return library().values() if is_protocol_of_library else start.parent.glob("*.pspec")
+
+
+def _name(file: Path, folder: Path) -> str:
+    """The path from the folder, without the suffix. A file of the library has its name there."""
+    place, inside = file.parent.resolve() / file.name, folder.resolve()
+    if name := name_in_library(str(place)):
+        is_hidden = not inside.is_relative_to(home()) and (inside / f"{name}.pspec").is_file()
+        return f"{name} (library)" if is_hidden else name
+    return Path(os.path.relpath(place, inside)).with_suffix("").as_posix()
 
 
 def _around(name: str, pairs: list[tuple[str, str]]) -> set[str]:

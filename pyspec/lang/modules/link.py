@@ -14,7 +14,7 @@ from itertools import chain
 from pathlib import Path
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.library import home, list_module_files
+from pyspec.base.library import follow_move, is_name_of_file, name_in_library
 from pyspec.base.origin import ForeignPath, Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.base.text import Undecodable, decode, with_line_feeds
@@ -24,6 +24,7 @@ from pyspec.lang.modules import citations, terminals
 from pyspec.lang.modules.awaited import restore_calls
 from pyspec.lang.modules.bundled import find_unused
 from pyspec.lang.modules.edits import EditSelection, apply_edits, refuse_hiding
+from pyspec.lang.modules.lookup import find_linked
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
 from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, list_nodes
 from pyspec.lang.modules.rename import behind_aliases, closed, side_by_side, under_alias, vocabulary
@@ -121,7 +122,7 @@ class _Imported:
     @property
     def is_of_library(self) -> bool:
         """Whether the library has a file for this line. `pyspec new` makes copies, so the folder does not tell."""
-        return (home() / "specs" / Path(*self.line.path)).with_suffix(".pspec").is_file()
+        return is_name_of_file("/".join(self.line.path)) or name_in_library(self.header.span.file) is not None
 
 
 def _nearest(path: Path) -> str | None:
@@ -139,7 +140,7 @@ def read(path: str | Path, span: Span | None = None) -> Source:
     if Path(path).suffix.lower() == ".tla":
         hint = "translate it with `pyspec import`; in Python, pass pyspec.run.TlaModel(PATH) instead of the path"
         raise error("E0003", f"{path} is a TLA+ module, which cannot be used here", Span(str(path)), hint)
-    return read_text(Path(path), span)
+    return read_text(Path(follow_move(path)), span)
 
 
 def read_text(path: Path, span: Span | None = None) -> Source:
@@ -424,14 +425,7 @@ def _parameters_of(file: s.File) -> tuple[s.Decl, ...]:
 
 def find(d: s.Import, path: Path) -> Path:
     """The file of a module: next to the importing file, in its `lib`, in a folder above, or in the library."""
-    candidates = list_module_files(d.path, path)
-    for candidate in candidates:
-        if candidate.is_file():
-            return candidate
-    here = path.resolve().parent
-    bundled = [candidates[-1].parent] if d.path[0] == "lib" else []
-    names = [p.stem for folder in (here, here / "lib", *bundled) if folder.is_dir() for p in folder.glob("*.pspec")]
-    raise error("E0004", f"there is no module {'.'.join(d.path)}", d.span, closest(d.path[-1], names))
+    return find_linked(d.path, path, "module", d.span)
 
 
 def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own: tuple[s.Decl, ...]) -> _Imported:

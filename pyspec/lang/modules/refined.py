@@ -17,6 +17,7 @@ from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
+from pyspec.lang.modules.lookup import find_linked
 from pyspec.lang.modules.networks import DEFAULT, with_network
 from pyspec.lang.modules.rename import Decls, closed, declared, list_action_names, vocabulary
 from pyspec.lang.modules.scopes import Renaming, dotted
@@ -298,10 +299,5 @@ def _without(d: s.Decl, shared: set[str]) -> s.Decl | None:
 
 
 def find_protocol(d: s.RefinesDecl, path: Path) -> Path:
-    """The file of the refined protocol: beside this one, or in a folder below it by its dotted name."""
-    folder = path.resolve().parent
-    found = folder / Path(*d.other.split(".")).with_suffix(".pspec")
-    if found.is_file():
-        return found
-    names = [p.stem for p in folder.glob("*.pspec")]
-    raise error("E0004", f"there is no protocol {d.other} beside {path.name}", d.span, closest(d.other, names))
+    """The file of the refined protocol, which is found like that of an import."""
+    return find_linked(d.other.split("."), path, "protocol", d.span)

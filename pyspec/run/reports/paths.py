@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.library import home, is_installed, name_in_library
+from pyspec.base.library import is_installed, list_library_files, name_in_library
 
 #: Parts of a report that hold the user's values and no path.
 _TRACES = ("trace", "error_trace")
@@ -32,8 +32,7 @@ def name_portably(file: str) -> str:
 
 def locate_library(report: Mapping[str, Any]) -> dict[str, Any]:
     """Undoes `name_portably` in a report, with the library of this installation."""
-    paths = {name_in_library(str(path)): str(path) for path in (home() / "specs").rglob("*.pspec")}
-    return renamed(report, {name: path for name, path in paths.items() if name and not os.path.isfile(name)})
+    return renamed(report, {name: str(path) for name, path in list_library_files().items() if not os.path.isfile(name)})
 
 
 def in_repository(file: str) -> str:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import error
 from pyspec.base.files import write_whole
-from pyspec.base.library import find, home, name_in_library
+from pyspec.base.library import find, follow_move, home, is_name_of_file, name_in_library
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, lines_of, read_text
 from pyspec.run.reports.report import is_complete, only_searched
@@ -149,10 +149,12 @@ def compare(path: str, reports: Sequence[ModelReport], flawed: Sequence[FlawGrou
 
 
 def _update_heading(heading: str) -> str:
-    """Names a specification of the library in a heading that has its path in some installation, as up to 0.3.0."""
+    """Today's heading for a file of the library: up to 0.3.0 it had the installation's path, up to 0.6.0 no system."""
     file = _file_of(heading)
+    if (moved := follow_move(file)) != file and not os.path.isabs(file):
+        return Path(moved).as_posix() + heading.removeprefix(file)
     written = re.fullmatch(r"(/.*)/specs/(.+)\.pspec", file)
-    if written is None or not (home() / "specs" / f"{written[2]}.pspec").is_file():
+    if written is None or not is_name_of_file(written[2]):
         return heading
     root = Path(written[1])
     may_be_checkout = os.path.isdir(root / "pyspec/base") or not os.path.exists(root)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.folders import ENVIRONMENT, SKIPPED, distinct, files_in
-from pyspec.base.library import describe_namesake, find, in_folders, library
+from pyspec.base.library import describe_namesake, find, follow_moves, in_folders, library, list_systems
 from pyspec.run.search import sources, tla
 
 __all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate", "specifications"]
@@ -19,11 +19,12 @@ def locate(spec: str | os.PathLike[str], *, folders: bool = True, warns: bool = 
     name = find(spec, folders=folders, warns=warns)
     if tla.is_tla(name) and not os.path.isdir(name):
         return tla.model(name)
-    if os.path.exists(name) or not name.isidentifier():
+    if os.path.exists(name) or not name.isidentifier() or list(follow_moves(name)) != [name]:
         return name
     from pyspec.lang.text.messages import nearest
 
     known = in_folders() | {one: one for one in library()}
+    known |= {word: word for system in list_systems() for word in (system.name, *system.other_names)}
     known |= {path.stem: path.name for path in sorted(Path().glob("*.pspec"))}
     near = name if name in known else nearest(name, known)
     hint = f"did you mean `{known[near]}`?" if near else "`pyspec list` shows those that come with pyspec"

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 
-from pyspec.base.library import list_module_files
+from pyspec.base.library import follow_move, list_module_files
 from pyspec.base.origin import ForeignPath
 from pyspec.base.program import digest, digest_text
 from pyspec.base.text import Undecodable, read_text
@@ -23,7 +23,7 @@ from pyspec.base.text import Undecodable, read_text
 _MAX_BYTES = 4_000_000  # the linker refuses larger files
 _COMMENT_OR_STRING = re.compile(r'#[^\n]*|"""(?s:.*?)"""|"(?:[^"\\\n]|\\.)*"|"[^\n]*')
 _NAME = r"[A-Za-z_][A-Za-z_0-9]*"
-_REFERENCE = re.compile(rf"^(import|refines)\s+({_NAME}(?:\s*\.\s*{_NAME})*)", re.MULTILINE)
+_REFERENCE = re.compile(rf"^(?:import|refines)\s+({_NAME}(?:\s*\.\s*{_NAME})*)", re.MULTILINE)
 _HEADER = re.compile(rf"^(protocol|module)\s+{_NAME}(\s*\(\s*{_NAME})?", re.MULTILINE)
 
 
@@ -41,13 +41,13 @@ def resolve(path: str) -> Sources:
     if isinstance(path, ForeignPath):
         read = path.files()
         return Sources(read, (), digest_text(json.dumps(list(map(digest, read)))))
-    files, absent = [path], []
+    files, absent = [follow_move(path)], []
     graph: list[tuple[str | None, list[int | None]]] = []
     for file in files:  # grows while it is read
         text = _text(file)
         targets: list[int | None] = []
-        for keyword, dotted in _list_references(text):
-            found, missed = _first_file(_candidates(keyword, dotted, file))
+        for dotted in _list_references(text):
+            found, missed = _first_file(_candidates(dotted, file))
             absent += missed
             if found is not None and found not in files[1:]:
                 files.append(found)
@@ -78,7 +78,7 @@ def _text(path: str | Path) -> str | None:
 
 
 @lru_cache(maxsize=64)  # one check resolves its sources several times, to notice an edit in between
-def _list_references(text: str | None) -> tuple[tuple[str, str], ...]:
+def _list_references(text: str | None) -> tuple[str, ...]:
     return tuple(_REFERENCE.findall(_code(text)))
 
 
@@ -87,10 +87,9 @@ def _code(text: str | None) -> str:
     return _COMMENT_OR_STRING.sub(" ", text or "")
 
 
-def _candidates(keyword: str, dotted: str, importer: str) -> Iterator[str]:
+def _candidates(dotted: str, importer: str) -> Iterator[str]:
     """Where the linker looks for the file of an `import` or a `refines`, in its order."""
-    files = list_module_files(re.findall(_NAME, dotted), importer)
-    return map(str, files if keyword == "import" else files[:1])
+    return map(str, list_module_files(re.findall(_NAME, dotted), importer))
 
 
 def _first_file(candidates: Iterator[str]) -> tuple[str | None, list[str]]:

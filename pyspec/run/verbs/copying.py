@@ -97,7 +97,7 @@ def _read_with_imports(roots: dict[str, Path], main: Path, *, bare: bool) -> dic
             if path.resolve() == main != originals[target] and target in roots:
                 continue  # the proof will import the copy
             if path.resolve().is_relative_to(library) and not main.is_relative_to(library):
-                continue  # the copy finds the library's modules as its original does
+                continue  # the copy finds the library's files as its original does
             place = _place(needed, path, originals[target], target)
             if originals.setdefault(place, path.resolve()) != path.resolve():
                 hint = "choose another name" if originals[place] == main else "rename one of them"

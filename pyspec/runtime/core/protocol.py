@@ -7,6 +7,7 @@ from random import Random
 from typing import Any, TypeVar
 
 from pyspec.base import implementations
+from pyspec.base.library import find_implementation
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Effect, Event
@@ -119,10 +120,11 @@ def names() -> tuple[str, ...]:
 
 
 def find(name: str) -> Protocol:
-    """Return the bundled protocol called `name`. Raises UnknownProtocol, which lists the valid names."""
-    if name not in names():
+    """Return the bundled protocol called `name`, or that of a system. Raises UnknownProtocol, with the valid names."""
+    bundled = name if name in names() else find_implementation(name, names())
+    if bundled is None:
         raise UnknownProtocol(f"no protocol {name!r}; there are: {', '.join(names())}; or give a file, my_core.py")
-    protocol = implementations.load(f"impl.{name}").PROTOCOL
+    protocol = implementations.load(f"impl.{bundled}").PROTOCOL
     assert isinstance(protocol, Protocol)
     return protocol
 

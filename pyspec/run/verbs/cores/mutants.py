@@ -13,7 +13,7 @@ from typing import Any
 from pyspec.base.scope import CheckedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.refine.checker.source import ROOT
-from pyspec.refine.loading import find, reference
+from pyspec.refine.loading import find, name_mapping, reference
 from pyspec.refine.strategies import mutants, report
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript
@@ -43,6 +43,7 @@ def plant_mutants(
     if reference(protocol) is not None:
         raise UsageError("only the bundled protocols have a list of mutants: try `pyspec refine mutate`")
     mapping = find(protocol)
+    protocol = name_mapping(protocol)
     out = Transcript(on_line)
     rows = []
     checks = []
@@ -86,7 +87,7 @@ def mutate_core(
     imported the core.
     """
     positive(seconds=seconds, count=count)
-    name = os.fspath(protocol)
+    name = name_mapping(os.fspath(protocol))
     changes = mutants.sampled(name, count, seed)
     if not changes:
         raise UsageError(f"the core of {name} has no function to mutate")

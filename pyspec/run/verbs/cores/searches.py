@@ -13,6 +13,7 @@ from typing import Any
 from pyspec.base.resources import processors
 from pyspec.refine import unevaluated
 from pyspec.refine.checker import walks
+from pyspec.refine.loading import name_mapping
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.refine.strategies import campaign as campaigns
 from pyspec.refine.strategies import coverage, report, workers
@@ -44,7 +45,7 @@ def campaign(
 ) -> CoreRun:
     """Runs random walks and simulations with faults, and shrinks any failure, as `pyspec refine campaign` does."""
     positive(seconds=seconds, jobs=jobs)
-    name = os.fspath(protocol)
+    name = name_mapping(os.fspath(protocol))
     mapping = load_mapping(name, "walks")
     processes = jobs or processors()
     left_out = unevaluated.in_campaigns(mapping)
@@ -107,7 +108,7 @@ def exhaustive(
 ) -> CoreRun:
     """Checks every step of small bounded configurations, as `pyspec refine exhaustive` does."""
     positive(seconds=seconds)
-    name = os.fspath(protocol)
+    name = name_mapping(os.fspath(protocol))
     mapping = load_mapping(name, "configurations", each_step=True)
     chosen = _choose_configurations(mapping, name, configuration)
     deadline = time.monotonic() + seconds
@@ -153,7 +154,7 @@ def guided(
 ) -> CoreRun:
     """Aims walks at every behaviour of the specification, as `pyspec refine guided` does."""
     positive(seconds=seconds)
-    name = os.fspath(protocol)
+    name = name_mapping(os.fspath(protocol))
     mapping = load_mapping(name, "walks", each_step=True)
     wanted, covered, walk, cluster = coverage.guide(mapping, seconds, seed)
     data = report.guided_data(mapping, wanted, covered, seed)

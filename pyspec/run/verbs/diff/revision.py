@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from pyspec.base import system
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
-from pyspec.base.library import home
+from pyspec.base.library import home, name_in_library
 from pyspec.run.search import tla
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.arguments import UsageError
@@ -40,6 +40,8 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
     with system.temporary_folder(prefix="pyspec-diff-") as temporary:
         root = Path(temporary).resolve()
         _extract(top, commit, inside, root)
+        if not (root / inside).is_file() and (earlier := _find_before_move(top, inside)):
+            inside = earlier
         if not (root / inside).is_file():
             raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
         try:
@@ -54,9 +56,15 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
             raise SpecError([_renamed(one, f"{root}{os.sep}", f"{revision}:") for one in wrong.diagnostics]) from None
 
 
+def _find_before_move(top: Path, inside: Path) -> Path | None:
+    """Where a file of the library lay before each system had a folder."""
+    name = name_in_library(str(top / inside))
+    return (home() / "specs" / f"{name}.pspec").relative_to(top) if name else None
+
+
 def _is_installed(file: Path, top: Path) -> bool:
-    """Whether a module comes with pyspec. In pyspec's own repository it is one of the files that may have changed."""
-    return file.resolve().is_relative_to(home() / "specs" / "lib") and top != home()
+    """Whether a file comes with pyspec. In pyspec's own repository it is one of the files that may have changed."""
+    return file.resolve().is_relative_to(home() / "specs") and top != home()
 
 
 def _same_kind(path: str, copy: Path) -> str:

@@ -30,7 +30,7 @@ PYODIDE_FILES: Final = {
 #: The packages of pyspec that exploring and checking import, and the libraries that those import. All are plain Python.
 PACKAGES = ("base", "lang", "model", "check", "native", "judge", "inference", "conform", "draw", "explorer", "run")
 LIBRARIES = ("lark", "graphviz")
-_NOT_FOR_BROWSERS = (".pyc", ".pyi", ".so", ".pyd", ".c", ".h", ".html", ".css", ".js")
+_NOT_FOR_BROWSERS = (".pyc", ".pyi", ".so", ".pyd", ".c", ".h", ".html", ".css", ".js", ".md")
 
 
 def read_page(name: str) -> bytes:
@@ -72,7 +72,7 @@ def _pack_python() -> bytes:
 def _list_python() -> Iterator[tuple[str, Path]]:
     yield "pyspec/__init__.py", PACKAGE / "__init__.py"
     folders = {f"pyspec/{package}": PACKAGE / package for package in PACKAGES}
-    folders["pyspec/bundled/specs/lib"] = home() / "specs" / "lib"
+    folders["pyspec/bundled/specs"] = home() / "specs"
     for library in LIBRARIES:
         installed = find_spec(library)
         assert installed is not None and installed.origin is not None

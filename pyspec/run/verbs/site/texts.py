@@ -41,7 +41,7 @@ def gather_files(path: str) -> tuple[SpecFiles, Path]:
     """The files that a specification reads, and the folder from which they are named. Raises SpecError.
 
     That is the innermost folder in which the imports resolve as they do here, so a site shows no more of the author's
-    paths than it needs. The library's modules are left out, since they come with pyspec.
+    paths than it needs. The library's files are left out, since they come with pyspec.
     """
     original = sources.resolve(os.path.realpath(path))
     main, *imported = map(Path, original.files)

@@ -1,0 +1,41 @@
+"""A system of the library, such as MongoDB, as the file `system.toml` in its folder describes it."""
+
+from __future__ import annotations
+
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+DESCRIPTION = "system.toml"
+
+
+class System(NamedTuple):
+    """Its specifications go by their names in the library."""
+
+    name: str  # that of its folder
+    title: str
+    main: str  # the specification to read and copy first
+    other_names: tuple[str, ...]
+    page: str | None  # in docs/systems
+    for_code: tuple[str, ...]  # the specifications to test a program against
+    implementations: tuple[str, ...]  # in `impl`; the system's name stands for the first
+    #: For `make verify`, by implementation: the arguments of a check with crashes, if its model `ci` has none.
+    crashing: dict[str, str]
+
+
+@cache
+def read_system(folder: Path) -> System:
+    """The system in a folder of the library."""
+    import tomllib
+
+    table = tomllib.loads((folder / DESCRIPTION).read_text(encoding="utf-8"))
+    return System(
+        name=folder.name,
+        title=table["title"],
+        main=table["main"],
+        other_names=tuple(table.get("other_names", ())),
+        page=table.get("page"),
+        for_code=tuple(table.get("for_code", ())),
+        implementations=tuple(table.get("implementations", ())),
+        crashing=table.get("crashing", {}),
+    )
