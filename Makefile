@@ -29,7 +29,7 @@ has_job     = $(shell echo '$(or $(2),$(SHARD))' | awk -F / '!$$2 || ($(1) - 1) 
 # The given part, if tonight's shard has one of its jobs. A part that runs nothing must not be reported as passed.
 if_tonight  = $(if $(strip $(foreach job,$(2),$(call has_job,$(job),$(TONIGHT)))),$(1))
 # The files in the rows of the table of proofs that meet a condition of awk.
-proofs      = $(shell awk '/^[a-z]/ && $(1) {print "specs/" $$1 ".pspec"}' specs/proofs/chain.txt)
+proofs      = $(shell awk '/^[a-z]/ && $(1) {print $$1}' specs/chain.txt)
 
 .PHONY: help setup setup-commands setup-nightly verify check test costly test-long test-installed test-emulated prove refine bench docs nightly nightly-docs nightly-flaws nightly-larger nightly-proofs nightly-installed nightly-newest nightly-tests nightly-mutants lint fmt clean
 .DEFAULT_GOAL := help
@@ -47,7 +47,7 @@ setup-commands:
 setup-nightly: setup
 	@$(PYTHON_BIN) -c 'import IPython, playwright' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock ipython playwright
 
-verify: setup-commands ## check, prove, test and draw one protocol in about a minute; PROTOCOL=zab chooses another
+verify: setup-commands ## check, prove, test and draw one protocol in about a minute; PROTOCOL=zookeeper chooses another
 	@bash .ci/verify '$(PROTOCOL)'
 
 check: setup-commands ## check every specification (models named ci...) and run every flaw; a line for each, in some minutes
@@ -98,7 +98,7 @@ nightly-flaws: setup
 nightly-larger: setup
 	@$(PYTHON_BIN) -m pyspec check --larger --seed $(or $(subst -,,$(NIGHT)),0) $(SHARDED) $(SPECS)
 
-# cvc5 confirms every obligation of `make prove`, and of the long proofs in specs/proofs.
+# cvc5 confirms every obligation of `make prove`, and of the long proofs.
 nightly-proofs: setup
 	@$(PYTHON_BIN) -c 'import cvc5' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock cvc5
 	@$(MAKE) --no-print-directory prove PROVE_FLAGS=--recheck

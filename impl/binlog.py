@@ -1,6 +1,6 @@
 """MySQL's binary log replication, asynchronous or semisynchronous, with crash recovery and failover.
 
-See the MySQL 8.0 Reference Manual, sections 19.4.10 and 19.1.3. Names follow specs/binlog.pspec. MySQL leaves failover
+See the MySQL 8.0 Reference Manual, sections 19.4.10 and 19.1.3. Names follow binlog.pspec. MySQL leaves failover
 to an external agent. Here the replicas do that agent's work: all stop receiving, and the most advanced one takes over.
 All replicas must take part, because any one of them may be the only one with the last acknowledged transaction.
 """

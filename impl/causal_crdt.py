@@ -1,7 +1,7 @@
 """Replicated accounts with causal+ consistency (Lloyd and others, COPS, 2011), on causal broadcast.
 
 A site that sees a withdrawal also sees the deposits that covered it. A site refuses a withdrawal above its own balance,
-but two sites may withdraw the same money concurrently. See specs/causal_crdt.pspec.
+but two sites may withdraw the same money concurrently. See causal_crdt.pspec.
 """
 
 from collections.abc import Callable, Iterable

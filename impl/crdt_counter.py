@@ -1,7 +1,7 @@
 """PN-counters (Shapiro and others 2011, 3.1): counters that any replica may increment and decrement.
 
 A counter holds each actor's total increments and total decrements. Both only grow, so the larger number is the newer
-one. A single net total per actor could not be merged this way. See specs/crdt_counter.pspec.
+one. A single net total per actor could not be merged this way. See crdt_counter.pspec.
 """
 
 from bisect import bisect_left

@@ -2,7 +2,7 @@
 
 For each field and actor, a row counts that actor's updates and how many of them are undone. Setting a field undoes all
 updates seen so far. Among concurrent sets the last writer wins, and concurrent increments are added to its value. See
-specs/crdt_map.pspec; Baquero, Almeida, Lerche, The problem with embedded CRDT counters and a solution (2016).
+crdt_map.pspec; Baquero, Almeida, Lerche, The problem with embedded CRDT counters and a solution (2016).
 """
 
 from bisect import bisect_left

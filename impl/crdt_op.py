@@ -1,7 +1,7 @@
 """An operation-based replicated map of strings, on causal broadcast (Shapiro and others 2011, 2.2; Kleppmann 2022).
 
 An update removes the writes that it has seen, and a put adds its own. All concurrent writes are kept, and readers see
-the one with the greatest stamp. A deleted key leaves no tombstone. See specs/crdt_op.pspec.
+the one with the greatest stamp. A deleted key leaves no tombstone. See crdt_op.pspec.
 """
 
 from typing import Any

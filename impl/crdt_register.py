@@ -1,7 +1,7 @@
 """Last-writer-wins registers that any replica may write.
 
 A write's stamp is the writer's wall-clock time, raised above the stamp that it replaces (a hybrid logical clock;
-Kulkarni and others 2014). A deletion is a write of None. See specs/crdt_register.pspec; Johnson and Thomas, RFC 677
+Kulkarni and others 2014). A deletion is a write of None. See crdt_register.pspec; Johnson and Thomas, RFC 677
 (1975).
 """
 

@@ -1,6 +1,6 @@
 """Galera: a transaction runs at any node, its write set is totally ordered, and every node certifies it identically.
 
-See Pedone, Guerraoui and Schiper, The database state machine approach (2003). Names follow specs/galera.pspec. The
+See Pedone, Guerraoui and Schiper, The database state machine approach (2003). Names follow galera.pspec. The
 total order comes from `impl.multi_paxos`, so the primary component is a majority of all members. A joiner receives the
 write sets that it lacks (IST) or a snapshot (SST).
 """

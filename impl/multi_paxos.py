@@ -2,7 +2,7 @@
 
 Section numbers refer to Lamport, Paxos Made Simple (2001). See also van Renesse and Altinbuken, Paxos Made Moderately
 Complex (2015). Every node is an acceptor and a learner; the leader is also the proposer. Names follow
-specs/multi_paxos.pspec. Clients, sessions and snapshots are handled by `impl.shared.ordered`.
+multi_paxos.pspec. Clients, sessions and snapshots are handled by `impl.shared.ordered`.
 """
 
 from dataclasses import dataclass

@@ -6,7 +6,7 @@ node has every key. A read completes when R nodes have answered, and a write whe
 coordinator keeps a write for nodes that do not answer (hinted handoff), and updates nodes that returned stale data
 (read repair).
 
-See specs/vector_clock.pspec, and sections 4.4 to 4.6 of DeCandia and others, Dynamo (2007).
+See vector_clock.pspec, and sections 4.4 to 4.6 of DeCandia and others, Dynamo (2007).
 """
 
 import binascii

@@ -2,10 +2,10 @@
 
 A node stands for one cluster. A document has a revision, which counts its updates, and a CAS, a hybrid logical clock.
 The store's policy decides conflicts: more updates win (`revision`), or the later CAS wins (`timestamp`). Ties go to the
-other number, then to a deletion, then to the greater name. A deletion leaves a tombstone. See specs/xdcr.pspec;
+other number, then to a deletion, then to the greater name. A deletion leaves a tombstone. See xdcr.pspec;
 Couchbase documentation, XDCR conflict resolution.
 
-Tombstones are not purged by age, but by the rule of specs/tombstones.pspec: once every cluster has them and nothing
+Tombstones are not purged by age, but by the rule of tombstones.pspec: once every cluster has them and nothing
 older can arrive. The first member leads all clusters through numbered phases, and starts one when all have acknowledged
 the previous one. In an odd phase the clusters store a set of tombstones, and in the next they drop them. Mutations
 carry their sender's phase; those from two phases ago are ignored.

@@ -1,12 +1,12 @@
 """The pytest plugin: `pytest specs/` collects every specification, model, property, expectation and flaw as an item.
 
-    specs/raft.pspec::ci::election_safety
-    specs/raft.pspec::ci::expect 1,234 states
-    specs/raft.pspec::flaw::forgets_vote
-    specs/raft.pspec::scenario::figure_8
+    specs/raft/raft.pspec::ci::election_safety
+    specs/raft/raft.pspec::ci::expect 1,234 states
+    specs/raft/raft.pspec::flaw::forgets_vote
+    specs/raft/raft.pspec::scenario::figure_8
 
 The model `ci` (or the first one) is searched once for all its items; `--pspec-models all`, or names, searches others.
-Fixture `pspec` loads a model: `def test(pspec): model = pspec("specs/raft.pspec", model="ci")`.
+Fixture `pspec` loads a model: `def test(pspec): model = pspec("specs/raft/raft.pspec", model="ci")`.
 A class that is decorated with `pyspec.implements` is a test with the name `test_implements`.
 """
 

@@ -1,4 +1,4 @@
-"""Maps impl/binlog.py to specs/binlog.pspec. A server's action is taken when its write becomes durable."""
+"""Maps impl/binlog.py to binlog.pspec. A server's action is taken when its write becomes durable."""
 
 from collections.abc import Iterator
 from dataclasses import replace

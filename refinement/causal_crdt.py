@@ -1,4 +1,4 @@
-"""Maps impl/causal_crdt.py to specs/causal_crdt.pspec, which has one account and changes it by 1."""
+"""Maps impl/causal_crdt.py to causal_crdt.pspec, which has one account and changes it by 1."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Maps impl/crdt_counter.py to specs/crdt_counter.pspec.
+"""Maps impl/crdt_counter.py to crdt_counter.pspec.
 
 In the specification a replica sends its whole state. In the implementation each incarnation of a node is an actor with
 its own entry in every counter, and a message has the entries of some actors. So each (actor, counter) pair is mapped to

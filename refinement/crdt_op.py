@@ -1,4 +1,4 @@
-"""Maps impl/crdt_op.py to specs/crdt_op.pspec, where a write is identified by its timestamp."""
+"""Maps impl/crdt_op.py to crdt_op.pspec, where a write is identified by its timestamp."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Maps impl/crdt_register.py to specs/crdt_register.pspec: each key at each node is a site.
+"""Maps impl/crdt_register.py to crdt_register.pspec: each key at each node is a site.
 
 A site has one register, and its clock is the stamp of that register; `wait` advances it. The specification identifies a
 value by the number of the write at its site.

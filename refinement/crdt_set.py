@@ -1,4 +1,4 @@
-"""Maps impl/crdt_set to specs/crdt_set.pspec.
+"""Maps impl/crdt_set to crdt_set.pspec.
 
 In the specification a replica merges with the current state of another. In the implementation it merges with messages,
 which hold part of an earlier state. So messages are mapped to replicas too:

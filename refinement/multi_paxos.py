@@ -1,4 +1,4 @@
-"""Maps impl/multi_paxos.py to specs/multi_paxos.pspec. Both use the same names.
+"""Maps impl/multi_paxos.py to multi_paxos.pspec. Both use the same names.
 
 In the specification a promise reports all votes, and a new leader proposes again in all their slots. The implementation
 omits slots known to be decided, so those votes and proposals exist only in the specification.

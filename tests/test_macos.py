@@ -20,6 +20,7 @@ from pyspec.native.search import build, engine
 from pyspec.runtime.processes import cluster
 from pyspec.runtime.storage.disk import FileDisk
 from pyspec.sim import socket_module
+from tests.library import library_path
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -110,7 +111,7 @@ def test_models_compile_and_link_for_macos(target: str, tmp_path: Path, monkeypa
     compile_here = build._compile
     monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path))
     monkeypatch.setattr(build, "_compile", lambda *given: (sources.append(given[1]), compile_here(*given))[1])
-    instance = pyspec.load(ROOT / "specs" / "two_phase_commit.pspec").instance
+    instance = pyspec.load(library_path("two_phase_commit")).instance
     for kind in ({}, {"bitstate": True}, {"partial_order": True}, {"checkpoint": "saved"}):
         engine.compile_model(instance, draft=True, kind=SearchOptions(**kind))
     zig = (sys.executable, "-m", "ziglang", "cc", "-target", target, *build.FLAGS)

@@ -160,7 +160,7 @@ def test_an_old_name_of_the_runtime_needs_no_import_before_it_and_loads_nothing_
 def test_the_names_of_the_library_lookup_still_work(capfd: pytest.CaptureFixture[str]) -> None:
     from pyspec.cli.running import bundled
 
-    raft = str(bundled.home() / "specs" / "raft.pspec")
+    raft = str(bundled.home() / "specs" / "raft" / "raft.pspec")
     assert bundled.typed("raft") == bundled.find("raft") == str(bundled.library()["raft"]) == raft
     assert bundled.find_all(None, None, ("raft",)) == (raft,)
     assert bundled.run("impl", "pyspec cluster", ["--help"]) == 0

@@ -25,6 +25,7 @@ from pyspec import draw
 from pyspec.base.codes import errors_page
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.files import write_whole
+from pyspec.base.library import library
 from pyspec.base.program import digest, identity
 from pyspec.base.resources import processors
 from pyspec.lang import load_spec
@@ -80,7 +81,7 @@ def _make(stage: Stage) -> tuple[list[str], list[str]]:
     were out of date, and the errors of protocols."""
     for path in sorted((ROOT / "specs").rglob("*.pspec")):
         stage.copy(path, f"files/{path.relative_to(ROOT).as_posix()}")
-    paths = sorted((ROOT / "specs").glob("*.pspec"))
+    paths = list(library().values())
     problems, names = [], []
     with ProcessPoolExecutor(max_workers=processors()) as pool:
         generated = pool.submit(_generate)

@@ -5,6 +5,7 @@ All numbers and diagrams come from searches that run, or are found in the verdic
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ from typing import Any
 
 from pyspec import draw
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import home
 from pyspec.draw.measures.theme import Theme
 from pyspec.draw.output.svg import svg
 from pyspec.draw.saved import trace_of
@@ -49,6 +51,11 @@ GUARANTEES = {
 
 class Drift(Exception):
     """`check --flaws` fails for a specification, which fails the build."""
+
+
+def _place(path: Path) -> str:
+    """The path of a specification from the root of the repository."""
+    return Path(os.path.relpath(path, home())).as_posix()
 
 
 def chain_of(path: Path) -> draw.Picture | None:
@@ -121,7 +128,7 @@ def _head(spec: core.Spec, path: Path) -> Iterator[str]:
     yield ""
     yield _prose(spec.doc)
     yield ""
-    yield f"`specs/{path.name}`: check it with `pyspec check specs/{path.name}`, or step through it with `pyspec repl specs/{path.name}`."
+    yield f"`{_place(path)}`: check it with `pyspec check {path.stem}`, or step through it with `pyspec repl {path.stem}`."
     yield ""
     yield f'<p><a href="../{EXPLORER}/{path.stem}/index.html">Try it in your browser</a>: take steps, open the counterexamples, edit the text.</p>'
 
@@ -235,4 +242,4 @@ def _inductive(name: str) -> Iterator[str]:
 
 def _source(path: Path) -> Iterator[str]:
     yield "\n## The specification\n"
-    yield f"```{{literalinclude}} /files/specs/{path.name}\n:language: pspec\n:linenos:\n```"
+    yield f"```{{literalinclude}} /files/{_place(path)}\n:language: pspec\n:linenos:\n```"

@@ -7,6 +7,8 @@ import re
 import shutil
 from pathlib import Path
 
+from pyspec.base.library import library
+
 ROOT = Path(__file__).resolve().parents[2]
 LINK = re.compile(r"(!?\[(?:[^\[\]]|\[[^\]]*\])*\])\(([^)\s]+)\)")
 PAGE = re.compile(r"\[(?:docs/)?[\w-]+(?:\.md|/)\]")
@@ -93,7 +95,7 @@ class Stage:
                 return f"{within}/index.md"
             if to.suffix in (".md", ".svg", ".png"):
                 return within
-        if inside.parts[0] == "specs" and len(inside.parts) == 2 and to.suffix == ".pspec":
+        if to in library().values():
             return f"protocols/{to.stem}.md"
         if to.is_dir():
             return "architecture.md"

@@ -1,7 +1,7 @@
 """Practical Byzantine Fault Tolerance: the three-phase protocol that orders operations, and view changes.
 
 Section numbers refer to Castro and Liskov, OSDI 1999; see also TOCS 20(4), 2002. Names follow
-specs/pbft_messages.pspec. "Number" means sequence number. Clients, checkpoints, evidence and the replacement of
+pbft_messages.pspec. "Number" means sequence number. Clients, checkpoints, evidence and the replacement of
 replicas are in `impl.pbft.signed`.
 """
 

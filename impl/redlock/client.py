@@ -1,6 +1,6 @@
 """Redlock: a lock held at a majority of independent Redis masters (redis.io, Distributed Locks with Redis).
 
-The class is used like redis-py's `Lock`. See specs/redlock.pspec for what it relies on.
+The class is used like redis-py's `Lock`. See redlock.pspec for what it relies on.
 """
 
 import math

@@ -1,7 +1,7 @@
 """A MongoDB replica set: secondaries pull the primary's oplog. Includes elections, the commit point and rollback.
 
 See Zhou and Mu, Fault-Tolerant Replication with Pull-Based Consensus in MongoDB, NSDI 2021. Names follow
-specs/replica_set_messages.pspec. Every secondary uses the primary as its sync source.
+replica_set_messages.pspec. Every secondary uses the primary as its sync source.
 """
 
 from dataclasses import dataclass, replace

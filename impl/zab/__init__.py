@@ -4,7 +4,7 @@ Junqueira, Reed and Serafini, Zab: High-performance broadcast for primary-backup
 paper's: discovery, synchronization (ZooKeeper's DIFF, TRUNC and SNAP) and broadcast. A history is written atomically
 with its epoch, so of two histories with the same epoch one is a prefix of the other.
 
-The specification is specs/zab_core.pspec. Clients, sessions and snapshots are handled by `impl.shared.ordered`. The
+The specification is zab_core.pspec. Clients, sessions and snapshots are handled by `impl.shared.ordered`. The
 replicated state is ZooKeeper's tree of znodes together with a Redis keyspace.
 """
 

@@ -3,9 +3,9 @@
     import pyspec
     from pyspec import draw
 
-    model = pyspec.load("specs/raft.pspec")
+    model = pyspec.load("specs/raft/raft.pspec")
     draw.state_machines(model)[0].save("raft.svg")
-    draw.state_graph("specs/raft.pspec", by="s in Server: s.mode", TERMS=1).save("modes.svg")
+    draw.state_graph("specs/raft/raft.pspec", by="s in Server: s.mode", TERMS=1).save("modes.svg")
     draw.message_chart(model.check(only=("split_vote",)).properties[0].trace).save("split.svg")
 
 Every diagram can be saved as SVG, which follows the reader's light or dark mode, or as PDF, TikZ, PNG, DOT, Mermaid or

@@ -1,6 +1,6 @@
 """An exploration session: one model, a path through it, queries, bookmarks and a state graph. It has no user interface.
 
-    session = pyspec.explore("specs/raft.pspec")
+    session = pyspec.explore("specs/raft/raft.pspec")
     session.take("Server1.timeout")
     session.find("Server1.mode == leader").forth(99)
 

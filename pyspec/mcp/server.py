@@ -25,7 +25,8 @@ from pyspec.mcp import answers
 from pyspec.mcp.places import Places, Refused, written
 from pyspec.mcp.sdk import MCPServer, ToolError
 from pyspec.run.background.warm import Job, Warm
-from pyspec.run.reference import explain_code, list_library
+from pyspec.run.catalogue import list_library
+from pyspec.run.reference import explain_code
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import from_json
 from pyspec.run.verbs.arguments import UsageError

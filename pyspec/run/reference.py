@@ -1,16 +1,12 @@
-"""Reference texts: the explanation of an error code, and the list of the library's specifications."""
+"""The explanation of an error code."""
 
 from __future__ import annotations
 
 import re
 from difflib import get_close_matches
-from pathlib import Path
-from textwrap import shorten
 
 from pyspec.base.codes import codes
-from pyspec.base.library import library, manual_page
-from pyspec.base.text import read_text
-from pyspec.run.reports.text import WIDTH, plain
+from pyspec.base.library import manual_page
 from pyspec.run.verbs.arguments import UsageError
 
 
@@ -31,21 +27,3 @@ def explain_code(code: str) -> str:
 
 def _indented(text: str) -> str:
     return "\n".join(f"    {line}" for line in text.splitlines())
-
-
-def list_library() -> str:
-    """One line for each specification of the library: its name and what it is about."""
-    found = library()
-    width = max(map(len, found), default=0)
-    return "\n".join(
-        plain(f"{name:{width}}  {shorten(about(path), WIDTH - width - 2, placeholder=' ...')}")
-        for name, path in found.items()
-    )
-
-
-def about(path: Path) -> str:
-    """The first sentence of a specification's description."""
-    # Without the parser, which takes seconds for the whole library.
-    description = re.search(r'^("""|")(.*?)\1', read_text(path), re.MULTILINE | re.DOTALL)
-    first = " ".join(description[2].split()) if description else ""
-    return first.partition(". ")[0].rstrip(".")

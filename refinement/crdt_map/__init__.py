@@ -1,4 +1,4 @@
-"""Maps impl/crdt_map.py to specs/crdt_map.pspec.
+"""Maps impl/crdt_map.py to crdt_map.pspec.
 
 Each field of a hash is a key of the specification. Other nodes may know only some of a node's updates, so each (actor,
 field) pair is a separate replica, from which the node merges immediately. A packet holds the message being received.

@@ -1,4 +1,4 @@
-"""Maps impl/galera.py to specs/galera.pspec. The total order under it is checked by refinement/multi_paxos.py.
+"""Maps impl/galera.py to galera.pspec. The total order under it is checked by refinement/multi_paxos.py.
 
 A transaction's action is taken when its write set is first delivered. A node that replays deliveries after a restart
 takes no action until it has caught up with its earlier position.

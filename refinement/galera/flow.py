@@ -1,4 +1,4 @@
-"""Checks flow control and the primary component, which specs/galera.pspec leaves out."""
+"""Checks flow control and the primary component, which galera.pspec leaves out."""
 
 from collections.abc import Iterator
 

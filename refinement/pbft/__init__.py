@@ -1,4 +1,4 @@
-"""Maps impl/pbft to specs/pbft_messages.pspec. Both use the same names. The other modules here check the rest."""
+"""Maps impl/pbft to pbft_messages.pspec. Both use the same names. The other modules here check the rest."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Checks whole runs of impl/pbft against specs/pbft.pspec and specs/pbft_checkpoints.pspec.
+"""Checks whole runs of impl/pbft against pbft.pspec and pbft_checkpoints.pspec.
 
 Their replicas are the correct nodes. Each membership is a separate behaviour, with views and numbers counted from its
 start.

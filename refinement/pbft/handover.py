@@ -1,4 +1,4 @@
-"""Checks whole runs of impl/pbft against specs/pbft_replacement.pspec, which has one number and no views.
+"""Checks whole runs of impl/pbft against pbft_replacement.pspec, which has one number and no views.
 
 That number is the one that carries the evidence, in the first view that committed it. A checkpoint at that number is
 the specification's handover.

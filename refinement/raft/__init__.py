@@ -1,4 +1,4 @@
-"""Maps impl/raft to specs/raft.pspec, and defines its workload.
+"""Maps impl/raft to raft.pspec, and defines its workload.
 
 `abstraction` maps states and messages, and `steps` takes the actions. `features` maps reads, snapshots, membership
 and sessions to their specifications, for whole runs. The other modules check single steps: timing, learners, and also

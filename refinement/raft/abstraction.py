@@ -1,4 +1,4 @@
-"""Maps the states and messages of the Raft core to specs/raft.pspec.
+"""Maps the states and messages of the Raft core to raft.pspec.
 
 Both have terms, votes, logs and commit indices. An Append with several entries maps to that many single-entry Appends
 (BATCH = 1). A refusal maps to an unsuccessful Reply, which carries only a term. Compacted entries are taken from the

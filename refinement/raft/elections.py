@@ -1,4 +1,4 @@
-"""Checks the timing of elections, which specs/raft.pspec leaves open because it has no clocks.
+"""Checks the timing of elections, which raft.pspec leaves open because it has no clocks.
 
 From Ongaro's thesis: a server that hears from a leader neither starts an election nor votes (4.2.3, 9.6), and a leader
 that has lost its majority steps down (6.2). The checks use their own tick counts and the observed messages.

@@ -1,4 +1,4 @@
-"""Checks membership changes, which specs/raft.pspec leaves out: Ongaro's thesis, section 4.1, with the 2015 fix.
+"""Checks membership changes, which raft.pspec leaves out: Ongaro's thesis, section 4.1, with the 2015 fix.
 
 The checks use the nodes' logs and the observed messages. Campaigns remove one of three nodes and add it again. Any
 majority of the voters is then also a majority of the three, so the specification's actions still apply.

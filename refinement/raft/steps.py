@@ -1,4 +1,4 @@
-"""Takes the actions of specs/raft.pspec that correspond to a step of the Raft core.
+"""Takes the actions of raft.pspec that correspond to a step of the Raft core.
 
 - No property depends on `next_index`, so it is set to match what was sent.
 - A candidate or leader may become a follower without a message (pre-vote, quorum check).

@@ -1,4 +1,4 @@
-"""Checks log time, which specs/raft.pspec does not model: it must advance steadily, even across leader changes.
+"""Checks log time, which raft.pspec does not model: it must advance steadily, even across leader changes.
 
 Keys expire by log time. If it followed a wall clock, leases could end early or never. The checks use each node's
 monotonic clock and the entries that it received.

@@ -1,4 +1,4 @@
-"""Maps impl/redis_lock to specs/redis_lock.pspec.
+"""Maps impl/redis_lock to redis_lock.pspec.
 
 The specification has one lock, one master and one replica. The service has many keys and a copy of the data at every
 node, any of which may become leader. The mapping follows one key:

@@ -1,4 +1,4 @@
-"""Checks data time, which specs/redis_lock.pspec does not model: it must advance steadily across leader changes.
+"""Checks data time, which redis_lock.pspec does not model: it must advance steadily across leader changes.
 
 Locks expire by data time. If it followed a wall clock, a lock could be granted twice, or never again.
 """

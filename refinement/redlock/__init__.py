@@ -1,4 +1,4 @@
-"""Maps impl/redlock/client.py, run against the model of its masters in `world`, to specs/redlock.pspec."""
+"""Maps impl/redlock/client.py, run against the model of its masters in `world`, to redlock.pspec."""
 
 from collections.abc import Iterator
 

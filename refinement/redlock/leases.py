@@ -1,4 +1,4 @@
-"""Checks whole runs of Redlock against specs/redlock.pspec, using the masters' keys and the clients' logs.
+"""Checks whole runs of Redlock against redlock.pspec, using the masters' keys and the clients' logs.
 
 Each lease of the standard length is a client of the specification, which requests the keys written for it and then
 decides. So is each renewal, because the specification's `extend` acts at all masters at once. All other keys belong to

@@ -1,4 +1,4 @@
-"""Maps impl/replica_set to specs/replica_set_messages.pspec. A dry-run election maps to no action."""
+"""Maps impl/replica_set to replica_set_messages.pspec. A dry-run election maps to no action."""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Maps the concerns of MongoDB's clients to specs/mongodb_concerns.pspec, for one entry of the oplog at a time."""
+"""Maps the concerns of MongoDB's clients to mongodb_concerns.pspec, for one entry of the oplog at a time."""
 
 from impl.replica_set import PRIMARY, OpTime, State
 from pyspec.model.data.values import Atom

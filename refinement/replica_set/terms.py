@@ -1,4 +1,4 @@
-"""Checks whole runs of impl/replica_set against specs/replica_set.pspec and specs/raft_mongo.pspec, term by term.
+"""Checks whole runs of impl/replica_set against replica_set.pspec and raft_mongo.pspec, term by term.
 
 Terms without a primary are skipped. A primary's oplog only grows within its term, so the specification's secondary can
 read from it whatever the real secondary received, however late.

@@ -1,4 +1,4 @@
-"""Maps impl/vector_clock.py to specs/vector_clock.pspec: each key at each node is a replica.
+"""Maps impl/vector_clock.py to vector_clock.pspec: each key at each node is a replica.
 
 The specification numbers the writes of all incarnations of a node in one sequence. A client's context and a packet's
 contents are free variables, set from the request or message; the implementation invariants check the messages.

@@ -1,4 +1,4 @@
-"""Maps acknowledgements and reads to specs/dynamo_quorums.pspec, for one write at a time.
+"""Maps acknowledgements and reads to dynamo_quorums.pspec, for one write at a time.
 
 The specification has one writer. Here a node has version 1 if it has seen the write, and otherwise 0.
 """

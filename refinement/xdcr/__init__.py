@@ -1,4 +1,4 @@
-"""Maps impl/xdcr.py to specs/xdcr.pspec. `documents` takes the actions; this module checks tombstone purging.
+"""Maps impl/xdcr.py to xdcr.pspec. `documents` takes the actions; this module checks tombstone purging.
 
 The specification keeps every tombstone, so a cluster that has purged one must behave as if it still had it.
 """

@@ -1,4 +1,4 @@
-"""Maps impl/xdcr.py to specs/xdcr.pspec: each key at each node is a separate cluster.
+"""Maps impl/xdcr.py to xdcr.pspec: each key at each node is a separate cluster.
 
 `wait` advances a cluster's clock to the time of an update. The specification identifies a body by the update's number.
 """

@@ -1,4 +1,4 @@
-"""Maps impl/zab to specs/zab_core.pspec, which has promised epochs and histories but no messages.
+"""Maps impl/zab to zab_core.pspec, which has promised epochs and histories but no messages.
 
 In the specification a write is durable and acknowledged at once. The checker verifies separately that nothing is sent
 before it is durable, and undoes the writes that a crash loses.

@@ -1,4 +1,4 @@
-"""Checks whole runs of impl/zab against specs/zab.pspec, epoch by epoch.
+"""Checks whole runs of impl/zab against zab.pspec, epoch by epoch.
 
 Epochs without a leader are skipped. A quorum elects in one action, and all later followers join immediately. A message
 of the specification is delivered when its receiver has its contents, whichever real messages carried them.

@@ -1,4 +1,4 @@
-"""Maps the zxids in replies to specs/zookeeper_sessions.pspec: a session's reads go forward, and `sync` is current.
+"""Maps the zxids in replies to zookeeper_sessions.pspec: a session's reads go forward, and `sync` is current.
 
 The specification's one znode is not used, since znodes.pspec has the whole tree. So each transaction stands for the
 end of some other session.

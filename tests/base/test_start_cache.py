@@ -8,7 +8,7 @@ import pytest
 from pyspec.base import class_code, program
 from pyspec.base.cache import load_record, read, store_record, write
 from pyspec.base.library import library
-from pyspec.run.reference import about
+from pyspec.run.catalogue import about
 from tests.library import library_spec
 
 

@@ -21,6 +21,7 @@ from unittest.mock import patch
 
 from pyspec import run
 from pyspec.base.files import write_all
+from pyspec.base.library import follow_move
 from pyspec.check.larger.lowering import Lowering
 from pyspec.lang import load_spec
 from pyspec.run.verbs.copying import copy_specification
@@ -30,7 +31,7 @@ LIBRARY = Path(__file__).parents[2] / "specs"
 
 def list_guarantees(name: str, folder: Path) -> list[str]:
     bare = folder.parent / "bare.pspec"
-    files, _ = copy_specification(bare.stem, str(folder / f"{name}.pspec"), bare=True)
+    files, _ = copy_specification(bare.stem, follow_move(folder / f"{name}.pspec"), bare=True)
     write_all((bare.parent / file, text) for file, text in files.items())
     return [prop.name for prop in load_spec(bare).properties if prop.kind in ("invariant", "step")]
 
@@ -53,7 +54,7 @@ def measure(case: str, seed: int, named: bool, totals: Counter[str]) -> None:
     with tempfile.TemporaryDirectory() as work:
         folder = Path(shutil.copytree(LIBRARY, Path(work) / "specs"))
         guarantees = list_guarantees(name, folder)
-        path = folder / f"{name}.pspec"
+        path = Path(follow_move(folder / f"{name}.pspec"))
         text = path.read_text(encoding="utf-8")
         path.write_text(re.sub(r"(?m)^(flaw .*?) (in|with) .*", r"\1", text), encoding="utf-8")
         for flaw in load_spec(path).flaws:

@@ -55,7 +55,7 @@ def repeated(command):
 def test_commands(publish, show):
     Path("Counter.tla").write_text(COUNTER)
     Path("Counter.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Small\n")
-    raft = Path("specs/raft.pspec")
+    raft = Path("specs/raft/raft.pspec")
     text = raft.read_text()
     bounds = itertools.count(10)
 
@@ -73,7 +73,7 @@ def test_commands(publish, show):
         raft.write_text(text.replace(guard, f"{guard} and term != {next(bounds)}"))
         return version.time_command(f"check {raft}")
 
-    commit = "specs/two_phase_commit.pspec"
+    commit = "specs/two_phase_commit/two_phase_commit.pspec"
     machine = f"diagram {raft} --machine -o out.svg"
     show("Python with click", lambda version: version.time_python("-c", "import click"), trials=9)
     show("--help", repeated("--help"), trials=1)
@@ -93,7 +93,7 @@ def test_commands(publish, show):
 
 def test_proofs(publish, show):
     def prove(names, options=""):
-        return f"prove --no-search {options} " + " ".join(f"specs/{name}.pspec" for name in names.split())
+        return f"prove --no-search {options} " + " ".join(names.split())
 
     show("prove paxos", uncached(prove("paxos")))
     show("20 proofs of `make prove`", uncached(prove(PROVED), prove(PROVED_ALONE, "--no-refinement")), trials=1)

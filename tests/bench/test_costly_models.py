@@ -9,6 +9,7 @@ import pytest
 
 from tests.bench.peers import ROOT, measured
 from tests.bench.versions import Version
+from tests.library import library_path
 from tests.stored.releases import RELEASES, checkout
 
 pytestmark = pytest.mark.bench
@@ -27,7 +28,9 @@ def run_check(version, *words):
 
 
 def check_library(version, source):
-    return run_check(version, "--flaws", "--named-only", "-m", "ci*", *map(str, sorted(source.glob("specs/*.pspec"))))
+    protocols = [*source.glob("specs/*.pspec"), *source.glob("specs/*/*.pspec")]
+    files = sorted(str(path) for path in protocols if path.parent.name not in ("lib", "liveness", "proofs"))
+    return run_check(version, "--flaws", "--named-only", "-m", "ci*", *files)
 
 
 def format_gains(of_threads, of_processes):
@@ -50,7 +53,7 @@ def test_searches(tmp_path):
     print(f"{'':28}{'states':>12}{'CPU s':>8}{'two threads':>13}{'two processes':>15}")
     for row in COSTLIEST:
         name, model = row.split()
-        words = (str(ROOT / "specs" / f"{name}.pspec"), "-m", model, "--no-cache", "--threads")
+        words = (str(library_path(name)), "-m", model, "--no-cache", "--threads")
         report, cpu, _ = run_check(version, *words, "1")
         trials = [measure_gains(version, words, report) for _ in range(3 if name in WITH_LIVENESS else 1)]
         gains.append(tuple(map(statistics.median, zip(*trials))))

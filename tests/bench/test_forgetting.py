@@ -2,13 +2,13 @@
 
 import json
 import re
-import shutil
 import sys
 
 import pytest
 
 from tests.bench.peers import ROOT, measured
 from tests.bench.versions import Version
+from tests.library import copy_library, library_path
 
 pytestmark = pytest.mark.bench
 
@@ -35,13 +35,12 @@ def measure(version, path, options):
 
 def test_forgetting(tmp_path, publish):
     current = Version(ROOT, tmp_path / "current")
-    plain = shutil.copytree(ROOT / "specs", tmp_path / "specs")
     print(f"{'':39}{'without':>13}{'CPU s':>8}{'MB':>6}{'states':>13}{'CPU s':>8}{'MB':>6}{'faster':>8}")
     for protocol, model, consts, most_states in MODELS:
         options = ["-m", model, *consts, "--max-states", str(most_states)]
-        path = plain / f"{protocol}.pspec"
+        path = copy_library(tmp_path, protocol)
         path.write_text(re.sub(r"    (forget m in|expect \d).*", "", path.read_text()))
         before, slow = measure(current, path, options)
-        after, fast = measure(current, ROOT / "specs" / path.name, options)
+        after, fast = measure(current, library_path(protocol), options)
         print(f"{' '.join((protocol, model, *consts[1:])):39}{before}{after}{slow / fast:8.1f}")
     publish("Forgetting")

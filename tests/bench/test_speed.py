@@ -18,7 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bench.peers import ROOT, Run, c_baseline, measured, rumur, spin, stateright, tlc
+from tests.bench.peers import Run, c_baseline, measured, rumur, spin, stateright, tlc
+from tests.library import library_path
 
 pytestmark = pytest.mark.bench
 MANAGERS = int(os.environ.get("BENCH_MANAGERS", "8"))
@@ -34,7 +35,7 @@ def pyspec(what: str, *arguments: str) -> Run:
 
 def like_the_baseline(folder: Path) -> str:
     """Two-phase commit with the one invariant that the C search and SPIN check, and no flaws."""
-    text = (ROOT / "specs" / "two_phase_commit.pspec").read_text()
+    text = library_path("two_phase_commit").read_text()
     text = re.sub(r"^flaw (\w+) violates .*\n    .*\n", r"const \1: bool = false\n", text, flags=re.MULTILINE)
     actions = text[: re.search(r"^(invariant|step|reachable|terminal|lemma) ", text, re.MULTILINE).start()]  # type: ignore[union-attr]
     invariant = re.search(r"^invariant consistent:\n(?:    .*\n)+", text, re.MULTILINE)
@@ -77,8 +78,8 @@ def test_speed(tmp_path: Path, publish) -> None:
     spec = like_the_baseline(tmp_path)
     native = ["--engine", "native", "--no-symmetry"]
     like = [spec, "-c", f"RM={MANAGERS}", *native]
-    whole = [str(ROOT / "specs" / "two_phase_commit.pspec"), *like[1:]]
-    raft = [str(ROOT / "specs" / "raft.pspec"), *native]
+    whole = [str(library_path("two_phase_commit")), *like[1:]]
+    raft = [str(library_path("raft")), *native]
     for sized in (like, whole, raft):
         pyspec("compile", *sized)
 

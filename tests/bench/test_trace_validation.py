@@ -41,7 +41,7 @@ def row(path: Path, events: int) -> Row:
     records = etcd_log(1, events / EVENTS_A_SECOND)
     with path.open("w") as file:
         file.writelines(json.dumps(record) + "\n" for record in records)
-    command = ["-m", "pyspec", "trace", "validate", "specs/raft.pspec", "--map", str(MAP), "--json", str(path)]
+    command = ["-m", "pyspec", "trace", "validate", "specs/raft/raft.pspec", "--map", str(MAP), "--json", str(path)]
     validating = []
     parsing = []
     for _ in range(TRIALS):

@@ -7,7 +7,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.check.statemodel import NotEnabled, StateModel
 from pyspec.model.traces.replay import EngineDisagreement
 
-TWO_PHASE = "specs/two_phase_commit.pspec"
+TWO_PHASE = "specs/two_phase_commit/two_phase_commit.pspec"
 
 ELECTION = """
 protocol election
@@ -145,7 +145,7 @@ def test_errors_without_a_place_say_what_to_do() -> None:
 
 
 def test_a_notebook_offers_the_names_of_the_specification() -> None:
-    (state,) = pyspec.load("specs/raft.pspec").initial()
+    (state,) = pyspec.load("specs/raft/raft.pspec").initial()
     offered = dir(state)
     assert {"Server", "network", "decided", "but"} <= set(offered) and not any("_term" in name for name in offered)
     assert "term" in dir(state.Server) and "Vote" in dir(state.network)

@@ -11,11 +11,12 @@ import pytest
 
 from pyspec.cli.main import guarded
 from tests.draw.specs import LIFT, QUEUE
+from tests.library import library_path
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
-TWO = str(SPECS / "two_phase_commit.pspec")
+TWO = str(library_path("two_phase_commit"))
 
 
 @pytest.fixture
@@ -201,7 +202,7 @@ def test_invalid_requests_are_reported(
 
 
 def test_a_specification_without_a_model(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    text = (SPECS / "two_phase_commit.pspec").read_text()
+    text = library_path("two_phase_commit").read_text()
     (here / "two.pspec").write_text(text[: text.index("refines transaction_commit")])
     assert diagram("two.pspec") == 0
     assert "two_phase_commit-machine-phase.svg" in capsys.readouterr().out

@@ -14,7 +14,7 @@ from pyspec.check.options import SearchOptions
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.native.search.comparison import Fallback, compare_natively
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 
 LOCK = """protocol lock
 "Tickets."
@@ -128,7 +128,7 @@ def test_other_types_initial_states_and_errors_are_left_to_the_interpreter(repla
 @pytest.mark.compiler
 @pytest.mark.parametrize("name", ["two_phase_commit", "fenced_lock", "lww_register", "transaction_commit"])
 def test_the_engines_agree_on_the_flaws_of_the_library(name: str) -> None:
-    spec = library_spec(Path(__file__).parents[2] / "specs" / f"{name}.pspec")
+    spec = library_spec(library_path(name))
     old = instantiate(spec)
     for flaw in spec.flaws[:3]:
         new = instantiate(spec, flaws=(flaw.name,))

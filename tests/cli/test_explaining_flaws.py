@@ -1,14 +1,13 @@
 """A counterexample to a refinement names the flaw of the refined protocol that it shows."""
 
 import json
-import shutil
 
 from pyspec.cli.main import guarded
+from tests.library import library_path
 
 
-def test_the_flaw_in_a_copy_is_named(root, tmp_path, capsys):
-    shutil.copytree(root / "specs", tmp_path, dirs_exist_ok=True)
-    text = (tmp_path / "two_phase_commit.pspec").read_text().replace("protocol two_phase_commit", "protocol mine")
+def test_the_flaw_in_a_copy_is_named(tmp_path, capsys):
+    text = library_path("two_phase_commit").read_text().replace("protocol two_phase_commit", "protocol mine")
     head, _, rest = text.partition("commits_early")
     mine = tmp_path / "mine.pspec"
     mine.write_text(f"{head}unused{rest.replace('commits_early', 'true')}\nrefines two_phase_commit\n")

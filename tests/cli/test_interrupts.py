@@ -14,12 +14,13 @@ import pytest
 
 from pyspec.run.reports import exits
 from tests.cli.interrupts import heed_interrupts
+from tests.library import library_path
 from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
 ROOT = Path(__file__).resolve().parents[2]
-SPEC = ROOT / "specs" / "two_phase_commit.pspec"
+SPEC = library_path("two_phase_commit")
 
 #: runs the program so that Ctrl-C arrives when a module is about to be loaded
 WHILE_LOADING = """

@@ -10,7 +10,7 @@ import pytest
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.runner import Request, cached_or_search, load, prepare_search
 from pyspec.run.search.together import Together
-from tests.repository import ROOT
+from tests.library import library_path
 
 pytestmark = [pytest.mark.compiler, pytest.mark.usefixtures("unoptimized")]
 
@@ -25,7 +25,7 @@ def told(flaws: list[dict[str, Any]]) -> list[object]:
 @pytest.mark.parametrize("name", ["two_phase_commit", "raft_prevote", "crdt_map"])
 @pytest.mark.sampled(3)
 def test_flaws_are_caught_as_if_each_was_compiled_alone(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    path = f"{ROOT}/specs/{name}.pspec"
+    path = str(library_path(name))
     spec, request = load(path), Request(path, threads=1, use_cache=False)
     together = Campaign(spec, request, True).run(spec.flaws)
     monkeypatch.setattr(Together, "of", lambda *_: None)
@@ -33,7 +33,7 @@ def test_flaws_are_caught_as_if_each_was_compiled_alone(name: str, monkeypatch: 
 
 
 def test_what_differs_in_more_than_actions_has_a_library_of_its_own() -> None:
-    path = f"{ROOT}/specs/two_phase_commit.pspec"
+    path = str(library_path("two_phase_commit"))
     spec, request = load(path), Request(path, unpinned=True)
     group = Together()
     alone, flawed, larger = (
@@ -50,7 +50,7 @@ def test_what_differs_in_more_than_actions_has_a_library_of_its_own() -> None:
 
 def test_one_library_serves_searches_with_and_without_reduction_by_symmetry() -> None:
     """Liveness is decided on the full graph: such a search asks the same library to leave the reduction out."""
-    name = f"{ROOT}/specs/raft_prevote.pspec"
+    name = str(library_path("raft_prevote"))
     spec, request = load(name), Request(name, threads=1, use_cache=False, unpinned=True)
     group = Together()
     for one in (request, replace(request, only=("election_safety",))):

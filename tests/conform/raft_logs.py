@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from tests.conform.walks import ROOT, Record
+from tests.conform.walks import Record
+from tests.library import library_path
 
-RAFT = ROOT / "specs" / "raft.pspec"
+RAFT = library_path("raft")
 FULL = """
 [log]
 node = "node"

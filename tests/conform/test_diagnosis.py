@@ -12,9 +12,8 @@ import pytest
 
 from pyspec.cli.main import guarded
 from pyspec.conform import Diagnosis, diagnose, make_mapping
-from tests.library import map_to_library
+from tests.library import library_path, map_to_library
 
-SPECS = Path(__file__).parents[2] / "specs"
 LOCK = """
 [model]
 Client = 2
@@ -49,7 +48,7 @@ def written(folder: Path, text: str) -> str:
 
 
 def diagnosed(folder: Path, text: str) -> Diagnosis:
-    mapping, file = map_to_library(SPECS / "redis_lock.pspec", LOCK), written(folder, text)
+    mapping, file = map_to_library(library_path("redis_lock"), LOCK), written(folder, text)
     return diagnose(mapping, [file], mapping.validate([file]))
 
 

@@ -15,6 +15,7 @@ from pyspec.conform.log.mapping import MOST_PATH
 from pyspec.conform.log.toml_limits import MOST_MAPPING_BYTES
 from pyspec.histories.operations.times import MOST_TIME_DIGITS
 from tests.conform.walks import ROOT
+from tests.library import library_path
 
 PAGE = (ROOT / "docs" / "trace-validation.md").read_text(encoding="utf-8")
 
@@ -38,7 +39,7 @@ def test_rules_that_are_shown_are_those_of_the_whole_mapping() -> None:
 @pytest.mark.parametrize("path", sorted((ROOT / "specs" / "logs").iterdir()), ids=lambda path: path.stem)
 def test_mappings_of_the_library_fit_their_specification(path: Path) -> None:
     spec = {"pbft": "pbft_messages"}.get(path.stem, "raft")
-    assert len(make_mapping(ROOT / "specs" / f"{spec}.pspec", path.read_text(encoding="utf-8")).typed.rules) > 3
+    assert len(make_mapping(library_path(spec), path.read_text(encoding="utf-8")).typed.rules) > 3
 
 
 def test_every_key_of_a_mapping_is_described() -> None:

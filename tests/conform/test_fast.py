@@ -17,12 +17,12 @@ from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import Long, Pool, concat, long, plain
 from pyspec.model.persistent.vector import Vector
 from tests.conform.successors import fast_steps, runs, slow_steps
-from tests.library import library_spec
+from tests.library import library_spec, list_protocols
 
 pytestmark = pytest.mark.library
 
 ROOT = Path(__file__).resolve().parents[2]
-SPECS = sorted(path for path in (ROOT / "specs").glob("*.pspec"))
+SPECS = list_protocols()
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)

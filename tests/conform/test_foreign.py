@@ -10,14 +10,15 @@ import pytest
 
 from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record, etcd_log, like_etcd
-from tests.conform.walks import ROOT, write
+from tests.conform.walks import write
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(ROOT / "specs" / "raft.pspec", Path(__file__).with_name("etcd.toml"))
+    return load_mapping(library_path("raft"), Path(__file__).with_name("etcd.toml"))
 
 
 @pytest.fixture(scope="module")

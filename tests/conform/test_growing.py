@@ -11,6 +11,7 @@ from pyspec.conform.following import pools as growing_sets
 from pyspec.conform.following.pools import Covering, growing
 from tests.conform.foreign import etcd_log
 from tests.conform.walks import write
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
@@ -75,7 +76,7 @@ def test_a_set_that_may_be_full_is_not_monotonic(tmp_path: Path) -> None:
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(ROOT / "specs" / "raft.pspec", Path(__file__).with_name("etcd.toml"))
+    return load_mapping(library_path("raft"), Path(__file__).with_name("etcd.toml"))
 
 
 def test_elections_leave_no_states_to_follow(mapping: TraceMapping, tmp_path: Path) -> None:

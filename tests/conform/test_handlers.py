@@ -11,12 +11,12 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record
 from tests.conform.rawnode import rawnode_log
-from tests.conform.walks import ROOT, write
-from tests.library import map_to_library
+from tests.conform.walks import write
+from tests.library import library_path, map_to_library
 
 pytestmark = pytest.mark.library
 
-RAFT = ROOT / "specs" / "raft.pspec"
+RAFT = library_path("raft")
 ROLES = {"StateLeader": "LEADER", "StateCandidate": "CANDIDATE"}
 
 

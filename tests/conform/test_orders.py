@@ -11,8 +11,8 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import Limits, TraceResult, make_mapping
 from tests.conform.raft_logs import FULL, RAFT, without
-from tests.conform.walks import ROOT, Record, raft_records, write
-from tests.library import map_to_library
+from tests.conform.walks import Record, raft_records, write
+from tests.library import library_path, map_to_library
 
 pytestmark = pytest.mark.library
 
@@ -117,7 +117,7 @@ before = { "held[c]" = "token" }
 
 
 def test_lines_of_text(tmp_path: Path) -> None:
-    mapping = map_to_library(ROOT / "specs" / "fenced_lock.pspec", LOCKS)
+    mapping = map_to_library(library_path("fenced_lock"), LOCKS)
     log = tmp_path / "log.txt"
     log.write_text("0.1 ann GOT 1\n0.2 bob GOT 2\n0.3 ann PUT 1\n0.4 ann GOT 3\n0.5 bob PUT 2\n")
     assert mapping.validate([log]).accepted
@@ -130,7 +130,7 @@ def test_pairs_of_key_and_value(tmp_path: Path) -> None:
     text = LOCKS.replace(
         "pattern = '^(?P<time>[\\d.]+) (?P<who>\\w+) (?P<event>\\w+)(?: (?P<token>\\d+))?'", 'format = "logfmt"'
     )
-    mapping = map_to_library(ROOT / "specs" / "fenced_lock.pspec", text)
+    mapping = map_to_library(library_path("fenced_lock"), text)
     log = tmp_path / "log.txt"
     log.write_text('time=1 event=GOT who="ann" token=1\ntime=2 event=PUT who=ann token=1\n')
     assert mapping.validate([log]).accepted

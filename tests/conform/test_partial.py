@@ -11,7 +11,7 @@ import pytest
 
 from pyspec.conform import TraceMapping, TraceResult, make_mapping
 from tests.conform.foreign import Record, etcd_log
-from tests.conform.walks import ROOT
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
@@ -186,7 +186,7 @@ Shape = tuple[TraceMapping, Callable[[Record], str | None]]
 @pytest.fixture(scope="module", params=[objects, sentences])
 def shape(request: pytest.FixtureRequest) -> Shape:
     mapping = OBJECTS if request.param is objects else SENTENCES
-    return make_mapping(ROOT / "specs" / "raft.pspec", mapping), request.param
+    return make_mapping(library_path("raft"), mapping), request.param
 
 
 def followed(shape: Shape, steps: list[Record], folder: Path) -> TraceResult:
@@ -213,7 +213,7 @@ def test_what_was_sent_need_not_be_known(shape: Shape, seed: int, seconds: float
 def test_what_a_leader_sent_is_stored_after_it_has_retired(seed: int, tmp_path: Path) -> None:
     """So a line is compared with the log of its term: what the leader is by then does not explain it."""
     text = OBJECTS.replace("reign[t]!.leader == peer", "peer.mode == leader").replace("reign[t]!.log", "peer.log")
-    result = followed((make_mapping(ROOT / "specs" / "raft.pspec", text), objects), told(seed), tmp_path)
+    result = followed((make_mapping(library_path("raft"), text), objects), told(seed), tmp_path)
     assert result.verdict == "rejected"
 
 

@@ -9,9 +9,10 @@ import pytest
 
 from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.pbft import Line, Pbft
-from tests.conform.walks import ROOT, write
+from tests.conform.walks import write
+from tests.library import library_path
 
-SPEC = ROOT / "specs" / "pbft_messages.pspec"
+SPEC = library_path("pbft_messages")
 
 
 @pytest.fixture(scope="module")

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.conform import make_mapping
+from tests.library import library_path
 
-LOCK = Path(__file__).parents[2] / "specs" / "redis_lock.pspec"
+LOCK = library_path("redis_lock")
 MAPPING = """
 [model]
 Client = 2

@@ -9,8 +9,8 @@ import pytest
 from pyspec.base.diagnostics import SpecError
 from pyspec.conform import TraceMapping
 from tests.conform.foreign import Record
-from tests.conform.walks import ROOT, write
-from tests.library import map_to_library
+from tests.conform.walks import write
+from tests.library import library_path, map_to_library
 
 MAP = """
 [log]
@@ -48,7 +48,7 @@ LOG: list[Record] = [
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return map_to_library(ROOT / "specs" / "raft.pspec", MAP)
+    return map_to_library(library_path("raft"), MAP)
 
 
 def test_the_line_before_is_of_the_same_node(mapping: TraceMapping, tmp_path: Path) -> None:
@@ -74,7 +74,7 @@ def test_events_that_are_fed_have_one_too(mapping: TraceMapping) -> None:
 
 
 def test_a_field_of_it_that_is_nowhere(tmp_path: Path) -> None:
-    wrong = map_to_library(ROOT / "specs" / "raft.pspec", MAP.replace('"@previous.term"', '"@previous.trem"'))
+    wrong = map_to_library(library_path("raft"), MAP.replace('"@previous.term"', '"@previous.trem"'))
     with pytest.raises(SpecError) as found:
         wrong.validate([write(tmp_path / "log.jsonl", LOG)])
     assert "no event has the field @previous.trem" in str(found.value)
@@ -94,12 +94,10 @@ with = { boss = "from" }
 before = { "prev <= self.commit" = true }
 """
     with pytest.raises(SpecError) as found:
-        map_to_library(ROOT / "specs" / "raft.pspec", text)
+        map_to_library(library_path("raft"), text)
     assert "`prev` is a field of the mapping, and also a parameter of on_Append" in str(found.value)
-    map_to_library(ROOT / "specs" / "raft.pspec", text.replace("prev", "p"))  # a name of its own
+    map_to_library(library_path("raft"), text.replace("prev", "p"))  # a name of its own
     same = text.replace('boss = "from"', 'boss = "from", prev = "state.commit"')
-    map_to_library(ROOT / "specs" / "raft.pspec", same)  # both are the same
+    map_to_library(library_path("raft"), same)  # both are the same
     repeated = same.replace('action = "on_Append"', 'steps = ["on_Append?"]')
-    map_to_library(
-        ROOT / "specs" / "raft.pspec", repeated.replace(', prev = "state.commit"', "")
-    )  # has no parameters there
+    map_to_library(library_path("raft"), repeated.replace(', prev = "state.commit"', ""))  # has no parameters there

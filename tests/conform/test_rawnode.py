@@ -12,13 +12,14 @@ from pyspec.conform import TraceMapping, load_mapping
 from pyspec.conform.verdict.session import TraceResult
 from tests.conform.rawnode import Record, rawnode_log
 from tests.conform.walks import ROOT, write
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(ROOT / "specs" / "raft.pspec", ROOT / "specs" / "logs" / "etcd_raft.toml")
+    return load_mapping(library_path("raft"), ROOT / "specs" / "logs" / "etcd_raft.toml")
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,7 @@ import pytest
 
 from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.foreign import Record, etcd_log
-from tests.conform.walks import ROOT
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
@@ -21,7 +21,7 @@ Told = list[tuple[str, Record]]
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(ROOT / "specs" / "raft.pspec", Path(__file__).with_name("rpc.toml"))
+    return load_mapping(library_path("raft"), Path(__file__).with_name("rpc.toml"))
 
 
 def handled(seed: int, seconds: float) -> Iterator[tuple[str, Record]]:

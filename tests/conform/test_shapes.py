@@ -9,8 +9,7 @@ import pytest
 
 from pyspec.conform import TraceMapping
 from tests.conform.foreign import Record, etcd_log
-from tests.conform.walks import ROOT
-from tests.library import map_to_library
+from tests.library import library_path, map_to_library
 
 pytestmark = pytest.mark.library
 
@@ -101,7 +100,7 @@ def logs(shape: str, told: list[tuple[str, str, Record]], folder: Path) -> list[
 
 
 def mapped(shape: str) -> TraceMapping:
-    return map_to_library(ROOT / "specs" / "raft.pspec", MAP.replace("PATTERN", SHAPES[shape][0]))
+    return map_to_library(library_path("raft"), MAP.replace("PATTERN", SHAPES[shape][0]))
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from pyspec.conform import TraceResult, make_mapping
-from tests.conform.walks import ROOT, Record, write
+from tests.conform.walks import Record, write
+from tests.library import library_path
 
 MAPPING = """
 [log]
@@ -37,7 +38,7 @@ after = { "self.elements()" = "elements" }
 
 
 def validate(log: list[Record], path: Path) -> TraceResult:
-    return make_mapping(ROOT / "specs" / "crdt_set.pspec", MAPPING).validate([write(path / "log.jsonl", log)])
+    return make_mapping(library_path("crdt_set"), MAPPING).validate([write(path / "log.jsonl", log)])
 
 
 def both(event: str, **fields: object) -> list[Record]:

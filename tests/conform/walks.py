@@ -13,7 +13,7 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.model.persistent.machine import FastModel
 from pyspec.model.persistent.steps import every_argument
 from pyspec.model.persistent.values import plain
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 Record = dict[str, Any]
@@ -21,7 +21,7 @@ Record = dict[str, Any]
 
 def fast_model(spec: str, **sizes: Any) -> FastModel:
     """A fast model of a specification of the library, without its properties."""
-    loaded = followed(library_spec(ROOT / "specs" / f"{spec}.pspec"))
+    loaded = followed(library_spec(library_path(spec)))
     more = {f"capacity {kind}": 1 << 16 for kind in ("seq", "set", "bag", "network")}
     return FastModel(instantiate(loaded, None, {**more, **sizes}, most_elements=1 << 16))
 

@@ -16,9 +16,11 @@ from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from pyspec.base.library import list_systems
 from tests.docs import command_reference, library, proof_chain
 from tests.docs.steps import Edit, commands
 from tests.layers import LAYERS
+from tests.library import library_path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -47,7 +49,7 @@ def state_picture() -> str:
     """A state of Raft as `pyspec explore` shows it, after the first vote."""
     import pyspec
 
-    session = pyspec.explore(str(ROOT / "specs" / "raft.pspec"))
+    session = pyspec.explore(str(library_path("raft")))
     return session.take("Server1.timeout").take("Server2 receives RequestVote").picture().svg()
 
 
@@ -127,7 +129,8 @@ PAGES: dict[str, Callable[[], str]] = {
     "docs/README.md": write_index,
     "docs/cli.md": command_reference.write_page,
     "docs/library.md": library.page,
-    "specs/proofs/chain.txt": proof_chain.write_table,
+    "specs/chain.txt": proof_chain.write_table,
+    **{f"specs/{system.name}/README.md": partial(library.write_folder_page, system) for system in list_systems()},
     **{f"docs/systems/{page}.md": partial(proof_chain.write_system_page, page) for page in proof_chain.SYSTEM_PAGES},
     "docs/site/api.md": write_api_page,
     "docs/architecture.md": write_architecture_page,

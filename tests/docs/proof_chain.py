@@ -1,7 +1,7 @@
-"""Derives which proof covers each implementation, for specs/proofs/chain.txt and the pages that show it.
+"""Derives which proof covers each implementation, for specs/chain.txt and the pages that show it.
 
 A harness names the specification that the steps of its code are tested against. The proof of that specification is the
-file in specs/proofs that imports it, or else the specification itself, if it has lemmas. The chain is closed if that
+file in its `proofs` that imports it, or else the specification itself, if it has lemmas. The chain is closed if that
 file claims every invariant and step property under the specification's heading "guarantees".
 """
 
@@ -13,14 +13,13 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
+from pyspec.base.library import in_folders, list_systems, name_in_library
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
 from pyspec.refine.unevaluated import list_further
 from pyspec.run.verbs.prove.proof_files import find_proofs
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 from tests.repository import ROOT
-
-SPECS = ROOT / "specs"
 
 #: These are proved too, although no code is tested against them step by step.
 _UNIMPLEMENTED = (
@@ -46,19 +45,7 @@ _CAVEATS = {
     "redis_lock": "Of these, mutual_exclusion needs timely clients, which the tests of the code do not assume",
 }
 #: The implementations on each page of docs/systems.
-SYSTEM_PAGES = {
-    "crdts": ("causal_crdt", "crdt_counter", "crdt_map", "crdt_op", "crdt_register", "crdt_set"),
-    "galera": ("galera",),
-    "mongodb": ("replica_set",),
-    "mysql": ("binlog",),
-    "paxos": ("multi_paxos",),
-    "pbft": ("pbft",),
-    "raft": ("raft",),
-    "redis-locks": ("redis_lock", "redlock"),
-    "vector-clocks": ("vector_clock",),
-    "xdcr": ("xdcr",),
-    "zookeeper": ("zab",),
-}
+SYSTEM_PAGES = {system.page: sorted(system.implementations) for system in list_systems() if system.page}
 _TABLE_HEAD = """\
 # Every proof for any size, and the implementation that it covers. `make docs` writes this file with
 # tests/docs/proof_chain.py; the Makefile and .ci/verify read it.
@@ -74,7 +61,7 @@ _MARKDOWN_HEAD = "| specification | implementation tested against it | proof for
 
 @dataclass(frozen=True)
 class ProofChain:
-    """From an implementation to its proof. Files are named by their path below specs/, without the suffix."""
+    """From an implementation to its proof. Files are named as in the library."""
 
     system: str
     tested: str
@@ -84,11 +71,13 @@ class ProofChain:
 
 
 def load_named(name: str) -> core.Spec:
-    return library_spec(SPECS / f"{name}.pspec")
+    return library_spec(library_path(name))
 
 
 def _name_file(path: Path) -> str:
-    return path.relative_to(SPECS).with_suffix("").as_posix()
+    name = name_in_library(str(path))
+    assert name is not None
+    return name
 
 
 def list_guarantees(path: Path) -> list[core.Property]:
@@ -112,7 +101,7 @@ def list_unclaimed(guarantees: list[core.Property], proof: core.Spec) -> tuple[s
 
 @cache
 def derive_chain(system: str) -> ProofChain:
-    return _link(system, SPECS / find(system).spec)
+    return _link(system, library_path(find(system).spec.removesuffix(".pspec")))
 
 
 def read_promises(page: str) -> tuple[str, list[str]]:
@@ -127,7 +116,7 @@ def derive_page_chain(page: str) -> ProofChain:
     """From the promises of a page to their proof. Its `system` is empty if no code is tested against that file."""
     name, promises = read_promises(page)
     system = next((system for system in SYSTEM_PAGES[page] if derive_chain(system).tested == name), "")
-    whole = _link(system, SPECS / f"{name}.pspec")
+    whole = _link(system, library_path(name))
     proved = tuple(promise for promise in promises if promise in whole.proved)
     return replace(whole, proved=proved, unproved=tuple(promise for promise in promises if promise not in proved))
 
@@ -142,12 +131,16 @@ def _link(system: str, tested: Path) -> ProofChain:
 
 def read_proofs() -> list[str]:
     """The files that the written table lists. Unlike `list_proofs`, this loads no specification."""
-    return re.findall(r"(?m)^[\w/]+", (SPECS / "proofs" / "chain.txt").read_text(encoding="utf-8"))
+    return re.findall(r"(?m)^[\w/]+", (ROOT / "specs" / "chain.txt").read_text(encoding="utf-8"))
+
+
+def _list_in_folder(folder: str) -> list[str]:
+    return [name for name in in_folders().values() if name.startswith(f"{folder}/")]
 
 
 def list_ranked() -> dict[str, list[str]]:
     """The files that prove liveness, each with the names of those properties."""
-    files = map(_name_file, sorted(SPECS.glob("liveness/*.pspec")))
+    files = _list_in_folder("liveness")
     ranked = {name: [prop.name for prop in load_named(name).properties if prop.rank] for name in files}
     return {name: properties for name, properties in ranked.items() if properties}
 
@@ -158,19 +151,19 @@ def _list_liveness_chains(tested: Iterable[str]) -> list[ProofChain]:
         ProofChain("", name, proof, tuple(f"liveness {prop}" for prop in properties), ())
         for name in dict.fromkeys(tested)
         for proof, properties in list_ranked().items()
-        if SPECS / f"{name}.pspec" in (Path(file).resolve() for file in load_named(proof).files)
+        if library_path(name) in (Path(file).resolve() for file in load_named(proof).files)
     ]
 
 
 def list_proofs() -> list[str]:
     """Every file that is proved for any size, those of the implementations first."""
     names = [derive_chain(system).proof for system in protocols()]
-    names += map(_name_file, sorted(SPECS.glob("proofs/*.pspec")))
+    names += _list_in_folder("proofs")
     return list(dict.fromkeys([*names, *_ABSTRACTIONS.values(), *_UNIMPLEMENTED, *list_ranked()]))
 
 
 def write_table() -> str:
-    """specs/proofs/chain.txt."""
+    """specs/chain.txt."""
     chains = {chain.proof: chain for chain in map(derive_chain, protocols())}
     rows = [["# proof", "make", "refinement", "system", "tested", "quick", "open"]]
     for proof in list_proofs():

@@ -17,6 +17,7 @@ from docs.site.stage import Stage
 from pyspec.editor.colours import grammar
 from pyspec.lang import load_spec
 from pyspec.lang.text.lexer import HARD, SOFT
+from tests.library import library_path
 
 ROOT = Path(__file__).resolve().parents[2]
 STEPS = """protocol steps
@@ -85,7 +86,7 @@ def test_links_are_rewritten_for_the_site(tmp_path: Path) -> None:
     page = ROOT / "docs" / "tutorial.md"
     for link, place in {
         "language.md#types": "language.md#types",
-        "../specs/raft.pspec": "protocols/raft.md",
+        "../specs/raft/raft.pspec": "protocols/raft.md",
         "../README.md": "index.md",
         "decisions/": "decisions/index.md",
         "https://example.org/x": "https://example.org/x",
@@ -189,9 +190,9 @@ def test_a_page_is_cached_until_an_input_changes(monkeypatch: pytest.MonkeyPatch
 
 
 def test_the_chain_of_a_page_is_that_of_its_folder() -> None:
-    chain = chain_of(ROOT / "specs" / "paxos.pspec")
+    chain = chain_of(library_path("paxos"))
     assert chain is not None and "voting" in chain.dot()
-    assert chain_of(ROOT / "specs" / "tombstones.pspec") is None
+    assert chain_of(library_path("tombstones")) is None
 
 
 @pytest.mark.compiler

@@ -10,7 +10,7 @@ import pytest
 from pyspec import run
 from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 from tests.repository import ROOT
 
 SCENARIOS = (ROOT / "docs" / "scenarios.md").read_text(encoding="utf-8")
@@ -69,7 +69,7 @@ def test_the_listed_scenarios_are_in_the_library() -> None:
     rows = re.findall(r"^\| `(\w+)` \| `(\w+)` \|", SCENARIOS.partition("## In the library")[2], re.MULTILINE)
     assert rows
     for name, scenario in rows:
-        assert scenario in [known.name for known in library_spec(ROOT / "specs" / f"{name}.pspec").scenarios]
+        assert scenario in [known.name for known in library_spec(library_path(name)).scenarios]
 
 
 @pytest.mark.compiler

@@ -9,7 +9,7 @@ import pytest
 from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.model.instances.instance import instantiate
 from pyspec.refine.loading import find, protocols
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 from tests.repository import ROOT
 
 PAGES = sorted(ROOT.glob("docs/systems/*.md"))
@@ -18,20 +18,20 @@ PAGES = sorted(ROOT.glob("docs/systems/*.md"))
 @pytest.mark.library
 def test_every_implemented_system_has_a_machine_and_a_normal_run():
     for name in protocols():
-        own, tested = (library_spec(ROOT / "specs" / file) for file in (f"{name}.pspec", find(name).spec))
+        own, tested = (library_spec(library_path(one)) for one in (name, find(name).spec.removesuffix(".pspec")))
         assert own.machines and tested.machines, name
         assert "normal_run" in [scenario.name for scenario in own.scenarios], name
 
 
 @pytest.mark.library
 def test_every_label_names_its_actions():
-    machines = [machine for path in ROOT.glob("specs/*.pspec") for machine in library_spec(path).machines]
+    machines = [machine for path in list_protocols() for machine in library_spec(path).machines]
     assert [words.text for machine in machines for words in machine.words if not words.actions] == []
 
 
 @pytest.mark.slow
 @pytest.mark.compiler
-@pytest.mark.parametrize("path", [p for p in sorted(ROOT.glob("specs/*.pspec")) if b"\nmachine " in p.read_bytes()])
+@pytest.mark.parametrize("path", [p for p in list_protocols() if b"\nmachine " in p.read_bytes()])
 def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
     spec = library_spec(path)
     drawer, machines = MachineDrawer(has_own_models=True), choose_machines(spec, (), None)

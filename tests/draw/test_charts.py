@@ -17,7 +17,8 @@ from pyspec.draw.saved import trace_of, traces_in
 from pyspec.model.data.values import Bag, Rec
 from pyspec.model.traces.trace import Trace
 from tests.draw.specs import LIFT, QUEUE
-from tests.draw.traces import SPECS, crashing, found
+from tests.draw.traces import crashing, found
+from tests.library import library_path
 
 
 def chart_of(trace: Trace | None) -> Chart:
@@ -55,10 +56,10 @@ model m: symmetry off
 
 
 TRACES = {
-    "raft election": lambda: found(SPECS / "raft.pspec", "election_safety", flaws="votes_twice", TERMS=1),
+    "raft election": lambda: found(library_path("raft"), "election_safety", flaws="votes_twice", TERMS=1),
     "fifo and bag": lambda: found(QUEUE, "all_acked"),
     "crash, loss": crashing,
-    "no roles": lambda: found(SPECS / "two_phase_commit.pspec", "everyone_commits", RM=2),
+    "no roles": lambda: found(library_path("two_phase_commit"), "everyone_commits", RM=2),
 }
 
 
@@ -101,7 +102,7 @@ def test_reads_of_the_network_are_arrows() -> None:
 
 
 def test_paxos_reads_the_promises_of_its_quorum() -> None:
-    chart = chart_of(found(SPECS / "paxos.pspec", "value_chosen"))
+    chart = chart_of(found(library_path("paxos"), "value_chosen"))
     (row,) = [row for row in chart.rows if row.text.startswith("phase2a")]
     assert [arrow.kind for arrow in row.arrows] == ["read", "read"]
     assert len({arrow.source for arrow in row.arrows}) == 2

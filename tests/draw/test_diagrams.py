@@ -14,20 +14,21 @@ import pytest
 from pyspec import draw, load
 from pyspec.draw.output import scene as sc
 from tests.draw.extents import sides
+from tests.library import library_path
 
 SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 NAMES = ("raft", "two_phase_commit", "paxos", "galera", "redis_lock", "zab")
 
 
 def static(name: str) -> list[draw.Diagram]:
-    model = load(SPECS / f"{name}.pspec")
+    model = load(library_path(name))
     return [*draw.state_machines(model, look=False), draw.protocol_map(model)]
 
 
 def charts() -> Iterator[draw.Diagram]:
-    model = load(SPECS / "two_phase_commit.pspec", flaws="commits_early")
+    model = load(library_path("two_phase_commit"), flaws="commits_early")
     yield draw.message_chart(model.check(engine="python", only=("consistent",)).properties[0].trace)
-    raft = load(SPECS / "raft.pspec", TERMS=1)
+    raft = load(library_path("raft"), TERMS=1)
     trace = raft.check(engine="python", only=("entry_committed",)).properties[0].trace
     yield draw.message_chart(trace)
     assert trace is not None
@@ -37,7 +38,7 @@ def charts() -> Iterator[draw.Diagram]:
 @pytest.fixture(scope="module")
 def diagrams() -> list[draw.Diagram]:
     found = [diagram for name in NAMES for diagram in static(name)]
-    found += [draw.state_graph(SPECS / "two_phase_commit.pspec", "r in RM: phase[r], decision")]
+    found += [draw.state_graph(library_path("two_phase_commit"), "r in RM: phase[r], decision")]
     return [*found, draw.refinement_chain(SPECS), *charts()]
 
 

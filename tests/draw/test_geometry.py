@@ -13,7 +13,8 @@ from pyspec.lang.modules.link import read
 from pyspec.run.search.flaws import run_flaws
 from pyspec.run.search.request import Request
 from tests.draw.extents import sides
-from tests.draw.traces import FORGING, SPECS, SPLIT, crashing, run
+from tests.draw.traces import FORGING, SPLIT, crashing, run
+from tests.library import list_protocols
 
 CHAIN = """protocol chain
 record Link(height: 0..3, author: Node)
@@ -76,7 +77,7 @@ def test_each_short_name_is_defined_once():
 @pytest.mark.slow
 @pytest.mark.library
 @pytest.mark.compiler
-@pytest.mark.parametrize("path", sorted(SPECS.glob("*.pspec")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_protocols(), ids=lambda path: path.stem)
 def test_the_flaws_of_the_library(path):
     for name, chart in list_flaw_charts(path):
         assert list(list_clashes(chart.scene())) == [], name

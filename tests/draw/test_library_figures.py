@@ -8,7 +8,7 @@ from pyspec.check.scenario.scenarios import find_scenario, run_scenario
 from pyspec.draw.diagrams.chart import Chart
 from pyspec.lang import load_spec
 from tests.draw.scenario_specs import draw_scenario, require_clear_text
-from tests.draw.traces import SPECS
+from tests.library import library_path
 
 SYSTEMS = (
     "paxos", "multi_paxos", "raft", "zab", "zookeeper_sessions", "pbft", "pbft_messages", "redis_lock", "redlock",
@@ -19,7 +19,7 @@ SYSTEMS = (
 
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_the_normal_run_fits_a_readme(system: str) -> None:
-    path = SPECS / f"{system}.pspec"
+    path = library_path(system)
     spec = load_spec(path)
     run = run_scenario(spec, find_scenario(spec, "normal_run"), ())
     assert run.outcome == "possible" and run.states < 200
@@ -32,7 +32,7 @@ def test_the_normal_run_fits_a_readme(system: str) -> None:
 
 
 def test_the_stages_of_figure_8_have_the_logs_of_the_paper() -> None:
-    diagram = draw_scenario(SPECS / "raft.pspec", "figure_8", stages=True)
+    diagram = draw_scenario(library_path("raft"), "figure_8", stages=True)
     assert isinstance(diagram.content, Chart) and diagram.scene().height <= 900
     logs = [value.text for row in diagram.content.rows for value in row.values if value.name == "log"]
     terms = "".join("".join(filter(str.isdigit, log)) or "-" for log in logs)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.draw.analysis.guessed import mode_vars, moves
@@ -13,9 +11,8 @@ from pyspec.lang import core, load_text
 from pyspec.model.instances.instance import instantiate
 from tests.draw.projections import list_drawn_steps
 from tests.draw.specs import LIFT, QUEUE
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 
-SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
 #: Written out, because every process that collects the tests would take seconds to load the library.
 WITH_ENUMS = [
     "hotstuff", "raft", "raft_core", "raft_membership", "raft_mongo", "raft_prevote", "raft_reads", "raft_snapshots",
@@ -31,7 +28,7 @@ def pairs(spec: core.Spec, name: str, sure: bool | None = None) -> set[tuple[str
 
 @pytest.mark.library
 def test_every_specification_with_an_enum_is_listed() -> None:
-    assert [path.stem for path in sorted(SPECS.glob("*.pspec")) if mode_vars(library_spec(path))] == WITH_ENUMS
+    assert [path.stem for path in list_protocols() if mode_vars(library_spec(path))] == WITH_ENUMS
 
 
 @pytest.mark.compiler
@@ -39,7 +36,7 @@ def test_every_specification_with_an_enum_is_listed() -> None:
 @pytest.mark.sampled(4)
 def test_every_step_that_occurs_is_a_transition(name: str) -> None:
     """Sound: what the engines do is among what the text was read to allow."""
-    spec = library_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(library_path(name))
     for var in mode_vars(spec):
         seen = list_drawn_steps(instantiate(spec), var.name, max_states=10_000)
         assert seen, "nothing was observed, so nothing was compared"
@@ -56,7 +53,7 @@ def test_every_flaw_is_sound_as_well() -> None:
 
 
 def test_raft() -> None:
-    sure = pairs(library_spec(SPECS / "raft.pspec"), "Server.mode", sure=True)
+    sure = pairs(library_spec(library_path("raft")), "Server.mode", sure=True)
     assert sure == {
         ("follower", "candidate", "timeout"),
         ("candidate", "candidate", "timeout"),
@@ -71,7 +68,7 @@ def test_raft() -> None:
 
 def test_guards_over_the_members_of_a_quorum() -> None:
     """`self in members` and `all m in members: mode[m] == looking` speak of the node itself."""
-    allowed = pairs(library_spec(SPECS / "zab.pspec"), "Server.mode")
+    allowed = pairs(library_spec(library_path("zab")), "Server.mode")
     assert {one for one in allowed if one[2] == "elect"} == {
         ("looking", "leading", "elect"),
         ("looking", "following", "elect"),
@@ -79,7 +76,7 @@ def test_guards_over_the_members_of_a_quorum() -> None:
 
 
 def test_a_doubtful_transition_needs_to_be_seen() -> None:
-    spec = library_spec(SPECS / "two_phase_commit.pspec")
+    spec = library_spec(library_path("two_phase_commit"))
     assert ("working", "committed", "learn_commit") in pairs(spec, "phase", sure=False)
 
     def drawn(instance) -> dict[tuple[str, str], str]:

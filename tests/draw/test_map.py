@@ -12,8 +12,7 @@ from pyspec.draw.diagrams.protocol_map import protocol_map
 from pyspec.draw.measures.graph import Graph
 from pyspec.lang import load_spec, load_text
 from tests.draw.specs import LIFT, QUEUE
-
-SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
+from tests.library import library_path
 
 
 def edges(graph: Graph) -> set[tuple[str, str]]:
@@ -22,7 +21,7 @@ def edges(graph: Graph) -> set[tuple[str, str]]:
 
 
 def test_raft() -> None:
-    assert edges(protocol_map(load_spec(SPECS / "raft.pspec"))) == {
+    assert edges(protocol_map(load_spec(library_path("raft")))) == {
         ("timeout", "RequestVote"),
         ("RequestVote", "on RequestVote"),
         ("on RequestVote", "Vote"),
@@ -37,7 +36,7 @@ def test_raft() -> None:
 
 
 def test_looking_for_a_message_is_dashed() -> None:
-    graph = protocol_map(load_spec(SPECS / "two_phase_commit.pspec"))
+    graph = protocol_map(load_spec(library_path("two_phase_commit")))
     dashed = {(edge.source, edge.target) for edge in graph.edges if edge.style == "dashed"}
     assert dashed == {("message Commit", "action learn_commit"), ("message Abort", "action learn_abort")}
     assert ("Prepared", "on Prepared") in edges(graph) and ("decide_abort", "Abort") in edges(graph)

@@ -27,7 +27,8 @@ from pyspec.draw.output import pdf, tikz
 from pyspec.draw.output import scene as sc
 from tests.draw.extents import sides
 from tests.draw.specs import LIFT, QUEUE
-from tests.draw.traces import FORGING, SPECS, SPLIT, crashing, found, run
+from tests.draw.traces import FORGING, SPLIT, crashing, found, run
+from tests.library import library_path
 
 COLUMN = 8.5 / 2.54 * 72
 SIGNS = "".join(map(chr, range(33, 127)))
@@ -55,12 +56,12 @@ def figures() -> dict[str, draw.Diagram]:
     faults = crashing()
     made = {
         "14 steps": draw.message_chart(long),
-        "raft": draw.message_chart(found(SPECS / "raft.pspec", "election_safety", flaws="votes_twice", TERMS=1)),
+        "raft": draw.message_chart(found(library_path("raft"), "election_safety", flaws="votes_twice", TERMS=1)),
         "faults": draw.message_chart(dataclasses.replace(faults, loop_start=3)),
         "machine": draw.state_machines(queue)[0],
         "map": draw.protocol_map(queue),
-        "graph": draw.state_graph(SPECS / "two_phase_commit.pspec", "r in RM: phase[r], decision", RM=2),
-        "chain": draw.refinement_chain(SPECS / "paxos.pspec"),
+        "graph": draw.state_graph(library_path("two_phase_commit"), "r in RM: phase[r], decision", RM=2),
+        "chain": draw.refinement_chain(library_path("paxos")),
         "state": draw.state_picture(queue, faults.steps[3], faults.states()[2]),
     }
     return {name: diagram.compact() for name, diagram in made.items()}

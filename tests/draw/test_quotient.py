@@ -17,9 +17,9 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.run.verbs import diagrams
 from tests.draw.specs import LIFT
+from tests.library import library_path
 
-SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
-TWO = str(SPECS / "two_phase_commit.pspec")
+TWO = str(library_path("two_phase_commit"))
 Edges = set[tuple[str, str, str]]
 
 

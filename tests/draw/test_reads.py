@@ -14,7 +14,8 @@ from pyspec.model.data.values import Rec
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.text import bare, label
 from pyspec.model.traces.trace import Step, Trace
-from tests.draw.traces import FORGING, SPECS, SPLIT, run
+from tests.draw.traces import FORGING, SPLIT, run
+from tests.library import library_path, list_protocols
 
 VOTES = """protocol votes
 network NETWORK
@@ -178,12 +179,10 @@ def test_chosen_fields(fields: str | None, changed: list[str], text: str) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", [path.stem for path in sorted(SPECS.glob("*.pspec")) if "\nnetwork set" in path.read_text()]
-)
+@pytest.mark.parametrize("name", [path.stem for path in list_protocols() if "\nnetwork set" in path.read_text()])
 def test_the_messages_shown_are_enough_for_each_step(name: str) -> None:
     """The interpreter takes each step of a random run again, in a network that has only what its row shows."""
-    model, choose = pyspec.load(SPECS / f"{name}.pspec"), random.Random(name).choice
+    model, choose = pyspec.load(library_path(name)), random.Random(name).choice
     machine = Machine(model.instance)
     pools = {info.var for info in model.instance.spec.messages if info.network == "set"}
     trace = model.replay([model.initial()[0]])

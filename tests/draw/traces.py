@@ -10,8 +10,6 @@ from pyspec.model.traces.text import label
 from pyspec.model.traces.trace import Step, Trace
 from tests.draw.specs import QUEUE
 
-SPECS = Path(__file__).resolve().parent.parent.parent / "specs"
-
 
 def found(text: str | Path, prop: str, **options: object) -> Trace:
     model = pyspec.load(text, **options) if isinstance(text, Path) else pyspec.load(text=text, **options)  # type: ignore[arg-type]

@@ -12,6 +12,7 @@ from pygls.exceptions import JsonRpcException
 from tests.editor.client import Editor
 from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK
+from tests.library import library_path
 
 pytestmark = pytest.mark.processes
 
@@ -137,7 +138,7 @@ def test_files_that_are_open_and_not_saved_count(tmp_path: Path) -> None:
 
 def test_a_long_text_with_many_errors(tmp_path: Path) -> None:
     names = ("raft", "zab", "pbft", "paxos", "galera", "xdcr", "redis_lock", "replica_set", "binlog", "raft_core")
-    lines = "\n".join((ROOT / "specs" / f"{name}.pspec").read_text(encoding="utf-8") for name in names).split("\n")
+    lines = "\n".join(library_path(name).read_text(encoding="utf-8") for name in names).split("\n")
     broken = "\n".join(line[: len(line) * 2 // 3] if i % 7 == 0 else line for i, line in enumerate(lines))
     assert len(lines) > 2000
 

@@ -2,11 +2,9 @@
 
 import random
 import re
-import shutil
 
 import pytest
 
-from pyspec.base.library import home
 from pyspec.base.source import Source
 from pyspec.lang import load_spec, load_text
 from pyspec.lang import syntax as s
@@ -16,10 +14,10 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import show
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
+from tests.library import copy_library, list_protocols
 from tests.processes.random_processes import RandomProcess
 
-SPECS = home() / "specs"
-EDITED = [path.name for path in sorted(SPECS.glob("*.pspec")) if re.search(r"\n    in \w+:", path.read_text("utf-8"))]
+EDITED = [path.name for path in list_protocols() if re.search(r"\n    in \w+:", path.read_text("utf-8"))]
 BY_DAY = ("zookeeper_lock.pspec", "paxos.pspec")
 
 
@@ -102,7 +100,7 @@ def compare_switches(text, load, steps):
 @pytest.mark.library
 @pytest.mark.parametrize("name", [n if n in BY_DAY else pytest.param(n, marks=pytest.mark.slow) for n in EDITED])
 def test_the_edits_of_the_library(name, tmp_path):
-    path = shutil.copytree(SPECS, tmp_path / "specs") / name
+    path = copy_library(tmp_path, name.removesuffix(".pspec"))
 
     def load(text):
         path.write_text(text, "utf-8")

@@ -10,6 +10,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.library import home
 from pyspec.lang import load_spec
 from pyspec.run.search import sources
+from tests.library import library_path
 
 PROTOCOL = "protocol p\nsort Node\nimport lib.{module}\nvar x: bool = false\nmodel ci: Node = 3\n"
 
@@ -115,4 +116,4 @@ def test_claims_about_the_state_of_a_module_stay(tmp_path):
 def test_the_library_and_a_copy_of_a_module_keep_their_laws(tmp_path):
     shutil.copytree(home() / "specs" / "lib", tmp_path / "lib")
     laws = list_laws(write_importer(tmp_path, "quorums"))
-    assert len(laws) == 4 and set(laws) <= set(list_laws(home() / "specs" / "pbft_certificates.pspec"))
+    assert len(laws) == 4 and set(laws) <= set(list_laws(library_path("pbft_certificates")))

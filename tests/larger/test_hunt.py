@@ -13,8 +13,7 @@ from pyspec.lang import load, load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import build, guided
 from tests.larger.examples import COUNTS, FORGETS, HALVES
-from tests.library import library_spec
-from tests.repository import ROOT
+from tests.library import library_path, library_spec
 
 pytestmark = pytest.mark.compiler
 CORRECT = COUNTS.replace("n < 3", "n <= N")
@@ -165,9 +164,7 @@ def test_a_run_is_replayed_only_where_it_still_violates():
 
 def test_the_list_crdt_has_room_for_more_sites():
     assert (
-        instantiate(library_spec(ROOT / "specs/crdt_list.pspec"), None, {"Site": 4})
-        .var("Replica.items")
-        .type.value.capacity
+        instantiate(library_spec(library_path("crdt_list")), None, {"Site": 4}).var("Replica.items").type.value.capacity
         == 8
     )
 

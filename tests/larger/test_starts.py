@@ -8,6 +8,7 @@ from pyspec.check.larger.ladder import fit_model, plan_ladder
 from pyspec.check.larger.starts import list_starts
 from pyspec.lang import load
 from pyspec.run.verbs.copying import copy_specification
+from tests.library import library_path
 
 TEXT = """protocol p
 bound A: int = 1
@@ -100,7 +101,7 @@ def test_named_elements_keep_their_names():
 
 
 def test_a_bare_copy_keeps_what_its_original_does(root):
-    files, _ = copy_specification("mine", str(root / "specs/pbft.pspec"), bare=True)
+    files, _ = copy_specification("mine", str(library_path("pbft")), bare=True)
     assert "\n    keep Replica\n" in files["mine.pspec"]
 
 

@@ -13,10 +13,9 @@ import pytest
 from itf_py import trace_from_json, trace_to_json
 
 import pyspec
+from tests.library import library_path, list_protocols
 
 pytestmark = pytest.mark.library
-
-SPECS = Path(__file__).resolve().parents[2] / "specs"
 
 
 @pytest.mark.parametrize(
@@ -24,7 +23,7 @@ SPECS = Path(__file__).resolve().parents[2] / "specs"
     [("two_phase_commit", "commits_early"), ("crdt_set", None), ("raft", None), ("redis_lock", None)],
 )
 def test_itf_traces_load(name: str, flaw: str | None) -> None:
-    model = pyspec.load(SPECS / f"{name}.pspec", flaws=flaw or ())
+    model = pyspec.load(library_path(name), flaws=flaw or ())
     state = model.initial()[0]
     states = [state]
     for _ in range(12):
@@ -118,7 +117,7 @@ def check_walk(model: Any, steps: int) -> dict[str, Any]:
 
 
 @pytest.mark.sampled(18)
-@pytest.mark.parametrize("path", sorted(SPECS.glob("*.pspec")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_protocols(), ids=lambda path: path.stem)
 def test_traces_of_the_library_fit_their_types(path: Path) -> None:
     check_walk(pyspec.load(path), 15)
 

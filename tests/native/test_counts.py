@@ -7,11 +7,9 @@ import pytest
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 
 pytestmark = pytest.mark.compiler
-
-SPECS = Path(__file__).parents[2] / "specs"
 
 
 @pytest.mark.parametrize(
@@ -20,7 +18,7 @@ SPECS = Path(__file__).parents[2] / "specs"
 )
 @pytest.mark.parametrize("threads", [1, 2])
 def test_two_phase_commit_counts_as_tlc(managers: int, distinct: int, generated: int, threads: int) -> None:
-    instance = instantiate(library_spec(SPECS / "two_phase_commit.pspec"), "ci", {"RM": managers})
+    instance = instantiate(library_spec(library_path("two_phase_commit")), "ci", {"RM": managers})
     result = engine.check(instance, threads=threads, symmetry=False)
     assert (result.distinct, result.generated, result.verdict) == (distinct, generated, "holds")
     assert result.collision_probability == 0
@@ -28,7 +26,7 @@ def test_two_phase_commit_counts_as_tlc(managers: int, distinct: int, generated:
 
 
 def test_a_flaw_is_caught_with_a_shortest_trace() -> None:
-    instance = instantiate(library_spec(SPECS / "two_phase_commit.pspec"), "ci", {}, ("commits_early",))
+    instance = instantiate(library_spec(library_path("two_phase_commit")), "ci", {}, ("commits_early",))
     result = engine.check(instance, threads=1, symmetry=False, only=("consistent",))
     broken = next(p for p in result.properties if p.name == "consistent")
     assert result.verdict == broken.verdict == "violated"
@@ -41,11 +39,11 @@ def test_a_flaw_is_caught_with_a_shortest_trace() -> None:
     [("voting", 6752, 26_905), ("paxos", 3921, 23_563)],
 )
 def test_voting_and_paxos_count_as_tlc(spec: str, distinct: int, generated: int) -> None:
-    result = engine.check(instantiate(library_spec(SPECS / f"{spec}.pspec"), "ci"), symmetry=False)
+    result = engine.check(instantiate(library_spec(library_path(spec)), "ci"), symmetry=False)
     assert (result.distinct, result.generated) == (distinct, generated)
 
 
-@pytest.mark.parametrize("path", sorted(SPECS.glob("*.pspec")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_protocols(), ids=lambda path: path.stem)
 @pytest.mark.sampled(14)
 def test_symmetry_changes_no_verdict(path: Path, unoptimized: None) -> None:
     instance = instantiate(library_spec(path), "ci")

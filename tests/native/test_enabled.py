@@ -10,12 +10,12 @@ from pyspec.lang.queries.lints import lint
 from pyspec.model.data.state import State
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
-from tests.library import library_spec
+from tests.library import library_spec, list_protocols
 from tests.native.meanings import violated
 
 pytestmark = pytest.mark.compiler
 
-SPECS = sorted((Path(__file__).parents[2] / "specs").glob("*.pspec"))
+SPECS = list_protocols()
 LOCK = """protocol lock
 sort Client
 var owner: Client? = none

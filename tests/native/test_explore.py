@@ -1,17 +1,16 @@
 """The state graph that the native search hands out."""
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.native.search.explore import explore
+from tests.library import library_path
 
 pytestmark = pytest.mark.compiler
 
-SPEC = Path(__file__).parents[2] / "specs" / "two_phase_commit.pspec"
+SPEC = library_path("two_phase_commit")
 
 
 def test_the_graph_is_that_of_the_interpreter() -> None:

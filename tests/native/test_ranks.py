@@ -18,13 +18,13 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine, ranks
 from pyspec.native.search.levels import Levels, _digest
 from tests import sweeps
+from tests.library import library_path
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 from tests.native.warned import WARNED
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
-SPECS = Path(__file__).parents[2] / "specs"
 RING = Path(__file__).with_name("ring.pspec")
 
 
@@ -99,13 +99,13 @@ def test_all_go_on_from_the_last_level_that_a_dead_rank_has_saved(tmp_path, monk
 
 def test_liveness_is_refused():
     with pytest.raises(SpecError, match="--mpi cannot decide liveness"):
-        engine.check(instantiate(load_spec(SPECS / "binlog.pspec")), ranks=Thread(0, 1, [], None))
+        engine.check(instantiate(load_spec(library_path("binlog"))), ranks=Thread(0, 1, [], None))
 
 
 def test_two_processes_of_mpi():
     """This launcher and these transports open no network socket."""
     launcher = [Path(sys.executable).with_name("mpiexec.gforker"), "-n", "2", sys.executable, "-m", "pyspec"]
-    command = [*launcher, "check", SPECS / "transaction_commit.pspec", "--mpi", "--json"]
+    command = [*launcher, "check", library_path("transaction_commit"), "--mpi", "--json"]
     done = subprocess.run(command, env=os.environ | {"UCX_TLS": "self,posix"}, capture_output=True, timeout=120)
     report = json.loads(done.stdout)
     assert (done.returncode, report["distinct"]) == (0, 34) and "2 ranks shared the search" in report["notes"]

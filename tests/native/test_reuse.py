@@ -1,26 +1,23 @@
 """Results that generated code keeps from one state to the next change no count and no verdict."""
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.codegen.model import generate
 from pyspec.native.search.engine import check
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 from tests.native.summaries import summary
 
 pytestmark = pytest.mark.compiler
 
-SPECS = Path(__file__).parents[2] / "specs"
 QUICK = [("paxos", "ci", 0), ("zab", "ci_four", None), ("voting", "mc", 1)]
-EVERY = [pytest.param(p.stem, "ci", 0, marks=pytest.mark.slow) for p in sorted(SPECS.glob("*.pspec"))]
+EVERY = [pytest.param(p.stem, "ci", 0, marks=pytest.mark.slow) for p in list_protocols()]
 
 
 @pytest.mark.parametrize(("name", "model", "flaw"), QUICK + EVERY)
 def test_the_same_with_and_without(name, model, flaw, monkeypatch):
-    spec = library_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(library_path(name))
     instance = instantiate(spec, model, flaws=() if flaw is None else (spec.flaws[flaw].name,))
     quick = (name, model, flaw) in QUICK
     assert generate(instance).em.calls or not quick

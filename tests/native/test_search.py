@@ -19,17 +19,17 @@ from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.search import build, compiled, engine
+from tests.library import library_path
 
 pytestmark = pytest.mark.compiler
 
-SPECS = Path(__file__).parents[2] / "specs"
 SEVEN = (296_448, 2_744_706)
 EIGHT = (1_745_408, 18_507_778)
 
 
 def instance(managers: int) -> Instance:
     """Two-phase commit without its expected counts."""
-    return instantiate(load_spec(SPECS / "two_phase_commit.pspec"), "ci", {"RM": managers})
+    return instantiate(load_spec(library_path("two_phase_commit")), "ci", {"RM": managers})
 
 
 def counts(managers: int, **options: object) -> tuple[int, int]:

@@ -10,6 +10,7 @@ from pyspec.model.traces.replay import replay
 from pyspec.native.search import walks
 from pyspec.native.search.walks import simulate
 from tests import sweeps
+from tests.library import library_path
 from tests.native.random_specs import make
 from tests.native.summaries import summary
 
@@ -34,7 +35,7 @@ def test_random_specifications(seed):
 
 
 def test_a_flaw_is_found_and_shortened_alike_by_any_number_of_threads(root):
-    spec = load_spec(root / "specs/two_phase_commit.pspec")
+    spec = load_spec(library_path("two_phase_commit"))
     instance = instantiate(spec, "ci", {"RM": "9"}, ("commits_early",))
     one, three = (simulate(instance, runs=2000, seed=5, threads=threads) for threads in (1, 3))
     assert summary(one) == summary(three) != summary(simulate(instance, runs=2000, seed=6))
@@ -42,7 +43,7 @@ def test_a_flaw_is_found_and_shortened_alike_by_any_number_of_threads(root):
 
 
 def test_what_is_not_found_is_unknown(root):
-    instance = instantiate(load_spec(root / "specs/two_phase_commit.pspec"))
+    instance = instantiate(load_spec(library_path("two_phase_commit")))
     result = simulate(instance, runs=100_000, steps=20)
     assert (result.verdict, result.distinct, result.stopped_by) == ("unknown", 288, None)
     assert simulate(instance, runs=10**12, max_seconds=0.05).stopped_by == "time"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import pairwise
-from pathlib import Path
 
 import z3
 
@@ -24,8 +23,6 @@ from pyspec.prove.encoding.execute import execute
 from pyspec.prove.encoding.logic import Truth, conj, disj, same
 from pyspec.prove.encoding.structure import equal, lift
 from tests.prove.pinned import PREDICATES
-
-SPECS = Path(__file__).resolve().parents[2] / "specs"
 
 
 class Closed:

@@ -18,12 +18,12 @@ from pathlib import Path
 from rich.console import Console
 
 from pyspec.run.verbs.prove.proving import Asked, prove_file, tell
-from tests.library import library_spec
+from tests.library import library_spec, list_protocols
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "site" / "inductive.txt"
 TEXTS = ROOT / "docs" / "site" / "inductive"
-SPECS = {path.stem: path for path in sorted((ROOT / "specs").glob("*.pspec"))}
+SPECS = {path.stem: path for path in list_protocols()}
 KINDS = ("invariant", "lemma", "step")
 #: `sizes`: smaller than `ci` where that takes too long; `reasons`: why what is not inductive is left so.
 KNOWN = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))

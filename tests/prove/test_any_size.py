@@ -18,7 +18,8 @@ from pyspec.model.data.state import State
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.interpreter.machine import Machine
 from tests import sweeps
-from tests.prove.closed import SPECS, Closed
+from tests.library import library_path
+from tests.prove.closed import Closed
 from tests.prove.pinned import walk
 from tests.random_specs import random_spec
 
@@ -47,7 +48,7 @@ def test_random_specifications(seeds: range) -> None:
 
 @pytest.mark.parametrize("name", ["two_phase_commit", "fenced_lock", "voting", "redis_lock"])
 def test_protocols_of_the_library(name: str) -> None:
-    spec = load_spec(str(SPECS / f"{name}.pspec"))
+    spec = load_spec(str(library_path(name)))
     instance = instantiate(spec)
     seen = hold(spec, instance, list(walk(Machine(instance), random.Random(1), 5)), name)
     assert seen["step"] > 0 and seen["step"] + seen["invariant"] > seen["unknown"]

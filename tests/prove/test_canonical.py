@@ -16,11 +16,12 @@ from pyspec.prove.conditions.hypotheses import Hypotheses, promises
 from pyspec.prove.conditions.smtlib import split_script
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, SELECTIVE
 from tests.docs.proof_chain import read_proofs
+from tests.library import library_path
 
 pytestmark = [pytest.mark.library, pytest.mark.solver]
 
 ROOT = Path(__file__).parents[2]
-PROVED = sorted(ROOT / f"specs/{name}.pspec" for name in read_proofs())
+PROVED = sorted(library_path(name) for name in read_proofs())
 OTHERS = sorted(ROOT.glob("tests/prove/protocols/*.pspec"))
 QUICK_ONES = ("two_phase_commit", "voting", "fenced_lock", "ticket_lock", "toy_consensus", "locks_by_role")
 SELECTIONS = list(dict.fromkeys(attempt.uses for attempt in (*GUIDED, *QUICK, *LIKELY, *SELECTIVE)))

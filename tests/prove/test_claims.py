@@ -18,7 +18,7 @@ from pyspec.prove.engine import Options, prove
 from pyspec.run.verbs.copying import copy_specification
 from pyspec.run.verbs.prove.proof_files import find_proofs
 from tests.docs.proof_chain import list_guarantees, list_unclaimed
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 
 pytestmark = pytest.mark.solver
 
@@ -89,7 +89,7 @@ LONG = {
 
 
 def _spec(name: str, refinement: bool = False) -> core.Spec:
-    spec = library_spec(SPECS / f"{name}.pspec")
+    spec = library_spec(library_path(name))
     kept = tuple(prop for prop in spec.properties if refinement or prop.kind != "refines")
     return replace(spec, properties=kept)
 
@@ -113,7 +113,7 @@ def test_it_is_proved_in_time(name: str) -> None:
 
 @pytest.mark.parametrize("name", LONG)
 def test_the_nightly_run_is_asked_to_prove_it(name: str) -> None:
-    rows = (line.split()[:2] for line in (SPECS / "proofs/chain.txt").read_text("utf-8").splitlines())
+    rows = (line.split()[:2] for line in (SPECS / "chain.txt").read_text("utf-8").splitlines())
     assert [name, "nightly"] in rows
     assert LONG[name] <= {prop.name for prop in _spec(name, refinement=True).properties}
 
@@ -282,7 +282,7 @@ def _is_proved(spec: core.Spec, flaws: tuple[str, ...], prop: str, action: str |
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "flaw"), [(name, flaw) for name, flaws in BROKEN.items() for flaw in flaws])
 def test_each_safety_flaw_breaks_the_proof(name: str, flaw: str) -> None:
-    path = SPECS / f"{name}.pspec"
+    path = library_path(name)
     prop, action = BROKEN[name][flaw]
     text = path.read_text(encoding="utf-8")
     spec = load_text(text if f"flaw {flaw} " in text else f"{text}\nflaw {flaw} violates {prop}\n", str(path))
@@ -297,7 +297,7 @@ UNSTATED = {
 }
 
 
-@pytest.mark.parametrize("path", sorted(SPECS.glob("*_nodes.pspec")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sorted(SPECS.glob("*/*_nodes.pspec")), ids=lambda path: path.stem)
 def test_a_proof_states_the_guarantees_since_a_refinement_covers_only_what_is_mapped(path: Path) -> None:
     proof = find_proofs(path)[0]  # the one that a copy gets
     assert list_unclaimed(list_guarantees(path), library_spec(proof)) == UNSTATED.get(path.stem, ())
@@ -305,7 +305,7 @@ def test_a_proof_states_the_guarantees_since_a_refinement_covers_only_what_is_ma
 
 @pytest.mark.slow
 def test_a_wrong_learner_is_not_proved(tmp_path: Path) -> None:
-    files, _ = copy_specification("mine", str(SPECS / "paxos_nodes.pspec"), bare=True)
+    files, _ = copy_specification("mine", str(library_path("paxos_nodes")), bare=True)
     wrong = files["mine.pspec"].replace("when is_chosen(v)", "when exists m in network.Accepted: m.value == v")
     for text in (files["mine.pspec"], wrong):
         (tmp_path / "mine.pspec").write_text(text, encoding="utf-8")
@@ -323,7 +323,7 @@ def test_without_its_lemmas_it_is_not_proved(name: str) -> None:
 
 
 def _laws() -> dict[str, core.Spec]:
-    found = {path.stem: library_spec(path) for path in sorted(SPECS.glob("*.pspec"))}
+    found = {path.stem: library_spec(path) for path in list_protocols()}
     return {name: spec for name, spec in found.items() if any(prop.kind == "law" for prop in spec.properties)}
 
 
@@ -338,7 +338,7 @@ def test_every_law_of_the_library_is_proved() -> None:
 
 
 def test_a_law_that_does_not_hold_is_refuted() -> None:
-    text = (SPECS / "crdt_counter.pspec").read_text(encoding="utf-8")
+    text = library_path("crdt_counter").read_text(encoding="utf-8")
     spec = load_text(text + "\nlaw constant(a: int, b: int): a + b == a\n")
     only = tuple(prop for prop in spec.properties if prop.kind == "law")
     bare = replace(spec, properties=only, actions=(), refines=())

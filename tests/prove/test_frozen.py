@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove, prove_instance
+from tests.library import library_path
 
 pytestmark = pytest.mark.solver
 
@@ -33,7 +32,7 @@ def test_a_variable_that_is_never_written_keeps_its_first_value() -> None:
 
 
 def test_at_the_sizes_of_a_model_no_more_nodes_are_byzantine_than_it_says() -> None:
-    path = Path(__file__).resolve().parents[2] / "specs" / "pbft_certificates.pspec"
+    path = library_path("pbft_certificates")
     assert prove_instance(instantiate(load_spec(path)), QUICK).verdict == "inductive"
     overrun = instantiate(load_spec(path), overrides={"byzantine": 2})
     assert prove_instance(overrun, QUICK).verdict == "refuted"

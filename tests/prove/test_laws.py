@@ -6,7 +6,7 @@ import pytest
 
 from pyspec.lang import load_spec, load_text
 from pyspec.prove.engine import Options, prove
-from tests.prove.closed import SPECS
+from tests.library import library_path
 
 pytestmark = pytest.mark.solver
 
@@ -52,7 +52,7 @@ def test_laws(law: str, true: bool) -> None:
 def test_laws_of_the_library(name: str) -> None:
     from dataclasses import replace
 
-    spec = load_spec(str(SPECS / f"{name}.pspec"))
+    spec = load_spec(str(library_path(name)))
     kept = tuple(prop for prop in spec.properties if prop.kind in ("law", "assume"))
     laws = replace(spec, properties=kept, actions=())
     result = prove(laws, options=QUICK)

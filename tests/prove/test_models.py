@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.counterexamples.induction import Place
 from pyspec.prove.encoding.execute import execute
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 
-SPECS = sorted((Path(__file__).resolve().parents[2] / "specs").glob("*.pspec"))
+SPECS = list_protocols()
 #: Those with clocks, sets or logs in messages, folds, loops over positions; smaller where that takes long.
 QUICK: dict[str, dict[str, object]] = {"causal_crdt": {}, "raft_membership": {}, "zab": {"Server": 2}}
 CASES = [
@@ -23,7 +21,7 @@ CASES = [
 @pytest.mark.parametrize(("name", "sizes"), CASES)
 @pytest.mark.sampled(3)
 def test_nothing_is_refused(name: str, sizes: dict[str, object]) -> None:
-    instance = instantiate(library_spec(SPECS[0].with_name(f"{name}.pspec")), None, sizes)
+    instance = instantiate(library_spec(library_path(name)), None, sizes)
     place = Place(instance)
     kinds = {part.prop.name for part in (*place.problem.parts, *place.problem.step_parts, *place.problem.law_parts)}
     assert kinds >= {

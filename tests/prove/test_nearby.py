@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.lang import load_spec, load_text
@@ -12,10 +10,10 @@ from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.along import first_break
 from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.engine import Options, prove_instance
+from tests.library import library_path
 
 pytestmark = pytest.mark.solver
 
-SPECS = Path(__file__).parents[2] / "specs"
 
 TOKENS = """protocol tokens
 sort Node
@@ -65,7 +63,7 @@ def test_what_is_inductive_has_none() -> None:
 
 @pytest.mark.parametrize(("name", "broken"), [("raft_snapshots", "election_safety"), ("xdcr", "strong_convergence")])
 def test_large_states(name: str, broken: str) -> None:
-    instance = instantiate(load_spec(SPECS / f"{name}.pspec"), "ci")
+    instance = instantiate(load_spec(library_path(name)), "ci")
     found = Nearby(instance).find([broken], cpu_time() + 60)
     step = first_break(found[broken].trace)
     assert step is not None and step.step == 1

@@ -9,6 +9,7 @@ import pytest
 from pyspec import run
 from pyspec.lang import load_spec
 from pyspec.prove.engine import Options, prove
+from tests.library import library_path
 
 pytestmark = pytest.mark.solver
 
@@ -59,7 +60,7 @@ def test_what_is_no_refinement_is_refuted(tmp_path: Path, guard: str) -> None:
 
 
 def test_a_flaw_breaks_the_refinement() -> None:
-    spec = load_spec(Path(__file__).resolve().parents[2] / "specs" / "voting.pspec")
+    spec = load_spec(library_path("voting"))
     (found,) = (prop for prop in spec.properties if prop.kind == "refines")
     fates = {prop.name: prop.fate for prop in prove(spec, flaws=("two_values_a_ballot",), options=OPTIONS).properties}
     assert fates[found.name] != "proved"

@@ -22,10 +22,10 @@ from pyspec.prove.needed import _without
 from pyspec.prove.result import ProofResult
 from pyspec.run.search.runner import bounds
 from pyspec.run.verbs.prove.proving import Asked, prove_file
+from tests.library import copy_library, library_path
 
 pytestmark = [pytest.mark.compiler, pytest.mark.solver]
 
-SPECS = Path(__file__).resolve().parents[2] / "specs"
 PROVED = (
     "fenced_lock",
     "pbft_certificates",
@@ -87,7 +87,7 @@ FALSE = {
 
 
 def _path(name: str) -> Path:
-    return SPECS / f"{name}.pspec"
+    return library_path(name)
 
 
 def _spec(name: str) -> core.Spec:
@@ -130,11 +130,7 @@ def _false() -> list[object]:
 
 @pytest.mark.parametrize(("name", "number"), _false())
 def test_a_false_lemma_is_false(name: str, number: int, tmp_path: Path) -> None:
-    path = tmp_path / f"{name}.pspec"
-    for needed in SPECS.rglob("*.pspec"):
-        copy = tmp_path / needed.relative_to(SPECS)
-        copy.parent.mkdir(exist_ok=True)
-        copy.write_text(needed.read_text(encoding="utf-8"), encoding="utf-8")
+    path = copy_library(tmp_path, name)
     text = path.read_text(encoding="utf-8") + f"\nlemma plausible:\n    {FALSE[name][number]}\n"
     path.write_text(text, encoding="utf-8")
     report = prove_file(str(path), Asked(no_refinement=True, no_cache=True), None)

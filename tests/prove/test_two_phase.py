@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.lang import core, load_text
@@ -14,7 +12,6 @@ from pyspec.prove.result import ProofResult
 
 pytestmark = pytest.mark.solver
 
-SPECS = Path(__file__).resolve().parents[2] / "specs"
 HEAD = """protocol two_phase
 sort RM
 enum Phase: working, prepared, committed, aborted

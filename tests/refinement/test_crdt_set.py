@@ -1,4 +1,4 @@
-"""The replicated set step by step against specs/crdt_set.pspec: the code passes and its mutants are rejected."""
+"""The replicated set step by step against crdt_set.pspec: the code passes and its mutants are rejected."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Multi-Paxos step by step against specs/multi_paxos.pspec: the code passes and its mutants are rejected."""
+"""Multi-Paxos step by step against multi_paxos.pspec: the code passes and its mutants are rejected."""
 
 import pytest
 

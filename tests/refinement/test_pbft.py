@@ -1,4 +1,4 @@
-"""PBFT with a Byzantine node refines specs/pbft_messages.pspec, and its mutants are rejected."""
+"""PBFT with a Byzantine node refines pbft_messages.pspec, and its mutants are rejected."""
 
 import hashlib
 from collections.abc import Callable

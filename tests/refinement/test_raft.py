@@ -1,4 +1,4 @@
-"""The Raft core step by step against specs/raft.pspec: the code passes and its mutants are rejected."""
+"""The Raft core step by step against raft.pspec: the code passes and its mutants are rejected."""
 
 from dataclasses import replace
 from random import Random

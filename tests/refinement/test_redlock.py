@@ -1,4 +1,4 @@
-"""The Redlock client against specs/redlock.pspec, and against real servers."""
+"""The Redlock client against redlock.pspec, and against real servers."""
 
 import contextlib
 import shutil

@@ -1,4 +1,4 @@
-"""The store with siblings refines specs/vector_clock.pspec, and its mutants are rejected."""
+"""The store with siblings refines vector_clock.pspec, and its mutants are rejected."""
 
 from binascii import b2a_base64
 

@@ -1,4 +1,4 @@
-"""Zab step by step against specs/zab_core.pspec: the code passes and its mutants are rejected."""
+"""Zab step by step against zab_core.pspec: the code passes and its mutants are rejected."""
 
 import time
 

@@ -9,13 +9,15 @@ import subprocess
 import pytest
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import list_library_files
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.refine.loading import find, protocols
 from pyspec.run.reports.report import exit_code
 from pyspec.run.search.runner import Request, run
 from tests.docs import proof_chain
-from tests.docs.proof_chain import SPECS, derive_chain, list_guarantees, list_unclaimed, load_named
+from tests.docs.proof_chain import derive_chain, list_guarantees, list_unclaimed, load_named
+from tests.library import library_path
 from tests.repository import ROOT
 
 pytestmark = pytest.mark.library
@@ -37,13 +39,13 @@ def test_every_system_is_on_one_page():
 
 @pytest.mark.parametrize("line", ["", "invariant no_resurrection: true"])
 def test_a_guarantee_that_is_left_out_or_restated_is_open(line):
-    path = SPECS / "proofs" / "xdcr_convergence.pspec"
+    path = library_path("proofs/xdcr_convergence")
     proof = load_text(path.read_text(encoding="utf-8").replace("invariant xdcr.no_resurrection", line), str(path))
-    assert list_unclaimed(list_guarantees(SPECS / "xdcr.pspec"), proof) == ("no_resurrection",)
+    assert list_unclaimed(list_guarantees(library_path("xdcr")), proof) == ("no_resurrection",)
 
 
 def test_a_specification_without_lemmas_is_no_proof():
-    assert "causal_reads" in list_unclaimed(list_guarantees(SPECS / "causal_crdt.pspec"), load_named("causal_crdt"))
+    assert "causal_reads" in list_unclaimed(list_guarantees(library_path("causal_crdt")), load_named("causal_crdt"))
 
 
 def test_the_code_is_tested_with_constants_that_its_proof_allows():
@@ -66,7 +68,9 @@ def test_the_nightly_run_rechecks_every_proof_once():
     command = ["make", "--dry-run", "nightly-proofs", "SHARD="]
     plan = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     rechecks = "\n".join(line for line in plan.splitlines() if "--recheck" in line)
-    assert sorted(re.findall(r"specs/(\S+)\.pspec", rechecks)) == sorted(proof_chain.read_proofs())
+    assert sorted(word for word in rechecks.split() if word in list_library_files()) == sorted(
+        proof_chain.read_proofs()
+    )
 
 
 def _elect(candidate, term, voters):
@@ -84,7 +88,7 @@ def test_the_proof_of_the_replica_set_needs_its_assumption(tmp_path, learns_with
     lines += ["b.learn_commit_point(1)", "b.roll_back_oplog", "when not commit_points_are_real"]
     settings = f"Node = {{a, b, c, d, e}}, TERMS = 3, LENGTH = 2, LEARNS_WITH_TERM = {learns_with_term}"
     scenario = "\n    ".join([f"scenario stale is {claim} with {settings}:", *lines])
-    text = (SPECS / "replica_set_messages.pspec").read_text(encoding="utf-8")
+    text = library_path("replica_set_messages").read_text(encoding="utf-8")
     path = tmp_path / "five.pspec"
     path.write_text(re.sub(r"(?m)^refines .*", scenario, text), encoding="utf-8")
     assert exit_code(run(Request(str(path), only=("stale",), engine="python"))) == 0

@@ -3,13 +3,10 @@
 Each accepted run is paired with a similar, incorrect run that must be rejected.
 """
 
-from pathlib import Path
-
 import pytest
 
 from pyspec.conform import make_mapping
-
-SPECS = Path(__file__).parents[2] / "specs"
+from tests.library import library_path
 
 REPLICA_SET = """
 [log]
@@ -87,7 +84,7 @@ def steps(text: str) -> list[dict[str, object]]:
 
 def first_rejected(spec: str, mapping: str, run: str) -> str | None:
     """The kind of the first event that the specification rejects."""
-    session = make_mapping(SPECS / f"{spec}.pspec", mapping).session()
+    session = make_mapping(library_path(spec), mapping).session()
     for event in steps(run):
         if session.feed(event) is not None:
             return str(event["event"])

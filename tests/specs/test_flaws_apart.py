@@ -12,7 +12,7 @@ from pyspec.lang.modules.link import read
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.parser import parse
 from pyspec.refine.loading import find, protocols
-from tests.library import library_spec
+from tests.library import library_spec, list_protocols
 
 FOLDER = Path(__file__).resolve().parents[2] / "specs"
 #: The Boolean constants that stand for a setting of the real system, and so belong to its protocol.
@@ -26,12 +26,12 @@ def list_flaws(path: Path) -> list[s.FlawDecl]:
 
 
 def test_no_implemented_protocol_mentions_a_flaw_or_a_variant() -> None:
-    for file in {"paxos.pspec", *(find(name).spec for name in protocols())}:
-        decls = parse(read(FOLDER / file)).decls
+    for file in map(library_path, {"paxos", *(find(name).spec.removesuffix(".pspec") for name in protocols())}):
+        decls = parse(read(file)).decls
         claims = (s.FlawDecl, s.PropertyDecl, s.LivenessDecl, s.ScenarioDecl)
         protocol = tuple(d for d in decls if not isinstance(d, claims))
         named = {node.name for node in list_nodes(protocol) if isinstance(node, s.Name)}
-        assert named.isdisjoint(flaw.name for flaw in list_flaws(FOLDER / file)), file
+        assert named.isdisjoint(flaw.name for flaw in list_flaws(file)), file
         switches = {d.name for d in decls if isinstance(d, s.ConstDeclaration) and d.type == s.Name("bool")}
         assert named & switches <= SETTINGS, file
 
@@ -45,6 +45,6 @@ def test_the_notes_on_survivors_stand_apart_and_none_is_stale() -> None:
 
 
 def test_no_flaw_is_stale() -> None:
-    edited = [path for path in FOLDER.glob("*.pspec") if any(flaw.edits for flaw in list_flaws(path))]
+    edited = [path for path in list_protocols() if any(flaw.edits for flaw in list_flaws(path))]
     assert edited
     assert [edit.problem for path in edited for edit in library_spec(path).edits if edit.problem] == []

@@ -10,7 +10,8 @@ import pytest
 from pyspec import run
 from pyspec.base.files import write_all
 from pyspec.run.verbs.copying import copy_specification
-from tests.docs.proof_chain import SPECS, SYSTEM_PAGES, read_promises
+from tests.docs.proof_chain import SYSTEM_PAGES, read_promises
+from tests.library import library_path
 
 pytestmark = pytest.mark.library
 
@@ -115,7 +116,7 @@ HARMLESS = {
 
 @cache
 def copy_bare(name):
-    return copy_specification("mine", str(SPECS / f"{name}.pspec"), bare=True)[0]
+    return copy_specification("mine", str(library_path(name)), bare=True)[0]
 
 
 def write_with_action(folder, name, action):
@@ -158,7 +159,7 @@ def test_a_harmless_action_passes(tmp_path, name):
 def test_converges_keeps_its_released_meaning(tmp_path, name, edit):
     """It also says that every site learns of the writes that lose."""
     path = tmp_path / "mine.pspec"
-    files = copy_specification("mine", str(SPECS / f"{name}.pspec"))[0]
+    files = copy_specification("mine", str(library_path(name)))[0]
     files["mine.pspec"] += f"const LAZY: bool = true\n    in {edit}\n"
     write_all((tmp_path / file, text) for file, text in files.items())
     checks = (

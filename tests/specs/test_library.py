@@ -13,10 +13,10 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.run.reports.report import exit_code
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.runner import Request, run
-from tests.library import library_spec
+from tests.library import library_path, library_spec, list_protocols
 
 FOLDER = Path(__file__).parents[2] / "specs"
-SPECS = sorted(FOLDER.glob("*.pspec"))
+SPECS = list_protocols()
 MODULES = sorted((FOLDER / "lib").glob("*.pspec"))
 
 pytestmark = [pytest.mark.compiler, pytest.mark.library, pytest.mark.usefixtures("unoptimized")]
@@ -61,13 +61,13 @@ PUBLISHED = {
 
 @pytest.mark.parametrize(("stem", "model"), PUBLISHED)
 def test_published_sizes_are_pinned(stem: str, model: str) -> None:
-    (found,) = [one for one in library_spec(FOLDER / f"{stem}.pspec").models if one.name == model]
+    (found,) = [one for one in library_spec(library_path(stem)).models if one.name == model]
     assert [e.number for e in found.expects if e.kind != "generated"] == [PUBLISHED[stem, model]]
 
 
 @pytest.mark.parametrize(("stem", "model"), [key for key in PUBLISHED if key[1] != "ci"])
 def test_published_sizes(stem: str, model: str) -> None:
-    report = run(Request(str(FOLDER / f"{stem}.pspec"), model=model))
+    report = run(Request(str(library_path(stem)), model=model))
     assert exit_code(report) == 0, (report["verdict"], report["errors"], report["expectations"])
     assert report["distinct"] == PUBLISHED[stem, model]
 

@@ -6,8 +6,7 @@ from pathlib import Path
 import pytest
 
 from pyspec.conform import make_mapping
-
-SPECS = Path(__file__).parents[2] / "specs"
+from tests.library import library_path
 
 #: specification -> its mapping: an event has the name of its action, and the arguments of that as fields
 MAPS = {
@@ -95,7 +94,7 @@ def test_a_log(spec: str, settings: str, log: str, correct: bool, tmp_path: Path
     records = [record_of(text, bool(MAPS[spec][0])) for text in log.split(", ")]
     file = tmp_path / "log.jsonl"
     file.write_text("".join(json.dumps(record) + "\n" for record in records))
-    result = make_mapping(SPECS / f"{spec}.pspec", mapping_of(spec, settings)).validate([file])
+    result = make_mapping(library_path(spec), mapping_of(spec, settings)).validate([file])
     assert result.accepted == correct, result.text()
     if not correct:
         assert result.rejection is not None and result.rejection.line == len(records)

@@ -12,7 +12,7 @@ from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search.engine import check
 from tests.conform.walks import write
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 from tests.stored import files
 
 pytestmark = [pytest.mark.compiler, pytest.mark.library]
@@ -62,4 +62,4 @@ def test_a_mapping_need_not_know_of_packets(tmp_path):
     rules += '[[event]]\nname = "listed"\nafter = { "self.elements()" = "all" }\n'
     events = [{"event": "added", "element": "milk"}, {"event": "listed", "all": ["milk"]}]
     log = write(tmp_path / "log.jsonl", [{"node": node, **event} for node in "ab" for event in events])
-    assert make_mapping(SPECS / "crdt_set.pspec", rules).validate([log]).accepted
+    assert make_mapping(library_path("crdt_set"), rules).validate([log]).accepted

@@ -118,6 +118,7 @@ def check_importer(path: Path, importer: str) -> CheckResult:
 @each_protocol("importer")
 def test_an_importer_of_a_protocol_still_passes(release: str, file: str, importer: str, library: Path) -> None:
     """The importer has the invariants and models of the release, in which they held. Its first states are searched."""
+    (library / file).parent.mkdir(exist_ok=True)
     result = check_importer((library / file).with_name("mine.pspec"), importer)
     assert result.error is None
     assert [prop.name for prop in result.properties if prop.verdict == "violated"] == []
@@ -132,6 +133,7 @@ def test_an_importer_may_have_every_name_that_was_gained(release: str, file: str
     used = {"from", "to", *re.findall(r"\w+", importer)}
     own = {f"action {n}: when false" if kind == "action" else f"type {n} = bool" for kind, n in gained if n not in used}
     path = (library / file).with_name("mine.pspec")
+    path.parent.mkdir(exist_ok=True)
     counts = set()
     for text in {importer, importer + "\n".join(sorted(own))}:
         path.write_text(text, encoding="utf-8")

@@ -20,6 +20,7 @@ from typing import Any
 sys.path.insert(0, ".")  # the release, not the version that this file belongs to
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import name_in_library
 from pyspec.lang import load_spec
 
 SPECS = Path("specs")
@@ -118,7 +119,7 @@ def main(output: str, *chosen_flaws: str) -> None:
     protocols = {}
     modules = {}
     for path in sorted(SPECS.rglob("*.pspec")):
-        name = path.relative_to(SPECS).as_posix()
+        name = f"{name_in_library(str(path.resolve()))}.pspec"
         if path.parent.name == "lib":
             modules[name] = list_module_names(path.read_text(encoding="utf-8"))
             continue

@@ -16,7 +16,10 @@ from random import Random
 
 sys.path.insert(0, ".")  # the release, not the version that this file belongs to
 
+import os
+
 import pyspec
+from pyspec.base.library import library
 
 #: A larger model gets no snapshot, so that the test needs no compiler.
 MAX_STATES = 1500
@@ -56,7 +59,7 @@ def main(output: str) -> None:
     """Writes the record of the release in the current folder."""
     record = {
         path.as_posix(): {"snapshot": write_snapshot(path), "link": write_link(path)}
-        for path in sorted(Path("specs").glob("*.pspec"))
+        for path in (Path(os.path.relpath(file)) for file in library().values())
     }
     Path(output).write_bytes(lzma.compress(json.dumps(record).encode()))
 

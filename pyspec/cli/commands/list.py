@@ -1,4 +1,4 @@
-"""`pyspec list`: the specifications that come with pyspec."""
+"""`pyspec list`: the systems and specifications that come with pyspec."""
 
 from __future__ import annotations
 
@@ -6,19 +6,21 @@ import json
 
 import click
 
-from pyspec.base.library import library
 from pyspec.cli.running import options
-from pyspec.run.reference import about, list_library
+from pyspec.cli.running.calling import usage_errors
+from pyspec.run.catalogue import list_library, list_rows
 from pyspec.run.reports import exits
 
 
 @click.command("list")
+@click.argument("system", metavar="[SYSTEM]", default="")
 @options.output_options()
-def command(as_json: bool) -> int:
-    """List the specifications that come with pyspec: `pyspec check NAME` checks one, `pyspec new` copies one."""
-    if as_json:
-        rows = [{"name": name, "about": about(path), "file": str(path)} for name, path in library().items()]
-        print(json.dumps({"specifications": rows}))
-    else:
-        print(list_library())
+def command(as_json: bool, system: str = "") -> int:
+    """List the systems that come with pyspec, or the files of one.
+
+    `pyspec check NAME` checks a file, and `pyspec new mine --from NAME` copies it. A system's name stands for its
+    main file.
+    """
+    with usage_errors():
+        print(json.dumps({"specifications": list_rows(system)}) if as_json else list_library(system))
     return exits.OK

@@ -2,7 +2,7 @@
 
 from pyspec.conform import load_mapping, open_session
 
-mapping = load_mapping("specs/raft.pspec", "raft.toml")
+mapping = load_mapping("specs/raft/raft.pspec", "raft.toml")
 result = mapping.validate(["n1.jsonl", "n2.jsonl", "n3.jsonl"])
 assert result.accepted, result.text()
 

@@ -8,8 +8,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from pyspec.lang import core, load_spec
+from tests.library import list_protocols
 
-LIBRARY = sorted((Path(__file__).parents[3] / "specs").glob("*.pspec"))
+LIBRARY = list_protocols()
 
 #: The library's properties, other than large laws, that TLC cannot check: this one assumes `<>(P /\ [][A]_vars)`.
 NOT_FOR_TLC = {"tendermint": {"termination"}}

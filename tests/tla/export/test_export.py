@@ -20,7 +20,7 @@ from pyspec.lang.core.typeops import BOOL
 from pyspec.model.instances import evaluate, runs
 from pyspec.tla.export import Export, expressions, occurring, operators, statements, to_tla
 from pyspec.tla.export.names import identifier, model_value, module_name
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 from tests.native import random_specs
 from tests.tla.export.cases import CASES, LIBRARY, MANY_MESSAGES, NOT_FOR_TLC, UP, loaded
 
@@ -72,7 +72,7 @@ def test_library_models_give_valid_modules(path: Path, monkeypatch: pytest.Monke
 @pytest.mark.library
 @pytest.mark.parametrize("name", ["fenced_lock", "hotstuff", "raft", "vector_clock"])
 def test_library_scenarios_give_valid_modules(name: str, root: Path) -> None:
-    spec = library_spec(root / "specs" / f"{name}.pspec")
+    spec = library_spec(library_path(name))
     export = to_tla(spec, scenarios=spec.scenarios)
     assert len(export.claims) == sum(len(scenario.claims) for scenario in spec.scenarios) > 0
     assert not [omission for omission in export.omitted if "scenario" in omission.what]
@@ -95,7 +95,7 @@ def test_random_specifications_give_valid_modules(seed: int) -> None:
 
 
 def test_an_action_reads_as_tla(root: Path) -> None:
-    files = to_tla(library_spec(root / "specs" / "two_phase_commit.pspec"), flaws=("commits_early",)).files
+    files = to_tla(library_spec(library_path("two_phase_commit")), flaws=("commits_early",)).files
     assert r"""
 prepare(r) ==
     /\ phase[r] = "working"

@@ -10,6 +10,7 @@ from pyspec import run
 from pyspec.check import search
 from pyspec.lang import load_spec
 from pyspec.model.instances.instance import instantiate
+from tests.library import library_path
 from tests.tla.export.cases import CASES, written
 
 pytestmark = pytest.mark.library
@@ -36,7 +37,7 @@ def assert_same(path: Path, folder: Path) -> None:
 
 @pytest.mark.parametrize("name", SMALL)
 def test_library_model(name: str, root: Path, tmp_path: Path) -> None:
-    assert_same(root / "specs" / f"{name}.pspec", tmp_path)
+    assert_same(library_path(name), tmp_path)
 
 
 @pytest.mark.parametrize("name", [name for name in CASES if name not in OTHERS])

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -20,6 +19,7 @@ from pyspec.lang import core, load_spec
 from pyspec.model.instances.instance import choose_model, instantiate
 from pyspec.native.search import engine
 from pyspec.run.search.runner import bounds
+from tests.library import copy_library
 from tests.native import random_specs
 from tests.random_specs import write_spec
 from tests.tla.export.cases import CASES, LIBRARY, NOT_FOR_TLC, loaded
@@ -80,7 +80,7 @@ def without(spec: core.Spec, names: set[str]) -> core.Spec:
 
 def with_model(path: Path, settings: str, folder: Path) -> core.Spec:
     """A specification of the library with the model `compared`: `ci` with other settings."""
-    copy = Path(shutil.copytree(path.parent, folder / "specs")) / path.name
+    copy = copy_library(folder, path.stem)
     more = f"\nmodel compared from ci{': ' if settings else ''}{settings}\n"
     copy.write_text(path.read_text(encoding="utf-8") + more, encoding="utf-8")
     return load_spec(copy)

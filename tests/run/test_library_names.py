@@ -1,0 +1,200 @@
+"""People's words for a system, and the paths of earlier releases, lead to the library's files everywhere."""
+
+import json
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import pyspec
+from pyspec import draw, run
+from pyspec.base.implementations import protocols
+from pyspec.base.library import find, home, library, list_library_files, list_systems
+from pyspec.cli.main import guarded
+from pyspec.lang import load_spec
+from pyspec.refine import loading
+from pyspec.run.search import sources
+from pyspec.run.verbs.arguments import located, spec_files
+from pyspec.runtime.core import protocol
+from tests.library import library_path
+from tests.repository import ROOT
+
+#: word -> main file, implementation
+WORDS = {
+    "ZooKeeper": ("zab", "zab"),
+    "MongoDB": ("replica_set", "replica_set"),
+    "MYSQL": ("binlog", "binlog"),
+    "Couchbase": ("xdcr", "xdcr"),
+    "BFT": ("pbft", "pbft"),
+    "redis": ("redis_lock", "redis_lock"),
+    "redis-locks": ("redis_lock", "redis_lock"),
+    "CRDTs": ("crdt_set", "crdt_set"),
+    "vector_clocks": ("vector_clock", "vector_clock"),
+    "Paxos": ("paxos", "multi_paxos"),
+    "Raft": ("raft", "raft"),
+    "Galera": ("galera", "galera"),
+    "Redlock": ("redlock", "redlock"),
+}
+PICK_ONE = """protocol pick_one
+sort Value
+var pick: Value? = none
+action decide(v: Value):
+    when pick == none
+    pick = v
+refines consensus with chosen = {v in Value where v == pick}
+model ci: Value = 2
+"""
+
+
+@pytest.fixture(autouse=True)
+def elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize("word", WORDS)
+def test_a_word_means_the_main_file(word):
+    assert Path(find(word)).stem == WORDS[word][0]
+
+
+@pytest.mark.parametrize("word", WORDS)
+def test_a_word_means_an_implementation(word):
+    assert loading.name_mapping(word) == WORDS[word][1]
+
+
+def test_a_cluster_and_a_campaign_take_the_word():
+    assert protocol.find("MySQL").name == "binlog"
+    assert loading.find("MySQL").protocol.name == "binlog"
+
+
+def test_no_word_has_two_meanings():
+    words = [word for system in list_systems() for word in (system.name, *system.other_names)]
+    assert len(words) == len(set(words))
+    assert all(system.main == system.name for system in list_systems() if system.name in library())
+    assert not {word for system in list_systems() for word in system.other_names} & library().keys()
+    assert len(list_library_files()) == len(list((home() / "specs").rglob("*.pspec")))
+
+
+@pytest.mark.parametrize("system", list_systems(), ids=lambda system: system.name)
+def test_a_system_names_its_own_files(system):
+    assert {library_path(name).parent.name for name in (system.main, *system.for_code)} == {system.name}
+    assert set(system.crashing) <= set(system.implementations) <= set(protocols("impl"))
+    assert system.page is None or (ROOT / "docs" / "systems" / f"{system.page}.md").is_file()
+
+
+def test_a_word_does_not_hide_the_users_file():
+    Path("mongodb.pspec").write_text("protocol mongodb\n")
+    assert "did you mean `mongodb.pspec`?" in run.check("mongodb").text
+
+
+def test_a_misspelt_system_gets_its_name():
+    assert "did you mean `zookeeper`?" in run.check("zookeper").text
+
+
+def test_a_file_may_refine_a_protocol_of_the_library():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    assert "refines_consensus" in run.check("pick_one.pspec", engine="python").text
+    assert run.check("pick_one.pspec", engine="python").ok
+    assert sources.resolve("pick_one.pspec").files[1] == str(library_path("consensus"))
+
+
+def test_the_users_own_protocol_is_refined_first():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    assert run.check("pick_one.pspec", engine="python").ok
+    Path("consensus.pspec").write_text("protocol consensus\nsort Value\nvar chosen: set[Value] = {}\n")
+    assert run.check("pick_one.pspec", engine="python").exit_code == 1
+
+
+def test_the_chain_of_a_file_reaches_the_library():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    chain = draw.refinement_chain("pick_one.pspec").dot()
+    assert "at most one value" in " ".join(chain.replace("<br/>", " ").split())
+
+
+@pytest.mark.parametrize("word", ["two_phase_commit", "Two_Phase_Commit"])
+def test_a_file_may_import_a_protocol_of_the_library(word):
+    Path("mine.pspec").write_text(f"protocol mine\nimport {word}\ninvariant {word}.consistent\nmodel ci: RM = 2\n")
+    assert "consistent" in [claim.claim for claim in run.check("mine.pspec", engine="python").checked]
+
+
+def test_a_system_may_be_imported_by_its_name():
+    Path("mine.pspec").write_text("protocol mine\nimport leases\ninvariant leases.fresh\n")
+    assert "fresh" in [prop.name for prop in load_spec("mine.pspec").properties]
+
+
+@pytest.mark.processes
+def test_a_revision_may_refine_a_protocol_of_the_library():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    for command in (["init", "-q"], ["add", "pick_one.pspec"], ["commit", "-qm", "first"]):
+        subprocess.run([*git, *command], check=True)
+    assert run.diff("pick_one.pspec", base="HEAD").ok
+
+
+@pytest.fixture
+def copied():
+    return Path(shutil.copytree(home() / "specs", "specs"))
+
+
+def test_a_released_path_leads_to_the_file_in_the_same_copy(copied):
+    assert find("specs/raft.pspec") == "specs/raft/raft.pspec"
+    assert find("specs/proofs/raft_safety.pspec") == "specs/raft/proofs/raft_safety.pspec"
+    assert load_spec("specs/lease.pspec").files[0] == "specs/leases/lease.pspec"
+    assert pyspec.load("specs/two_phase_commit.pspec").spec.name == "two_phase_commit"
+
+
+def test_a_released_folder_is_that_of_each_system(copied):
+    proofs = [name for name in list_library_files() if name.startswith("proofs/")]
+    assert sorted(Path(path).stem for path in spec_files(located("specs/proofs"))) == [Path(n).name for n in proofs]
+
+
+def test_a_file_in_a_copy_of_the_library_imports_from_that_copy(copied):
+    (copied / "mine.pspec").write_text("protocol mine\nimport lease\n")
+    assert Path(load_spec(copied / "mine.pspec").files[1]) == (copied / "leases" / "lease.pspec").resolve()
+
+
+def test_among_the_systems_folders_a_name_is_still_a_file(monkeypatch):
+    monkeypatch.chdir(home() / "specs")
+    assert find("raft") == str(library_path("raft"))
+    assert find("raft.pspec") == "raft/raft.pspec"
+
+
+def test_a_missing_file_of_the_user_is_not_the_librarys():
+    Path("specs/raft").mkdir(parents=True)
+    assert run.check("specs/raft.pspec").exit_code == 2
+
+
+@pytest.mark.processes
+def test_pytest_takes_a_released_path(copied):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "specs/two_phase_commit.pspec::ci"]
+    assert "::ci::consistent" in subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def test_the_list_fits_a_terminal_and_has_every_protocol(capsys):
+    assert guarded(["list"]) == 0
+    shown = capsys.readouterr().out
+    assert max(map(len, shown.splitlines())) <= 80
+    assert len(shown.splitlines()) <= 40
+    assert library().keys() <= set(shown.replace(",", " ").replace(";", " ").split())
+    assert "replica_set; for code: replica_set_nodes" in shown
+
+
+def test_the_list_of_one_system_has_its_proofs(capsys):
+    assert guarded(["list", "MongoDB"]) == 0
+    shown = capsys.readouterr().out
+    assert "proofs/replica_set_safety: " in shown
+    assert "binlog" not in shown
+
+
+def test_the_list_refuses_an_unknown_system(capsys):
+    assert guarded(["list", "oracle"]) == 2
+    assert "there are: bft, " in capsys.readouterr().err
+
+
+def test_the_json_of_the_list_has_a_row_for_each_protocol(capsys):
+    guarded(["list", "--json"])
+    rows = {row["name"]: row for row in json.loads(capsys.readouterr().out)["specifications"]}
+    assert list(rows) == list(library())
+    assert (rows["binlog"]["system"], rows["consensus"]["system"]) == ("mysql", None)
+    assert Path(rows["binlog"]["file"]).is_file()
