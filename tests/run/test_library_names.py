@@ -108,8 +108,8 @@ def test_the_users_own_protocol_is_refined_first():
 
 def test_the_chain_of_a_file_reaches_the_library():
     Path("pick_one.pspec").write_text(PICK_ONE)
-    chain = draw.refinement_chain("pick_one.pspec").dot()
-    assert "at most one value" in " ".join(chain.replace("<br/>", " ").split())
+    details = {node.id: " ".join(node.detail) for node in draw.refinement_chain("pick_one.pspec").content.nodes}
+    assert details["consensus"] == "Consensus"
 
 
 @pytest.mark.parametrize("word", ["two_phase_commit", "Two_Phase_Commit"])
@@ -141,7 +141,7 @@ def test_a_released_path_leads_to_the_file_in_the_same_copy(copied):
     assert find("specs/raft.pspec") == "specs/raft/raft.pspec"
     assert find("specs/proofs/raft_safety.pspec") == "specs/raft/proofs/raft_safety.pspec"
     assert load_spec("specs/lease.pspec").files[0] == "specs/leases/lease.pspec"
-    assert pyspec.load("specs/two_phase_commit.pspec").spec.name == "two_phase_commit"
+    assert pyspec.load("specs/two_phase_commit.pspec").instance.spec.name == "two_phase_commit"
 
 
 def test_a_released_folder_is_that_of_each_system(copied):

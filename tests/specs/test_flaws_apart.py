@@ -12,7 +12,7 @@ from pyspec.lang.modules.link import read
 from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.parser import parse
 from pyspec.refine.loading import find, protocols
-from tests.library import library_spec, list_protocols
+from tests.library import library_path, library_spec, list_protocols
 
 FOLDER = Path(__file__).resolve().parents[2] / "specs"
 #: The Boolean constants that stand for a setting of the real system, and so belong to its protocol.
