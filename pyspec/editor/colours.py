@@ -36,7 +36,8 @@ TYPES: Final = ("bag", "bool", "int", "map", "seq", "set")
 _ANY = "|".join
 #: Rejects a soft keyword that is used as a name: `view += 1`, `step: 0..3`, `limit[n] = 2`.
 _NO_NAME = r"\b(?!\s*(?:[-+*/%|&]?=|[.\[,:]))"
-_BEGINS = rf"^(\s*)((?:(?:strongly|fair|ghost|ordered|byzantine|restart|fault)\s+)*)({_ANY(DECLARATIONS)}){_NO_NAME}"
+_PREFIXES = "strongly|fair|ghost|ordered|byzantine|restart|fault|guarantee"
+_BEGINS = rf"^(\s*)((?:(?:{_PREFIXES})\s+)*)({_ANY(DECLARATIONS)}){_NO_NAME}"
 _STATEMENT = rf"(?:(?<=^)|(?<=\s)|(?<=:))({_ANY(sorted(STATEMENTS))})\b(?!\s*(?:[-+*/%|&]?=|[.\[,]))"
 _INSIDE = rf"(?<![.\w])({_ANY(sorted(INSIDE))}){_NO_NAME}"
 #: The words of a flaw's edits, where an operand or a block follows them.

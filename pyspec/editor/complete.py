@@ -37,7 +37,7 @@ MARK: Final = "mark__"
 DECLARATIONS: Final = (
     "action", "assume", "byzantine role", "const", "deadlock free", "def", "enum", "fair action", "flaw", "ghost var",
     "hint", "import", "init where", "initially", "invariant", "law", "lemma", "liveness", "machine", "message", "model",
-    "network", "bound", "process", "fault action", "fault bound",
+    "network", "bound", "process", "fault action", "fault bound", "guarantee",
     "ordered sort", "procedure", "quorum", "reachable", "record", "refines", "role", "scenario", "signed message",
     "sort", "step", "terminal", "type", "union", "var", "clocks tick", "delay of",
 )  # fmt: skip
@@ -154,7 +154,8 @@ def _complete_edit(words: list[str], decls: tuple[s.Decl, ...]) -> list[Item]:
 def _head(session: Session, path: Path, line: int) -> str:
     """The first word of the declaration around a line."""
     piece = next((p for p in session.version(path).pieces if p.line <= line <= p.end), None)
-    return piece.text.split(None, 1)[0] if piece and piece.text.split() else ""
+    words = piece.text.removeprefix("guarantee ").split(None, 1) if piece else []
+    return words[0] if words else ""
 
 
 def _in_role(session: Session, path: Path, line: int) -> bool:

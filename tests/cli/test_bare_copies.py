@@ -19,9 +19,7 @@ WHOLE = ["paxos", *protocols()]
 STREAM = "fair action stream:\n        when doc.rev > 0\n        send Mutation(doc)"
 PEER_ABORTED = "exists p in RM: phase[p] == aborted"
 COUNT_IN_EPOCH = "len([t for t in history if t.epoch == current_epoch])"
-COUNTER = (
-    "protocol p\nvar x: 0..4 = 0\naction up:\n    when x < 3\n    x += 1\n# --- guarantees\ninvariant low: x < 4\n"
-)
+COUNTER = "protocol p\nvar x: 0..4 = 0\naction up:\n    when x < 3\n    x += 1\nguarantee invariant low: x < 4\n"
 
 
 def list_violated(done):

@@ -39,7 +39,7 @@ CHAIN = """## From the code to a proof
 
 [Refinement testing](refinement.md) compares the steps of each implementation with a specification, whose guarantees are
 proved for any number of nodes. The code itself is therefore tested, not proved. The guarantees are the
-invariants and step properties in the specification's section "guarantees". Liveness is
+invariants and step properties that the specification declares with `guarantee`. Liveness is
 [proved by a rank](proving-liveness.md) where a row says so, and otherwise only model checked."""
 SUMMARY = ("system", "searched", "live", "proved", "implemented")
 COLUMNS = ("specification", "what it is")

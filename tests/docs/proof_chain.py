@@ -2,7 +2,7 @@
 
 A harness names the specification that the steps of its code are tested against. The proof of that specification is the
 file in its `proofs` that imports it, or else the specification itself, if it has lemmas. The chain is closed if that
-file claims every invariant and step property under the specification's heading "guarantees".
+file claims every invariant and step property that the specification declares as a guarantee.
 """
 
 from __future__ import annotations
@@ -81,13 +81,9 @@ def _name_file(path: Path) -> str:
 
 
 def list_guarantees(path: Path) -> list[core.Property]:
-    """The invariants and step properties from a file's heading "guarantees" to its next heading."""
-    lines = path.read_text(encoding="utf-8").splitlines()
-    headings = [number for number, line in enumerate(lines, 1) if line.startswith("# ---")]
-    (start,) = [number for number in headings if "- guarantees" in lines[number - 1]]
-    stop = min(number for number in headings if number > start)
-    own = (prop for prop in library_spec(path).properties if Path(prop.span.file) == path)
-    return [prop for prop in own if prop.kind in ("invariant", "step") and start < prop.span.line < stop]
+    """The invariants and step properties that a file declares as guarantees."""
+    own = [prop for prop in library_spec(path).properties if Path(prop.span.file) == path]
+    return [prop for prop in own if prop.kind in ("invariant", "step") and not prop.is_helper]
 
 
 def list_unclaimed(guarantees: list[core.Property], proof: core.Spec) -> tuple[str, ...]:

@@ -35,7 +35,7 @@ USUAL_WORK = 60 * WORK_PER_SECOND
 FIRST_CLIMB = 1 / 8
 LEAST_CLIMB = 1 / 3
 LOWERING = 1 / 30
-#: A violation of one of these may be harmless, so the hunt goes on for the other claims.
+#: A violation of one of these, or of a helper, may be harmless, so the hunt goes on for the other claims.
 SUPPORTING = ("lemma", "refines")
 
 #: Called before each search with its model, and with the instances of that search and the next ones. It returns the
@@ -208,7 +208,7 @@ class LargerHunt:
             self._record.expected.append((finding, expecting))
         else:
             self._record.finding = finding
-            supporting = {prop.name for prop in rung.start.spec.properties if prop.kind in SUPPORTING}
+            supporting = {prop.name for prop in rung.start.spec.properties if prop.kind in SUPPORTING or prop.is_helper}
             self._is_over = finding.failure not in supporting - self._without
             self._without |= supporting
         self._fitted.clear()

@@ -1,9 +1,9 @@
 """Continues after the first violation, to find a violation of a more important property.
 
-A search stops at the first level with a violation. If that is of a lemma, a refinement or a property that the model
-expects to fail, the real failure (two leaders, a lost write) may come a few steps later. A second search checks only
-the more important properties, up to a state limit. So that both engines agree, a result counts only if its level is
-completed below that limit.
+A search stops at the first level with a violation. If that is of a helper, a lemma, a refinement or a property that the
+model expects to fail, the real failure (two leaders, a lost write) may come a few steps later. A second search checks
+only the more important properties, up to a state limit. So that both engines agree, a result counts only if its level
+is completed below that limit.
 
 If the model expects every violation that was found, the run is about to pass. All other properties must then be
 decided, since a pass claims them too.
@@ -18,13 +18,21 @@ from pyspec.check.plan.ledger import Ledger, SearchLedger
 from pyspec.lang import core
 from pyspec.lang.core.walk import descendants
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import SAFETY, CheckResult, PropertyResult, ended_at_violation, names_of_harm, weight
+from pyspec.model.traces.result import (
+    SAFETY,
+    CheckResult,
+    PropertyResult,
+    ended_at_violation,
+    name_helpers,
+    names_of_harm,
+    weight,
+)
 
 #: The second search may visit GROWTH times as many states as the first, at least LEAST, and twice a pinned count.
 GROWTH = 5
 LEAST = 50_000
-#: In place of LEAST if only lemmas or refinements fail, and no flaw is on. Whoever edited the protocol then asks
-#: whether it is still correct, and this covers the library's `ci` models.
+#: In place of LEAST if only helpers, lemmas or refinements fail, and no flaw is on. Whoever edited the protocol then
+#: asks whether it is still correct, and this covers the library's `ci` models.
 LEAST_AFTER_EDIT = 500_000
 #: The most states beyond an expected violation, where a model need not be finite. --keep-going has no such limit.
 BEYOND_EXPECTED = 2_000_000
@@ -61,7 +69,8 @@ def _look_for_worse(ledger: Ledger, instance: Instance, again: Again, most: int 
     # A model that pins its count is meant to be searched whole, and the harm may lie in its last levels.
     pinned = [one.number for one in instance.model.expects if one.kind in ("states", "symmetric states")]
     limit = max(LEAST, GROWTH * result.distinct, 2 * max(pinned, default=0))
-    violated = {prop.kind for prop in result.properties if prop.verdict == "violated"}
+    helpers = name_helpers(instance.spec)
+    violated = {prop.kind for prop in result.properties if prop.verdict == "violated" and prop.name not in helpers}
     if violated <= {"lemma", "refines"} and not instance.flaws:
         limit = max(limit, LEAST_AFTER_EDIT)
     limit = limit if most is None else min(limit, most)
@@ -122,10 +131,11 @@ def only_expected(result: CheckResult, expected: Collection[str]) -> bool:
 def undecided(instance: Instance, result: CheckResult) -> list[tuple[str, ...]]:
     """The undecided safety properties that matter more than every violated one, in groups: most important first."""
     harm = names_of_harm(instance.spec, instance.flaws)
+    helpers = name_helpers(instance.spec)
     expected = list_expected(instance.model.expects)
 
     def matters(found: PropertyResult) -> int:
-        return EXPECTED if found.name in expected else weight(found.kind, found.name, harm)
+        return EXPECTED if found.name in expected else weight(found.kind, found.name, harm, helpers)
 
     violated = [matters(p) for p in result.properties if p.verdict == "violated" and p.kind != "reachable"]
     left = {p.name: matters(p) for p in result.properties if p.verdict == "incomplete" and p.kind in SAFETY}

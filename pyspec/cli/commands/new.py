@@ -48,8 +48,7 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     overwritten.
 
     A bare copy has no flaws, goals or refinements. Its lemmas are in NAME_proof.pspec, and its normal run is in
-    NAME_run.pspec. If the file has a comment heading `# --- guarantees`, the copy has only the variants above it,
-    and the properties up to the next heading.
+    NAME_run.pspec. If the file declares a `guarantee`, the copy has only the guarantees, and the variants above them.
     """
     from pyspec.run.verbs.next_steps import list_next_steps
 

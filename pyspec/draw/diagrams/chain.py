@@ -49,7 +49,7 @@ def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None
             waiting += [other] if other and among is None else []
             links.append((name, decl))
             pairs.append((name, _name(other or file.parent.joinpath(*dotted), folder)))
-    own = _name(start, folder)
+    own = "" if start.is_dir() else _name(start, folder)
     kept = _around(own, pairs) if not start.is_dir() else {end for pair in pairs for end in pair}
     if not kept:
         raise error(
@@ -59,7 +59,7 @@ def refinement_chain(path: str | Path, among: Iterable[str | Path] | None = None
             else f"{start.name} refines no protocol, and none refines it",
         )
     name = folder.resolve().name if start.is_dir() else start.stem
-    nodes = [_node(one, files.get(one), one == own and not start.is_dir()) for one in sorted(kept)]
+    nodes = [_node(one, files.get(one), one == own) for one in sorted(kept)]
     edges = [_edge(one, other, d) for (one, d), (_, other) in zip(links, pairs) if one in kept and other in kept]
     notes = (f"Omitted because they cannot be read: {', '.join(broken)}.",) if broken else ()
     return Graph(

@@ -221,6 +221,8 @@ class Property:
     assumes_only_fairness: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: Whether nobody wrote it: the `terminal` for the end of all processes, or the prover's lemma about their locals.
     is_implicit: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    #: Whether its file declares guarantees, and this invariant or step property is none of them.
+    is_helper: bool = field(default=False, compare=False, repr=False, kw_only=True)
     #: For a liveness property with a rank: what proves it.
     rank: RankArgument | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: For an obligation of a rank: the name of its liveness property.

@@ -339,7 +339,8 @@ def lower_property(d: s.PropertyDecl, out: Lowered) -> None:
             body = c.Quant(BOOL, "all", name, c.Domain(t.Set(value_type(kind)), kind, span=d.span), body, span=d.span)
         params = ()
     premises = tuple(premise.name for premise in d.premises)
-    out.properties.append(c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises))
+    prop = c.Property(d.kind, d.name, body, None, params, doc, span=d.span, premises=premises, is_helper=d.is_helper)
+    out.properties.append(prop)
 
 
 def check_premises(d: s.PropertyDecl | s.RefinesDecl, decls: tuple[s.Decl, ...]) -> None:

@@ -74,7 +74,7 @@ def move_cited(own: Decls, imported: Decls, cited: Mapping[Span, s.Decl]) -> tup
             return d
         claim = claims[places[d.span]]
         if isinstance(claim, s.PropertyDecl):
-            return replace(claim, kind=d.kind, premises=d.premises)
+            return replace(claim, kind=d.kind, premises=d.premises, is_helper=claim.is_helper and not d.is_guarantee)
         if isinstance(claim, s.LivenessDecl):
             return replace(claim, rank=d.rank)
         assert isinstance(claim, s.RefinesDecl)

@@ -346,7 +346,14 @@ class RoleDecl(Decl):
 
 
 @tree_node
-class PropertyDecl(Decl):
+class Claim(Decl):
+    """A declaration that `guarantee` may precede."""
+
+    is_guarantee: bool = field(default=False, repr=False, kw_only=True)
+
+
+@tree_node
+class PropertyDecl(Claim):
     """invariant, initially, step, reachable, terminal, lemma, assume, law, hint."""
 
     kind: str
@@ -354,10 +361,12 @@ class PropertyDecl(Decl):
     params: tuple[ParamDecl, ...]
     body: Suite
     premises: tuple[Name, ...] = ()
+    #: Its file declares guarantees, and this invariant or step property is none of them.
+    is_helper: bool = field(default=False, compare=False, repr=False, kw_only=True)
 
 
 @tree_node
-class Citation(Decl):
+class Citation(Claim):
     """`invariant PROTOCOL.CLAIM` or `refines CLAIM as in PROTOCOL`. The linker replaces it with what it names."""
 
     kind: str
@@ -368,7 +377,7 @@ class Citation(Decl):
 
 
 @tree_node
-class LivenessDecl(Decl):
+class LivenessDecl(Claim):
     """`assuming` names the temporal assumptions that it uses; None stands for all of them."""
 
     name: str
@@ -380,7 +389,7 @@ class LivenessDecl(Decl):
 
 
 @tree_node
-class DeadlockDecl(Decl):
+class DeadlockDecl(Claim):
     """`deadlock free`."""
 
 

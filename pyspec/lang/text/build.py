@@ -11,6 +11,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.text.edit_syntax import EDIT_RULES
+from pyspec.lang.text.guarantee_syntax import build_guarantee
 from pyspec.lang.text.machine_syntax import list_machine_rules
 from pyspec.lang.text.process_syntax import PROCESS_RULES
 from pyspec.lang.text.rank_syntax import RANK_RULES
@@ -424,6 +425,7 @@ DECLARATIONS: dict[str, Rule] = {
     "param": lambda sp, c: s.ParamDecl((c[0],), c[1] if len(c) > 1 else None, span=sp),
     "param_in": lambda sp, c: s.ParamDecl((c[0],), None, c[1], c[2], span=sp),
     "property": _property,
+    "guarantee": build_guarantee,
     "prop_kind": lambda sp, c: c[0].name,
     "liveness": _liveness,
     "assuming": lambda sp, c: tuple(c),

@@ -6,6 +6,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import syntax
 from pyspec.lang.text.edit_syntax import attach_differences
+from pyspec.lang.text.guarantee_syntax import HINT
 from pyspec.lang.text.lexer import SOFT, Line, Token
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.tables import load_tables
@@ -89,6 +90,8 @@ def declaration(chunk: list[Line], file: str) -> syntax.Decl:
         raise SpecError([Diagnostic("E0106", "a declaration starts at the left margin", first.span)])
     if first.kind in ("name", "int") or (first.kind not in ("string", "process") and first.kind not in SOFT):
         raise SpecError([_not_a_declaration(first)])
+    if first.kind == "guarantee" and [token.kind for token in chunk[0].tokens[1:2]] == ["name"]:
+        raise SpecError([Diagnostic("E0107", "a guarantee needs the kind of its claim", first.span, HINT)])
     result = _parse(chunk, "decl", file)
     assert isinstance(result, syntax.Decl)
     if isinstance(result, syntax.FlawDecl):

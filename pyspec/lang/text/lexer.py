@@ -39,7 +39,7 @@ SOFT = frozenset(
     """scenario signed protocol module import sort ordered enum record union type const quorum message network var ghost
     init def role action on invariant step reachable terminal deadlock liveness lemma assume law flaw model refines
     fair strongly stable volatile restart byzantine expect limit view capacity symmetry procedure hint initially
-    clocks delay machine bound fault""".split()  # noqa: SIM905 - a list would take a line for each
+    clocks delay machine bound fault guarantee""".split()  # noqa: SIM905 - a list would take a line for each
 ) | {word.text for word in select_words("soft")}
 #: The settings of a model that list names.
 _LISTING = ("check", "skip", "keep")
@@ -55,6 +55,7 @@ FOLLOW = {
     "fair": {"action", "on"},
     "restart": {"action"},
     "fault": {"action", "bound"},
+    "guarantee": {"invariant", "initially", "step", "liveness", "law", "deadlock", "lemma", "reachable", "terminal"},
     "byzantine": {"role"},
     "ghost": {"var"},
     "signed": {"message"},
@@ -190,8 +191,8 @@ def _mark(tokens: list[Token], within: set[str]) -> list[Token]:
                 soft = False
             soft = soft or token.text in within or (token.text == "free" and before == "deadlock")
             following = tokens[i + 1] if i + 1 < len(tokens) else None
-            if token.text in ("initially", "scenario", "signed", "clocks", "delay") and soft:
-                soft = token.span.column == 1  # a name, unless it begins a declaration
+            if token.text in ("initially", "scenario", "signed", "clocks", "delay", "guarantee") and soft:
+                soft = token.span.column == 1 or before == "guarantee"  # a name, unless it begins a declaration
             if token.text in ("bound", "machine") and soft:  # a mapping's expression may be `bound - 1`
                 precedes_name = following is not None and following.kind == "name" and following.text not in HARD
                 soft = (token.span.column == 1 or before == "fault") and precedes_name
@@ -395,8 +396,9 @@ def lex(source: Source, first: int = 1) -> Lexed:
     procedures = {line.tokens[1].text for line in result if line.tokens[0].text == "procedure" and line.tokens[1:]}
     for line in result:
         if line.indent == 0:
-            within = WITHIN.get(line.tokens[0].text, set())
-            head = line.tokens[0].text
+            is_prefixed = line.tokens[0].text == "guarantee" and len(line.tokens) > 1
+            head = line.tokens[is_prefixed].text
+            within = WITHIN.get(head, set())
         if head == "machine" and line.indent > 0:
             line.tokens = _mark_places(_mark_machine_line(line.tokens))
             continue
@@ -438,6 +440,8 @@ def _opens(line: Line) -> bool:
         return True
     if last.kind == ":" and first.text in ("restart", "fault"):
         return line.tokens[1].text == "action"
+    if first.text == "guarantee":
+        return last.kind == ":" and line.indent == 0
     return last.kind == ":" and first.text in OPENERS
 
 

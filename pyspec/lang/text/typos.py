@@ -26,7 +26,7 @@ _TOKEN = re.compile(r'"[^"]*"|[()\[\]{}]')
 _WORD = re.compile(r'"[^"]*"|[A-Za-z]{2,}')
 _CLAUSE = re.compile(r"\s*(?:else|elif|or|case)\b")
 _DECLARATION = re.compile(
-    r"\s*(?:(?:strongly )?fair |ghost |ordered |byzantine |restart |fault )?"
+    r"\s*(?:(?:strongly )?fair |ghost |ordered |byzantine |restart |fault |guarantee )?"
     r"(?:action|on|var|const|bound|def|procedure|role|model|message|"
     r"initially|invariant|step|reachable|terminal|deadlock|liveness|enum|sort|record|union|type|network|init|flaw|"
     r"lemma|law) "

@@ -211,17 +211,28 @@ class CheckResult:
 
 #: The weight of a violation by kind of property; lower is more important. Other kinds count as invariants.
 _KINDS = {"refines": 2, "law": 2, "lemma": 3}
+_HELPER = 2
 
 
 def names_of_harm(spec: core.Spec, flaws: Collection[str] = ()) -> frozenset[str]:
-    """The properties that the enabled flaws violate; if none is enabled, those that any flaw violates."""
-    enabled = [flaw for flaw in spec.flaws if flaw.name in flaws] or spec.flaws
-    return frozenset(name for flaw in enabled for name in flaw.violates)
+    """The properties that the enabled flaws violate; if none is enabled, the guarantees that any flaw violates."""
+    if enabled := [flaw for flaw in spec.flaws if flaw.name in flaws]:
+        return frozenset(name for flaw in enabled for name in flaw.violates)
+    return frozenset(name for flaw in spec.flaws for name in flaw.violates) - name_helpers(spec)
 
 
-def weight(kind: str, name: str, harm: Collection[str]) -> int:
-    """The importance of a violation, 0 being highest: properties named by flaws, others, refinements, lemmas."""
-    return 0 if name in harm and kind not in _KINDS else _KINDS.get(kind, 1)
+def name_helpers(spec: core.Spec) -> frozenset[str]:
+    """The invariants and step properties that are no guarantees, although their file declares some."""
+    return frozenset(prop.name for prop in spec.properties if prop.is_helper)
+
+
+def weight(kind: str, name: str, harm: Collection[str], helpers: Collection[str] = ()) -> int:
+    """The importance of a violation, 0 being highest: named by flaws, others, helpers and refinements, lemmas."""
+    if kind in _KINDS:
+        return _KINDS[kind]
+    if name in harm:
+        return 0
+    return _HELPER if name in helpers else 1
 
 
 def by_weight(found: Iterable[PropertyResult]) -> list[PropertyResult]:
@@ -230,7 +241,8 @@ def by_weight(found: Iterable[PropertyResult]) -> list[PropertyResult]:
     def key(one: PropertyResult) -> tuple[int, int]:
         made = one.trace.instance if one.trace is not None else None
         harm = names_of_harm(made.spec, made.flaws) if made is not None else ()
-        return weight(one.kind, one.name, harm), len(one.trace.steps) if one.trace is not None else 0
+        helpers = name_helpers(made.spec) if made is not None else ()
+        return weight(one.kind, one.name, harm, helpers), len(one.trace.steps) if one.trace is not None else 0
 
     return sorted(found, key=key)
 

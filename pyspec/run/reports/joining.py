@@ -15,7 +15,19 @@ from pyspec.model.traces.result import overall
 
 _Report = TypeVar("_Report", bound=Mapping[str, Any])
 
-_OF_MAIN = ("file", "files", "constants", "asked", "each", "seed", "scenarios", "not_tried", "growth", "expectations")
+_OF_MAIN = (
+    "file",
+    "files",
+    "constants",
+    "asked",
+    "helpers",
+    "each",
+    "seed",
+    "scenarios",
+    "not_tried",
+    "growth",
+    "expectations",
+)
 #: The ledger's rules, and those for the keys that a result lacks or has in another form.
 REPORT_RULES: Mapping[str, MergeRule] = {
     **RULES,

@@ -256,6 +256,7 @@ class ContextFields(TypedDict):
     inputs: NotRequired[dict[str, str]]  # in every such search: a digest of each file read, and of the environment
     known_mistakes: NotRequired[list[MistakeReport]]
     asked: NotRequired[list[str]]  # the properties named with --property
+    helpers: NotRequired[list[str]]  # the invariants and step properties that are no guarantees
     guided: NotRequired[bool]  # then there is a seed, too
     files: NotRequired[list[str]]
     notes: NotRequired[list[str]]

@@ -292,15 +292,20 @@ def _strict_reason(report: Report) -> str:
 
 def _qualify_failure(report: Report) -> str:
     """If only checks that support the guarantees have failed: says so, and how the invariants stand."""
-    failed = {check.code for check in of_search(report) if check.exit_code == exits.FAILED}
-    verdicts = {prop["verdict"] for prop in report["properties"] if prop["kind"] in ("invariant", "step")}
-    if not failed or not failed <= SUPPORTING.keys() or not verdicts or "violated" in verdicts:
+    helpers = report.get("helpers", ())
+    checks = (check for check in of_search(report) if check.exit_code == exits.FAILED)
+    failed = {"helper" if check.name in helpers else check.code for check in checks}
+    claims = (prop for prop in report["properties"] if prop["name"] not in helpers)
+    verdicts = {prop["verdict"] for prop in claims if prop["kind"] in ("invariant", "step")}
+    supporting = {"helper": "helpers", **SUPPORTING}
+    if not failed or not failed <= supporting.keys() or not verdicts or "violated" in verdicts:
         return ""
-    kinds = " and ".join(words for kind, words in SUPPORTING.items() if kind in failed)
+    kinds = " and ".join(words for kind, words in supporting.items() if kind in failed)
+    noun = "guarantee" if helpers else "invariant"
     if verdicts == {"holds"}:
-        return f"only {kinds} failed: every invariant that was checked holds"
+        return f"only {kinds} failed: every {noun} that was checked holds"
     advice = "; --keep-going searches on" if report.get("beyond") and not report["stopped_by"] else ""
-    return f"only {kinds} failed, but the invariants are not decided{advice}"
+    return f"only {kinds} failed, but the {noun}s are not decided{advice}"
 
 
 def list_failures(out: Printer, result: RunResult) -> None:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.run.reports.schema import LargerReport, Report
 
-#: A violation of one of these is the bug itself. A lemma, a goal or a count also fails after a harmless edit.
+#: A violation of one of these is the bug itself. A helper, a lemma, a goal or a count also fails after a harmless edit.
 GUARANTEES = ("invariant", "initially", "step", "deadlock_free")
 
 
@@ -34,7 +34,8 @@ def add_larger(
 
 def shows_bug(report: Report) -> bool:
     """Whether a search has found what a hunt would look for."""
-    kinds = {prop["kind"] for prop in report["properties"] if prop["name"] in unexpected_violations(report)}
+    broken = set(unexpected_violations(report)).difference(report.get("helpers", ()))
+    kinds = {prop["kind"] for prop in report["properties"] if prop["name"] in broken}
     has_error = report["verdict"] == "violated" and bool(report["errors"])
     return has_error or not kinds.isdisjoint(GUARANTEES)
 

@@ -270,7 +270,7 @@ def search_and_report(
     from pyspec.check.warnings import add_search_warnings
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import describe_constants
-    from pyspec.model.traces.result import SAFETY
+    from pyspec.model.traces.result import SAFETY, name_helpers
 
     spec = spec or load(request.path)
     given = request
@@ -303,6 +303,8 @@ def search_and_report(
     has_safety = any(prop.kind in SAFETY for prop in result.properties) or has_assertions(instance)
     if has_safety and can_grow(loaded, given.model, dict(given.consts)):
         context["not_tried"]["larger"] = [*given.list_instance_options(), "--larger"]
+    if helpers := name_helpers(instance.spec):
+        context["helpers"] = sorted(helpers)
     if spec.scenarios:
         context["scenarios"] = [scenario.name for scenario in spec.scenarios]
     if result.sample is not None and result.verdict != "violated":

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.claims import name_claim
 from pyspec.run.verbs.bare.drawings import find_normal_run, name_run
-from pyspec.run.verbs.bare.sections import list_within, locate_guarantees
+from pyspec.run.verbs.bare.sections import list_guarantees
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.prove.proof_files import name_proof
 
@@ -37,7 +37,7 @@ def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, 
 
 def _describe_proof(main: ParsedText, proof: ParsedText) -> str:
     """A proof file proves only the guarantees that it names."""
-    claims = (decl for decl in list_within(main, locate_guarantees(main)) if isinstance(decl, s.PropertyDecl))
+    claims = (decl for decl in list_guarantees(main) if isinstance(decl, s.PropertyDecl))
     guarantees = [claim.name for claim in claims if claim.kind in ("invariant", "step")]
     citations = [decl for decl in proof.decls if isinstance(decl, s.Citation)]
     lacking = [name for name in guarantees if name not in map(name_claim, citations)]

@@ -15,7 +15,7 @@ from pyspec.run.verbs.bare.drawings import mentions
 from pyspec.run.verbs.bare.folding import fix_switches
 from pyspec.run.verbs.bare.models import write_importer_model
 from pyspec.run.verbs.bare.pruning import count_uses
-from pyspec.run.verbs.bare.sections import list_within, locate_guarantees, locate_sections, name_superseded
+from pyspec.run.verbs.bare.sections import list_guarantees, list_within, locate_sections, name_superseded
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 
 
@@ -41,7 +41,7 @@ def _list_proved(main: ParsedText) -> Iterator[s.PropertyDecl]:
     claims = [decl for decl in main.decls if isinstance(decl, s.PropertyDecl)]
     premises = {premise.name for claim in claims for premise in claim.premises}
     of_lemmas = [section for section in locate_sections(main) if any(map(_is_lemma, list_within(main, [section])))]
-    needed = list_within(main, [*locate_guarantees(main), *of_lemmas])
+    needed = [*list_guarantees(main), *list_within(main, of_lemmas)]
     for claim in claims:
         is_needed_step = claim.kind == "step" and (claim in needed or claim.name in premises)
         if is_needed_step or claim.kind in ("invariant", "lemma"):

@@ -1,4 +1,4 @@
-"""Finds the sections of a file, which begin at comment headings such as `# --- guarantees`."""
+"""Finds the guarantees of a file, and its sections, which begin at comment headings such as `# --- diagrams`."""
 
 from __future__ import annotations
 
@@ -18,9 +18,16 @@ def locate_sections(file: ParsedText, title: str = "") -> list[range]:
     return sections
 
 
-def locate_guarantees(file: ParsedText) -> list[range]:
-    """The sections of guarantees. Without any, the whole file."""
-    return locate_sections(file, "guarantees") or [range(len(file.text))]
+def list_guarantees(file: ParsedText) -> list[s.Claim]:
+    """The claims that are declared as guarantees. Without any, all claims."""
+    claims = [decl for decl in file.decls if isinstance(decl, s.Claim)]
+    return [claim for claim in claims if claim.is_guarantee] or claims
+
+
+def locate_guarantees(file: ParsedText) -> range:
+    """The offsets from the first declared guarantee to the end of the last. Without any, the whole file."""
+    places = [file.locate(claim) for claim in list_guarantees(file) if claim.is_guarantee]
+    return range(places[0][0], places[-1][1]) if places else range(len(file.text))
 
 
 def list_within(file: ParsedText, sections: Iterable[range]) -> list[s.Decl]:

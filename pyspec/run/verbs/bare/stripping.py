@@ -1,6 +1,6 @@
 """Chooses the declarations of a bare copy.
 
-The guarantees are the claims under each comment heading "guarantees", or all claims if the file has no such heading.
+It keeps the claims that are declared as guarantees, or all claims if the file declares none.
 Flaws are off in the copy. Variants and Boolean constants have their defaults, unless they stand above the guarantees,
 or the default model or a machine sets them.
 """
@@ -21,7 +21,7 @@ from pyspec.run.verbs.bare.models import list_default_settings, write_models
 from pyspec.run.verbs.bare.omissions import describe_omissions
 from pyspec.run.verbs.bare.proof import move_definitions, outline_proof, strip_proof
 from pyspec.run.verbs.bare.pruning import prune
-from pyspec.run.verbs.bare.sections import locate_guarantees, locate_sections
+from pyspec.run.verbs.bare.sections import list_guarantees, locate_guarantees, locate_sections
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 from pyspec.run.verbs.prove.proof_files import name_proof
 
@@ -98,13 +98,9 @@ def _name_declared_by(file: ParsedText, switches: Collection[str]) -> Iterator[s
 
 
 def _name_guarantees(file: ParsedText) -> Iterator[str]:
-    """Yield the properties that the copy of a file keeps, so that its importer can still name them."""
-    guarantees = locate_guarantees(file)
-    for decl in file.decls:
-        if isinstance(decl, s.PropertyDecl) and decl.kind in _GUARANTEES:
-            start, _ = file.locate(decl)
-            if any(start in section for section in guarantees):
-                yield decl.name
+    """The properties that the copy of a file keeps, so that its importer can still name them."""
+    claims = (claim for claim in list_guarantees(file) if isinstance(claim, s.PropertyDecl))
+    return (claim.name for claim in claims if claim.kind in _GUARANTEES)
 
 
 def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[str, bool]]:
@@ -114,9 +110,12 @@ def _list_switches(file: ParsedText, given: Collection[str]) -> Iterator[tuple[s
         if isinstance(decl, s.FlawDecl):
             yield decl.name, False
         elif isinstance(decl, s.ConstDeclaration) and (default := get_truth(decl.default)) is not None:
-            # The edits of a variant that is on by default belong to the protocol.
             start, _ = file.locate(decl)
-            is_switch = not default and start >= guarantees[0].start if decl.edits else start >= guarantees[-1].stop
+            is_variant = bool(decl.edits)
+            # The edits of a variant that is on by default belong to the protocol.
+            is_variant_of_checks = is_variant and not default and start >= guarantees.start
+            is_constant_of_checks = not is_variant and start >= guarantees.stop
+            is_switch = is_variant_of_checks or is_constant_of_checks
             if is_switch and decl.name not in given:
                 yield decl.name, default
 
@@ -130,11 +129,11 @@ def _strip(
     gone: Collection[str],
 ) -> ParsedText:
     """The file with its protocol, its guarantees and the `wanted` declarations."""
-    guarantees = locate_guarantees(file)
+    guarantees = list_guarantees(file)
     own_switches = dict(_list_switches(file, given))
 
     def is_guarantee(decl: s.Decl) -> bool:
-        return any(file.locate(decl)[0] in section for section in guarantees)
+        return any(decl is claim for claim in guarantees)
 
     def is_kept(decl: s.Decl) -> bool:
         if decl in wanted:
@@ -162,7 +161,7 @@ def _strip(
         if isinstance(decl, s.MachineDecl):
             splices += remove_causes(file, decl, gone)
         if isinstance(decl, s.Citation) and decl.kind == "lemma":
-            start, _ = file.locate(decl)
+            start = file.text.index(decl.kind, file.locate(decl)[0])
             splices.append(TextSplice(start, start + len(decl.kind), "invariant"))
         if isinstance(decl, s.PropertyDecl | s.Citation) and decl.premises:
             splices.append(remove_clause(file, "from", decl.premises[0], decl.premises[-1]))
@@ -172,7 +171,7 @@ def _strip(
     drawings = [decl for decl in kept if isinstance(decl, s.MachineDecl)]
     drawn_in = [decl.model.name for decl in drawings if decl.model]
     headings = {part.start for part in locate_sections(file) for decl in drawings if file.locate(decl)[0] in part}
-    comments = re.compile(r"(?m)^#.*\n").finditer(file.text, guarantees[-1].stop)
+    comments = re.compile(r"(?m)^#.*\n").finditer(file.text, locate_guarantees(file).stop)
     splices += [TextSplice(*comment.span()) for comment in comments if comment.start() not in headings]
     text = _cut_closing_comments(file.apply(splices))
     if models := write_models(file, {*values, *name_claims(tuple(dropped))}, drawn_in):
