@@ -259,6 +259,30 @@ def test_diff_names_a_changed_scenario(diff, new, changes):
     assert result.exit_code == 1
 
 
+COINS = """protocol coins
+var side: 0..2 = 0
+action toss:
+    let old = side
+    either:
+        any face in 1..2
+        side = face
+    or:
+        any edge in 1..2
+        side = max(old, edge)
+"""
+
+
+@pytest.mark.parametrize(
+    ("line", "changes"),
+    [("toss(face = 1)", []), ("toss(face = 2)", ["s"]), ("toss(edge = 1)", ["s"]), ("toss", ["s"])],
+)
+def test_diff_compares_the_choices_that_a_scenario_names(diff, line, changes):
+    guarded = COINS.replace("let old = side", "when side == 0\n    let old = side\n    let unused = old")
+    result = diff(COINS + write("s", "toss(face = 1)"), guarded + write("s", line))
+    assert [change.name for change in result.definitions] == changes
+    assert "No longer possible: a run of 2 steps" in result.text
+
+
 def test_diff_says_that_it_decides_no_scenario(diff):
     old = COUNTER + write("s", "up(2)", "...", "when even")
     result = diff(old, old.replace("by", "amount") + "action never:\n    when x > 4\n    x = 0\n")

@@ -23,6 +23,7 @@ from pyspec.lang.core.walk import (
     descendants,
     descendants_through_calls,
     functions_called,
+    locals_in,
     parameter_bounds,
     variables_read,
 )
@@ -190,6 +191,9 @@ class Definitions:
         steps = set()
         for pattern in line.patterns:
             inside = self.forms.inside_action(pattern.action)
+            # The other names are those of an `any`, which a scenario can give only by name.
+            for name in locals_in(pattern.tests) - inside.locals.keys():
+                inside = inside.define(name, self.forms.number("chosen", str(name)))
             steps.add((pattern.action, frozenset(self.forms.of(test, inside) for _, test in pattern.tests)))
         return line.kind, frozenset(steps)
 
