@@ -111,7 +111,9 @@ def list_goals(instance: Instance) -> tuple[str, ...]:
     return tuple(prop.name for prop in instance.spec.properties if prop.kind == "reachable")
 
 
-def _settle_edits(spec: core.Spec, scenario: core.Scenario, flaws: tuple[str, ...]) -> tuple[core.Spec, core.Scenario]:
+def settle_scenario(
+    spec: core.Spec, scenario: core.Scenario, flaws: tuple[str, ...]
+) -> tuple[core.Spec, core.Scenario]:
     """Both with the steps that processes have with these flaws."""
     settled = InstanceRecipe(spec, choose_scenario_model(spec, scenario), {}, flaws).settle_edits()
     if settled is spec:
@@ -125,7 +127,7 @@ def run_scenario(
     spec: core.Spec, scenario: core.Scenario, flaws: tuple[str, ...], search: GoalSearch = search_in_python
 ) -> ScenarioRun:
     """Searches for a run that fits a scenario, with these flaws switched on. Raises SpecError."""
-    spec, scenario = _settle_edits(spec, scenario, flaws)
+    spec, scenario = settle_scenario(spec, scenario, flaws)
     searcher = _ScenarioSearcher(spec, choose_scenario_model(spec, scenario), flaws, search)
     stages = _split_at_gaps(scenario.lines)
     unwritten = list_unwritten_steps(spec, scenario.lines)
@@ -145,7 +147,7 @@ def confirm_run(
     """The outcome in continuous time, given that on ticks. A scenario may count ticks instead."""
     if not is_timed(spec):
         return run
-    spec, scenario = _settle_edits(spec, scenario, flaws)
+    spec, scenario = settle_scenario(spec, scenario, flaws)
     unwritten = list_unwritten_steps(spec, scenario.lines)
     if not any(action.timing == "tick" and core.StepPattern(action.name) in unwritten for action in spec.actions):
         return replace(run, skipped=(*run.skipped, SkippedClaim("the runs between ticks", ABOUT_TICKS, excused=True)))

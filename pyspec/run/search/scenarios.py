@@ -12,7 +12,14 @@ from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check.claims import BUDGETS, STALE
 from pyspec.check.realtime.subdivided import subdivide
-from pyspec.check.scenario.scenarios import GoalSearch, ScenarioRun, confirm_run, list_goals, run_scenario
+from pyspec.check.scenario.scenarios import (
+    GoalSearch,
+    ScenarioRun,
+    confirm_run,
+    list_goals,
+    run_scenario,
+    settle_scenario,
+)
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, choose_model, describe_constants
@@ -132,6 +139,16 @@ def _list_violated(trace: Trace) -> Iterator[str]:
 
 
 def _decide(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, search: GoalSearch) -> ScenarioRun:
+    settled, restated = settle_scenario(spec, scenario, claim.flaws)
+    run = _decide_in(settled, restated, claim, search)
+    if claim.possible and run.outcome == "impossible" and settled is not spec:
+        # A run that 0.5.0 saved has a step wherever an edit may apply, even if it is off. A copy keeps those steps.
+        earlier = _decide_in(replace(spec), scenario, claim, search)
+        return earlier if earlier.outcome == "possible" else run
+    return run
+
+
+def _decide_in(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioClaim, search: GoalSearch) -> ScenarioRun:
     # Only a run without flaws is tested against the properties. For the others, instantiating those is wasted.
     bare = replace(spec, properties=tuple(prop for prop in spec.properties if prop.kind == "assume"), refines=())
     run = run_scenario(spec if claim.possible and not claim.flaws else bare, scenario, claim.flaws, search)
