@@ -460,6 +460,8 @@ class Spec:
     edits: tuple[AppliedEdit, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: Desugars the text again with only some edits of bodies. `replace` drops it too.
     keep_edits: Callable[[EditChoice], Spec] | None = field(default=None, compare=False, repr=False, init=False)
+    #: Desugars the text again with the steps that 0.5.0 gave its processes; None without any. `replace` drops it too.
+    desugar_earlier: Callable[[], Spec] | None = field(default=None, compare=False, repr=False, init=False)
 
 
 __all__ = [

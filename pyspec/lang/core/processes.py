@@ -23,6 +23,8 @@ class ProcessPlace:
     name: str
     labels: tuple[str, ...]
     span: Span
+    #: Only 0.5.0 stopped there: see `desugar/processes/loop_heads.py`.
+    is_loop_head: bool = False
 
 
 @dataclass(frozen=True)

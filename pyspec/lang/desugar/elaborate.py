@@ -77,8 +77,34 @@ def elaborate(linked: Linked) -> c.Spec:
 
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
     """Like `elaborate`, but also returns the symbol table, for typing further expressions later."""
+    try:
+        return _elaborate_with_edits(linked)
+    except SpecError as wrong:
+        # A scenario or lemma that 0.5.0 wrote may name the head of a loop. The file then keeps those places.
+        # An appended question must not change the places: it is evaluated in states of the file alone.
+        is_in_file = any(found.span.file in linked.files for found in wrong.diagnostics)
+        if is_in_file and not linked.stops_at_loop_heads and _has_process(linked):
+            with suppress(SpecError):
+                return _elaborate_with_edits(replace(linked, stops_at_loop_heads=True))
+        raise
+
+
+def _has_process(linked: Linked) -> bool:
+    decls = (*linked.decls, *(d for a in linked.abstracts for d in a.decls))
+    items = (item for d in decls for item in (d.items if isinstance(d, s.RoleDecl) else (d,)))
+    return any(isinstance(item, s.ProcessDecl) for item in items)
+
+
+def _elaborate_with_edits(linked: Linked) -> tuple[c.Spec, Names]:
     spec, names, linked = type_with_fitting_edits(linked, lambda tried: (*_resolve_members(tried), tried))
+    if spec.processes:
+        object.__setattr__(spec, "desugar_earlier", partial(_desugar_earlier, linked))
     return _attach_edits(spec, linked), names
+
+
+def _desugar_earlier(linked: Linked) -> c.Spec:
+    # The result has no `keep_edits`, so its edits stay conditionals, as they did in 0.5.0.
+    return _resolve_members(replace(linked, stops_at_loop_heads=True))[0]
 
 
 def _attach_edits(spec: c.Spec, linked: Linked) -> c.Spec:
@@ -139,6 +165,7 @@ def _lower_protocol(linked: Linked, is_plain: bool = False) -> Lowered:
     names = declare(linked.decls, diagnostics, linked.imports)
     names.generic_patterns = linked.generic_patterns
     names.is_plain = is_plain
+    names.stops_at_loop_heads = linked.stops_at_loop_heads
     names.lines = linked.quote_statements()
     if diagnostics:
         raise SpecError(list(dict.fromkeys(diagnostics))[:MAX_ERRORS])
@@ -251,6 +278,7 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     names = declare(linked.decls + a.decls, diagnostics, linked.imports)
     names.watch = out.names.watch
     names.generic_patterns = linked.generic_patterns
+    names.stops_at_loop_heads = linked.stops_at_loop_heads
     below = Lowered(names)
     read = tabulate_reads(out.functions)
     below.functions += [f for f in out.functions if not read[f.name]]  # shared constants may call these
@@ -413,7 +441,7 @@ def _lower_processes(decls: tuple[s.Decl, ...], out: Lowered) -> bool:
             if isinstance(item, s.ProcessDecl):
                 from pyspec.lang.desugar.processes.lowering import lower_process
 
-                out.attempt(partial(lower_process, item, role, out))
+                out.attempt(partial(lower_process, item, role, decls, out))
     out.attempt(partial(define_early_places, out))
     return len(out.found) == count
 

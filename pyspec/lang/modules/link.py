@@ -64,6 +64,8 @@ class Linked:
     selection: EditSelection = dataclasses.field(default_factory=EditSelection, kw_only=True, compare=False)
     parsed: _ParsedFiles | None = dataclasses.field(default=None, kw_only=True, compare=False, repr=False)
     appended: tuple[s.Decl, ...] = dataclasses.field(default=(), kw_only=True, compare=False, repr=False)
+    #: Whether its processes get the further places of 0.5.0: see `desugar/processes/loop_heads.py`.
+    stops_at_loop_heads: bool = dataclasses.field(default=False, kw_only=True)
 
     def append(self, *decls: s.Decl) -> Linked:
         """The protocol with further declarations, such as a goal from the command line."""
@@ -77,7 +79,8 @@ class Linked:
     def select(self, selection: EditSelection) -> Linked:
         """Link the same texts again, leaving out other edits."""
         assert self.parsed is not None
-        return link_file(self.parsed.main, self.parsed, selection).append(*self.appended)
+        again = link_file(self.parsed.main, self.parsed, selection).append(*self.appended)
+        return dataclasses.replace(again, stops_at_loop_heads=self.stops_at_loop_heads)
 
 
 @dataclasses.dataclass(frozen=True)

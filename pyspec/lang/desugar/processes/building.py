@@ -275,6 +275,7 @@ class FlowBuilder:
 
     @contextmanager
     def _loop(self, head: FlowNode, test: c.Expr, span: Span) -> Iterator[None]:
+        head.is_loop_head = True
         after = self._make("link", span)
         fork = None if test == c.Lit(BOOL, True) else self._add_test(test, span)
         outer = self._jumps

@@ -35,6 +35,7 @@ class FlowNode:
     is_glued: bool = False
     #: It is the head of a `while true` that nothing leaves.
     is_endless: bool = False
+    is_loop_head: bool = False
     binds_arguments: bool = False
     is_place: bool = False
 

@@ -19,13 +19,14 @@ from pyspec.lang.desugar.lower import Lowered, choose_name, node_guards, op, rol
 from pyspec.lang.desugar.processes.building import FlowBuilder
 from pyspec.lang.desugar.processes.graph import FlowNode, find_live
 from pyspec.lang.desugar.processes.joining import ProcessSteps, StepTree, Switch, require_switch
+from pyspec.lang.desugar.processes.loop_heads import stop_at_loop_heads
 from pyspec.lang.desugar.processes.storage import ProcessStorage
 from pyspec.lang.typing.names import Role
 
 
-def lower_process(d: s.ProcessDecl, role: Role | None, out: Lowered) -> None:
+def lower_process(d: s.ProcessDecl, role: Role | None, decls: tuple[s.Decl, ...], out: Lowered) -> None:
     """Lower a `process` declaration."""
-    _ProcessLowering(d, role, out).add_to_spec()
+    _ProcessLowering(d, role, decls, out).add_to_spec()
 
 
 def _name_places(nodes: list[FlowNode]) -> dict[FlowNode, ProcessPlace]:
@@ -38,12 +39,12 @@ def _name_places(nodes: list[FlowNode]) -> dict[FlowNode, ProcessPlace]:
         own = [label for label in labels if sizes[label] == 1]
         name = own[-1] if own else name_apart(f"line_{node.span.line}", taken)
         taken.add(name)
-        places[node] = ProcessPlace(DONE if node.kind == "end" else name, labels, node.span)
+        places[node] = ProcessPlace(DONE if node.kind == "end" else name, labels, node.span, node.is_loop_head)
     return places
 
 
 class _ProcessLowering:
-    def __init__(self, d: s.ProcessDecl, role: Role | None, out: Lowered) -> None:
+    def __init__(self, d: s.ProcessDecl, role: Role | None, decls: tuple[s.Decl, ...], out: Lowered) -> None:
         self._decl, self._role, self._out = d, role, out
         self._var = f"{role.name}.{d.name}" if role else d.name
         self._refuse_taken_name()
@@ -54,6 +55,8 @@ class _ProcessLowering:
         builder.add_process(d.body, self._env.child())
         self._live = find_live(builder.nodes, storage.cells, len(storage.path))
         self._steps = ProcessSteps(builder.nodes[0])
+        if out.names.stops_at_loop_heads:
+            self._steps = stop_at_loop_heads(self._steps, d, builder.nodes, decls)
         self._places = _name_places([node for node in builder.nodes if node in self._steps.places])
         self._enum = t.Enum(f"{self._var}.Place", tuple(place.name for place in self._places.values()))
         out.names.types[self._enum.name] = self._enum
