@@ -5,6 +5,8 @@
    it also has what the trace lacks.
 3. The trace is shown as it was recorded, in an instance that is made for it and has no behaviour or properties.
 
+A run of the steps that 0.5.0 gave to processes counts as the first case, once it is converted to today's steps.
+
 Except in the first case, notes say how the two differ. No verdict rests on any of this.
 """
 
@@ -17,6 +19,8 @@ from itertools import islice
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
+from pyspec.check.earlier_runs import convert_run, is_run, make_earlier_instance
+from pyspec.check.realtime.subdivided import subdivide_as_saved
 from pyspec.check.stepping import GrowingMachine
 from pyspec.check.walker import SAFETY
 from pyspec.draw.saved import Json, Misfit, Saved, trace_of, value_of
@@ -33,6 +37,7 @@ from pyspec.model.traces.trace import Failing, Step, Trace
 
 #: How many runs that agree with the trace so far are followed. Dropping the others can only lead to the third way.
 MAX_RUNS = 200
+CONVERTED = "the trace has the steps that 0.5.0 gave to processes; the same run is shown with those of today"
 
 
 @dataclass(frozen=True)
@@ -51,14 +56,16 @@ def open_trace(saved: Saved, instances: Sequence[Instance], path: str) -> Opened
     """
     misfits = []
     for instance in instances:
+        trace = None
         try:
-            trace = trace_of(saved.trace, instance, path)
+            trace = _read_whole(saved, instance, path)
         except SpecError as misfit:
             misfits.append(misfit)
-            continue
-        # A model without faults has no variables for their budgets, and nothing is lost by leaving those out.
-        unread = _first_state(saved).keys() - {var.name for var in instance.spec.vars}
-        if all(name.startswith("budget.") for name in unread):
+        # The name of a place may have stood for another one, so it is not enough that the names fit.
+        may_be_earlier = bool(instance.spec.processes) and (trace is None or not is_run(trace))
+        if may_be_earlier and (converted := _convert_earlier(saved, instance, path)) is not None:
+            return OpenedTrace(converted, instance, (CONVERTED,))
+        if trace is not None:
             return OpenedTrace(trace, instance)
     spec = instances[0].spec
     # A report names its protocol. A bare trace can only be recognised by its variables.
@@ -78,6 +85,30 @@ def open_trace(saved: Saved, instances: Sequence[Instance], path: str) -> Opened
     note = "it is shown as recorded, and its property is not evaluated; if the specification has not changed, "
     note += "use the same -m, -c and --flaw as for the check that wrote it"
     return OpenedTrace(_read_as_recorded(saved.trace, recorded), recorded, (*differences, note))
+
+
+def _read_whole(saved: Saved, instance: Instance, path: str) -> Trace | None:
+    """The trace in an instance; None if that would leave out a variable. Raises SpecError."""
+    trace = trace_of(saved.trace, instance, path)
+    # A model without faults has no variables for their budgets, and nothing is lost by leaving those out.
+    unread = _first_state(saved).keys() - {var.name for var in instance.spec.vars}
+    return trace if all(name.startswith("budget.") for name in unread) else None
+
+
+def _convert_earlier(saved: Saved, instance: Instance, path: str) -> Trace | None:
+    """The run of an instance that stands for a trace of 0.5.0; None if it is no such trace."""
+    earlier = make_earlier_instance(instance)
+    try:
+        stored = None if earlier is None else _read_whole(saved, earlier, path)
+    except SpecError:
+        return None
+    if stored is None or not is_run(stored):
+        return None
+    run = convert_run(stored, subdivide_as_saved(instance, saved.trace.get("ticks_per_unit", 1)))
+    if run is None or run.loop_start is not None:
+        return run
+    assert run.instance is not None
+    return replace(run, failing=_confirm_failing(saved.trace.get("failing"), Machine(run.instance), run))
 
 
 def _first_state(saved: Saved) -> Json:
@@ -198,7 +229,11 @@ def _confirm_failing(failing: object, machine: Machine, trace: Trace) -> Failing
     """The property that the file names, if today's property of that name is false at the end of the trace."""
     name = failing.get("property") if isinstance(failing, dict) else None
     for prop in machine.instance.spec.properties:
-        if prop.name == name and prop.kind in SAFETY and violates(machine, prop.name, trace.states()):
+        if (
+            prop.name == name
+            and prop.kind in SAFETY | {"deadlock_free"}
+            and violates(machine, prop.name, trace.states())
+        ):
             return Failing(prop.name)
     return None
 

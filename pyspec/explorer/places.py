@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from itertools import chain, combinations, islice
 from urllib.parse import parse_qsl, urlencode
 
-from pyspec.check.walker import WalkError
+from pyspec.check.earlier_runs import convert_run, make_earlier_instance
+from pyspec.check.walker import Walk, WalkError
 from pyspec.explorer.choice import Choice
+from pyspec.explorer.searching import Searcher
 from pyspec.model.data.state import State
 
 #: The format version (docs/formats.md). Only a position on finer ticks needs it; a link without `v=` has version 1.
@@ -55,6 +57,27 @@ def place_of(text: str) -> Place:
     flaws = tuple(value for key, value in pairs if key == "f")
     choice = Choice(one.get("m"), given, flaws, one.get("s"), one.get("n"))
     return Place(choice, tuple(map(int, path)), one.get("k", ""), int(ticks))
+
+
+def follow_earlier_place(path: Walk, wanted: Place) -> bool:
+    """Moves a path to a position whose numbers count the steps that 0.5.0 gave to processes, if it is such a one."""
+    instance = make_earlier_instance(path.written)
+    if instance is None:
+        return False
+    earlier = Walk(instance, Searcher())
+    earlier.use_ticks(wanted.ticks_per_unit)
+    try:
+        earlier.along(list(wanted.numbers))
+    except WalkError:
+        return False
+    # A link does not name its release. Only the fingerprint shows that its numbers were meant in this way.
+    if wanted.check != fingerprint(earlier.state):
+        return False
+    run = convert_run(earlier.trace(), path.instance)
+    if run is not None:
+        path.follow(run)
+        path.go_to(len(run))
+    return run is not None
 
 
 def fingerprint(state: object) -> str:

@@ -29,7 +29,7 @@ from pyspec.draw.outdated import open_trace
 from pyspec.draw.saved import Saved, read_json, traces_in
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.logs import follow_log
-from pyspec.explorer.places import Place, find_gained, fingerprint, place_of
+from pyspec.explorer.places import Place, find_gained, fingerprint, follow_earlier_place, place_of
 from pyspec.explorer.searching import Searcher
 from pyspec.explorer.unfolding import Unfolding
 from pyspec.lang import core
@@ -334,9 +334,16 @@ class Session:
         wanted = place_of(place)
         path = Walk(wanted.choice.instance(self.spec), self.searcher, self._asker(wanted.choice))
         path.use_ticks(wanted.ticks_per_unit)
-        path.along(list(wanted.numbers))
+        try:
+            path.along(list(wanted.numbers))
+            is_same = not wanted.check or wanted.check == fingerprint(path.state)
+        except WalkError:
+            if not follow_earlier_place(path, wanted):
+                raise
+            is_same = True
+        is_same = is_same or follow_earlier_place(path, wanted)
         self._enter(path, wanted.choice)
-        if wanted.check and wanted.check != fingerprint(path.state):
+        if not is_same:
             if gained := find_gained(path.state, wanted.check):
                 self.said = f"this position was saved without {', '.join(gained)}; the rest is as it was"
             else:

@@ -139,7 +139,7 @@ class SpecificationSystem:
 
     def _record(self, decided: Sequence[core.Property], visit: Visit) -> None:
         for prop in decided:
-            self.walks.confirm(prop, self._make_trace(visit))
+            self.walks.confirm(prop, self.make_trace(visit))
         if any(prop.kind != "reachable" for prop in decided):
             raise ModelFailed
 
@@ -148,10 +148,11 @@ class SpecificationSystem:
         try:
             yield
         except EvaluationError:
-            self.walks.confirm(None, self._make_trace(visit))
+            self.walks.confirm(None, self.make_trace(visit))
             raise ModelFailed from None
 
-    def _make_trace(self, visit: Visit) -> Trace:
+    def make_trace(self, visit: Visit) -> Trace:
+        """The run that ends in a visit."""
         return Trace(tuple(map(_make_step, visit.list_transitions())), instance=self.instance)
 
     def list_disabled(self, visit: Visit, enabled: Sequence[Any], earlier: Sequence[Any]) -> list[tuple[str, Picks]]:

@@ -39,6 +39,8 @@ class ItfFollower:
         self._trace = trace
         self._system = system
         self._values = values
+        #: After `validate` has accepted the trace: the runs that agree with it.
+        self.runs: list[Visit] = []
         self._variables = _match_variables(list(trace.states[0]), system.variables)
         if not self._variables:
             hint = f"its variables: {', '.join(system.variables)}"
@@ -72,6 +74,7 @@ class ItfFollower:
                 break
             widest = max(widest, len(runs))
             del runs[most_states:]
+        self.runs = runs
         events = rejection.explained if rejection else len(trace.states)
         checked = CheckedClaim("the trace is a behaviour", "sampled", plural(events, "state"))
         scope = VerdictScope((checked,), (), tuple(self._list_skipped()))

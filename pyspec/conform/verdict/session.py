@@ -20,8 +20,8 @@ import gc
 import math
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -200,12 +200,24 @@ def _perhaps_cut_off(files: Iterable[str], form: LogForm) -> Iterator[Diagnostic
 
 def load_mapping(spec: str | Path, mapping: str | Path) -> TraceMapping:
     """Loads a specification and a mapping file. Raises SpecError with all errors."""
-    return TraceMapping(load_vocabulary(find(spec, folders=False)), read_mapping(mapping))
+    return _map_to_file(find(spec, folders=False), partial(read_mapping, mapping))
 
 
 def make_mapping(spec: str | Path, text: str, file: str = "<mapping>") -> TraceMapping:
     """Like `load_mapping`, with the mapping as a string."""
-    return TraceMapping(load_vocabulary(find(spec, folders=False)), parse_mapping(text, file))
+    return _map_to_file(find(spec, folders=False), partial(parse_mapping, text, file))
+
+
+def _map_to_file(path: str, read: Callable[[], MappingText]) -> TraceMapping:
+    known = load_vocabulary(path)
+    text = read()
+    try:
+        return TraceMapping(known, text)
+    except SpecError:
+        if known.spec.processes:  # a mapping of 0.5.0 may name the step from the head of a loop
+            with suppress(SpecError):
+                return TraceMapping(load_vocabulary(path, stops_at_loop_heads=True), text)
+        raise
 
 
 class Session:

@@ -331,6 +331,8 @@ def _of_expectation(report: Report, expectation: ExpectationReport) -> Outcome:
     if expectation["expected"] != "violated":
         what = f"{expectation['expected']} {what}"
     problem = "" if expectation["met"] else f"expected {what}, found {expectation['found']}"
+    if "hint" in expectation:
+        problem += f": {expectation['hint']}"
     at = _at(report, suite_of(report), f"expect {expectation['what']}", expectation)
     undecided = report["stopped_by"] or expectation["found"] in ("incomplete", "unknown")
     return replace(at, problem=problem, code="expectation", severity=exits.BUDGET if undecided else exits.FAILED)

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Literal, cast
 
 from pyspec.base.deadline import OUT_OF_TIME
 from pyspec.base.diagnostics import Diagnostic, SpecError
@@ -190,7 +190,8 @@ def expectations(expects: Sequence[Expect], report: EngineReport, *, symmetric: 
 
 def of_expectation(expect: Expect, what: str, expected: int | str, found: int | str, *, met: bool) -> ExpectationReport:
     """One `expect` of a model, compared with a search."""
-    return {"what": what, "expected": expected, "found": found, "met": met, **place(expect.span)}
+    line = {"what": what, "expected": expected, "found": found, "met": met, **place(expect.span)}
+    return cast("ExpectationReport", line)  # mypy fears that the place has an optional field
 
 
 def expectations_in(report: Report) -> tuple[Expectation, ...]:

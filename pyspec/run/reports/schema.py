@@ -113,6 +113,7 @@ class ExpectationReport(PlaceFields):
     expected: int | str
     found: int | str
     met: bool
+    hint: NotRequired[str]  # why a count may have changed
 
 
 class MistakeReport(TypedDict):

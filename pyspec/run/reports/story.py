@@ -186,6 +186,8 @@ def expectation_lines(report: Report) -> list[Line]:
         else:
             actual = count(expectation["found"]) if isinstance(expectation["found"], int) else str(expectation["found"])
             out.append(Line.assemble("  ", f"expect {expected}", (f"  NOT MET: found {actual}", "bold red")))
+            if "hint" in expectation:
+                out.append(Line(f"    hint: {plain(expectation['hint'])}"))
     return out
 
 

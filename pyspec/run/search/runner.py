@@ -271,6 +271,7 @@ def search_and_report(
     from pyspec.check.widening import Widening
     from pyspec.model.instances.instance import describe_constants
     from pyspec.model.traces.result import SAFETY
+    from pyspec.run.reports.recounts import explain_unmet_counts
 
     spec = spec or load(request.path)
     given = request
@@ -317,6 +318,7 @@ def search_and_report(
         if growth:
             context["growth"] = growth
     compared = _compare_expects(of_result(result, request.path), request, instance, expects, progress, full_only)
+    compared = explain_unmet_counts(compared, loaded)
     scope = scope_of_search(instance, result)
     if request.recheck:
         scope = add_recheck(scope, result, request.seed)
