@@ -152,6 +152,7 @@ CHANGES = (
     _rewrite(reuse_names),
     _rewrite(rewrites.add_dead_action),
     _rewrite(rewrites.widen_range),
+    _rewrite(rewrites.declare_guarantees),
     _rewrite(rewrites.swap_bounds),
     _rewrite(rewrites.add_field),
     _rewrite(rewrites.move_to_import),

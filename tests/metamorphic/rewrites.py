@@ -153,6 +153,11 @@ def restate_properties(subject: Subject, random: Random) -> Subject:
     return replace(subject, claims=tuple(map(restate, subject.claims)))
 
 
+def declare_guarantees(subject: Subject, random: Random) -> Subject:
+    """Makes some claims guarantees, and so the others helpers. That only decides which violation is reported first."""
+    return replace(subject, guarantees=frozenset(claim.name for claim in subject.claims if random.random() < 0.6))
+
+
 def assume_fairness(subject: Subject, random: Random) -> Subject:
     """States the fairness of each action without parameters as an assumption."""
     if any("assuming" in claim.text for claim in subject.claims):

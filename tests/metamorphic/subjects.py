@@ -42,6 +42,7 @@ class Subject:
     actions: tuple[str, ...] = ()  # names for `taken` and `enabled`
     shadows: bool = False  # the importer declares the imported names that it does not use
     cites: bool = False  # the importer names the imported properties instead of repeating them
+    guarantees: frozenset[str] = frozenset()  # the claims that are declared with that word, where they can be
 
     @property
     def flaws(self) -> list[str]:
@@ -104,6 +105,9 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
     if subject.shadows:
         used = re.sub(rf"{name}_core\.\w+", "", "\n".join([*files[name], *claims, *dict(subject.scales)]))
         files[name] += declare_namesakes(subject.declarations, used)
+    for claim in subject.guarantees:
+        declared = rf"(?m)^(?=(invariant|initially|step|liveness|law) (\w+\.)?{claim}\b)"
+        files = {stem: [re.sub(declared, "guarantee ", line) for line in lines] for stem, lines in files.items()}
     texts = {f"{stem}.pspec": _fill_marks("\n".join(lines) + "\n", subject) for stem, lines in files.items()}
     return texts | subject.modules
 

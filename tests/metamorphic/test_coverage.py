@@ -26,12 +26,13 @@ _OF_MACHINES = (
 _RANK = "written by the change `add_rank`"
 EXCUSED_CONSTRUCTS = {
     **{f"rule {rule}": _MACHINE for rule in (*_OF_MACHINES, "arrow_line", "fault_line", "arrow_cause", "arrow_causes")},
-    **dict.fromkeys(("word machine", "word fault", "word by"), _MACHINE),
+    **dict.fromkeys(("word machine", "word by"), _MACHINE),
     "rule old_while": "only quotes a statement, as `old_if` does: tests/processes",
     **dict.fromkeys(("word label", "word local", "word leave"), "kinds of tokens, whose rules are generated"),
     **dict.fromkeys(("rule citation", "rule cited_refinement"), "written by the change `cite_imported_claims`"),
     **dict.fromkeys(("rule set_forget", "word forget"), "added by the change `forget_messages`"),
     **dict.fromkeys(("rule keep_settings", "word keep"), "written by the change `hunt_in_larger`"),
+    **dict.fromkeys(("rule guarantee", "word guarantee"), "written by the change `declare_guarantees`"),
     "rule cited_liveness": "only moves a rank to another file: tests/prove/test_liveness.py",
     **{f"rule {rule}": _RANK for rule in ("rank", "rank_parts", "rank_using", "rank_premises", "helpful")},
     **{f"{kind} {word}": _RANK for kind in ("rule", "word") for word in ("rising", "falling")},
