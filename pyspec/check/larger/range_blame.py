@@ -10,12 +10,13 @@ has shown that the end is meant, and the model if the end is a number that fits 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import Literal, NamedTuple
 
 from pyspec.base.diagnostics import Overflow, SpecError
 from pyspec.base.source import Span
 from pyspec.check.larger.lowering import LargerFinding
-from pyspec.check.larger.sizes import LargerModel
+from pyspec.check.larger.sizes import LargerModel, StartingModel
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import named_types, type_parts
@@ -61,8 +62,7 @@ def assign_blame(finding: LargerFinding) -> Blame:
 def may_blame_capacity(model: LargerModel, instance: Instance) -> bool:
     """Whether `assign_blame` could blame the protocol for a full collection in this instance."""
     spec = model.start.spec
-    before = LargerModel.of(model.start).instantiate(()).spec
-    types = _Versions(spec, before, instance.spec)
+    types = _Versions(spec, _make_smallest(model.start), instance.spec)
     users = (*spec.actions, *spec.properties)
     functions = {function.name: function for function in spec.functions}
     for var in spec.vars:
@@ -71,6 +71,11 @@ def may_blame_capacity(model: LargerModel, instance: Instance) -> bool:
             if any(var.name in variables_read(comparison.other, functions) for comparison in comparisons):
                 return True
     return False
+
+
+@lru_cache(maxsize=8)  # each search of a hunt asks, and an instance may take half a second to make
+def _make_smallest(start: StartingModel) -> core.Spec:
+    return LargerModel.of(start).instantiate(()).spec
 
 
 _Parts = Iterator[tuple[ty.Type, ty.Type, ty.Type]]
@@ -158,7 +163,7 @@ class _Evidence:
 
     def list_passed_ends(self) -> list[_End]:
         """The error names only a variable or a field, whose type may have several such ends."""
-        before = LargerModel.of(self._finding.model.start).instantiate(()).spec
+        before = _make_smallest(self._finding.model.start)
         parts = _Versions(self._spec, before, self._finding.instance.spec).list_parts(self._place)
         ends = _list_range_ends(parts, is_lower=self._is_lower) if self._overflow.is_range else _list_capacities(parts)
         return [end for end in ends if end.value == self._overflow.allowed]
