@@ -54,6 +54,7 @@ SWEEPS = {
     "ranks": Sweep(range(8), 50),  # 0.47
     "walks": Sweep(range(10), 50),  # 0.45
     # the language
+    "fair_receipts": Sweep(range(6), 100),  # 0.6
     "rational_time": Sweep(range(10), 100),  # 1.8
     "leases": Sweep(range(20), 300),  # 0.3
     "exact_time": Sweep(range(103, 106), 50),  # 2

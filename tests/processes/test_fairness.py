@@ -1,12 +1,16 @@
 """Fairness to a process has one meaning, however it is written and wherever a variable is kept."""
 
 import re
+from random import Random
+from textwrap import indent
 
 import pytest
 
 import pyspec
 from pyspec import run
+from tests import sweeps
 from tests.processes.random_processes import RandomProcess
+from tests.processes.random_receivers import always_wins, write_receiver
 
 COLLECT = """protocol p
 message Ack from Replica to Leader
@@ -95,3 +99,105 @@ def test_a_process_may_try_for_ever_inside_a_label(fair, tmp_path):
     (tmp_path / "p.pspec").write_text(text)
     assert run.export(tmp_path / "p.pspec", tmp_path / "out").ok
     assert "due_fairness" in (tmp_path / "out" / "p.tla").read_text()
+
+
+# A message can arrive at the wrong moment each time. In `HEED`, the process receives an offer and acts on it.
+OFFERS = """protocol p
+enum Shop: east, west
+message Offer(shop: Shop)
+var open: Shop = east
+var offered, bought: bool = false
+action switch: open = west if open == east else east
+fair action advertise:
+    when not offered
+    offered = true
+    send Offer(east)
+    send Offer(west)
+liveness buys: eventually bought
+role Buyer:
+    fair process shop:
+        while true:
+HEED
+model ci: Buyer = 1, symmetry off
+"""
+MISSED = "atomic:\n    receive Offer(at_shop)\n    if at_shop == open: bought = true"
+STEADY = MISSED.replace("== open", "== west")
+
+
+def write_select(*branches):
+    return "select:\n" + "\nor:\n".join(indent(branch, "    ") for branch in branches)
+
+
+def write_offers(heed):
+    return OFFERS.replace("HEED", indent(heed, " " * 12))
+
+
+MOMENTS = {
+    "each at the wrong moment": (write_offers(MISSED), "violated"),
+    "with strong fairness": (write_offers(MISSED).replace("fair process", "strongly fair process"), "violated"),
+    "two receivers": (write_offers(MISSED).replace("Buyer = 1", "Buyer = 2"), "violated"),
+    "in a select": (write_offers(write_select(MISSED, "await bought")), "violated"),
+    "one that is always right": (write_offers(STEADY), "holds"),
+    "always right for two": (write_offers(STEADY).replace("Buyer = 1", "Buyer = 2"), "holds"),
+    "always right in both branches": (write_offers(write_select(STEADY, STEADY)), "holds"),
+    "right in only one branch": (write_offers(write_select(STEADY, MISSED)), "violated"),
+    "only the right one matches": (write_offers(MISSED.replace("p)", "p) where at_shop == open")), "holds"),
+    "at times it does not match": (
+        write_offers(
+            "atomic:\n    receive Offer(at_shop) where at_shop == east or open == west\n"
+            "    if at_shop == west: bought = true\n    elif open == west: seen = not seen"
+        )
+        + "var seen: bool = false\nassume busy: always eventually seen' != seen\n",
+        "violated",
+    ),
+    "another branch has the same effect": (
+        write_offers(
+            write_select(
+                "atomic:\n    receive Offer(at_shop)\n    if at_shop == west: bought = true",
+                "await offered",
+            )
+            + "\nrest: pass"
+        ),
+        "violated",
+    ),
+    "another action has the same effect": (
+        write_offers(STEADY + "\n    else: open = west if open == east else east"),
+        "holds",
+    ),
+}
+
+
+def add_ghost(text):
+    """With a ghost that each receipt changes, no receipt is idle, and none looks like another step."""
+    return re.sub(r"( +)receive .*\n", r"\g<0>\1beat = not beat\n", text) + "ghost var beat: bool = false\n"
+
+
+@pytest.mark.parametrize("form", ["declared", "assumed", "with a ghost"])
+@pytest.mark.parametrize("name", MOMENTS)
+def test_a_message_may_arrive_at_any_moment(name, form):
+    text, verdict = MOMENTS[name]
+    forms = {"declared": text, "assumed": assume_instead(text, "Buyer", "shop"), "with a ghost": add_ghost(text)}
+    assert check(forms[form]).verdict == verdict
+
+
+@pytest.mark.compiler
+def test_the_native_engine_finds_the_wrong_moments():
+    assert check(write_offers(MISSED), "native").verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    ("heed", "fairness", "verdict"),
+    [(MISSED, "fair process", "holds"), (STEADY, "fair process", "holds"), (STEADY, "process", "violated")],
+)
+def test_claimed_fairness_means_the_same_as_declared(heed, fairness, verdict):
+    text = write_offers(heed).replace("fair process", fairness).replace("action switch", "fair action switch")
+    text = text.replace("buys: eventually bought", "scheduled(who: Buyer): weakly_fair(taken(who.shop))")
+    assert check(text).verdict == verdict
+
+
+@sweeps.run_each("fair_receipts")
+def test_random_receivers_agree_with_a_search_of_labelled_steps(seed):
+    text = write_receiver(Random(seed))
+    expected = "holds" if always_wins(text) else "violated"
+    for form in (text, assume_instead(text, "Node", "serve"), add_ghost(text)):
+        assert check(form).verdict == expected, form

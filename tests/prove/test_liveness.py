@@ -45,6 +45,24 @@ fair on M: x = true
 liveness live: eventually x by rising M in network
 """
 ALTERNATING = "{0} action a:\n    when y\n    x = true\n{0} action b:\n    when not y\n    x = true\n"
+OFFERS = """
+message Offer(early: bool)
+var x, y, sent: bool = false
+action toggle: y = not y
+fair action advertise:
+    when not sent
+    sent = true
+    send Offer(true)
+    send Offer(false)
+fair process buyer:
+    while true:
+        atomic:
+            receive Offer(early) {}
+            if {}: x = true
+lemma both: all b in bool: sent == (Offer(b) in network)
+liveness live: eventually x by rising sent
+model ci: symmetry off
+"""
 
 
 def prove_text(folder: Path, text: str, **options):
@@ -63,6 +81,8 @@ PROVED = {
     "strong fairness": (FLAGS + TOGGLE + ALTERNATING.format("strongly fair") + SET, "strong fairness of a"),
     "a group": (FLAGS + TOGGLE + ALTERNATING.format("").replace(" action", "action") + "fair a, b\n" + SET, "a, b"),
     "calm": (FLAGS + TOGGLE + "fair action a: x = y\nassume calm: eventually always y\n" + SET, "assumption calm"),
+    "a message that is always right": (OFFERS.format("", "early"), "pass over"),
+    "only right messages match": (OFFERS.format("where early == y", "true"), "pass over"),
 }
 
 
@@ -99,6 +119,7 @@ REFUTED = {
     ),
     "an idle process": (FLAGS + "fair " + TRYING + SET, "not_stuck"),
     "an idle process, assumed": (FLAGS + TRYING + "assume f: weakly_fair(taken(p))\n" + SET, "not_stuck"),
+    "each message at the wrong moment": (OFFERS.format("", "early == y"), "stays_enabled"),
     "endless losses": (LOSSY + "model ci: symmetry off\n", "never_back"),
     "a goal that does not last": (
         FLAGS + "fair action a: x = true\naction b: x = false\nliveness live: eventually always x by rising x\n",

@@ -8,5 +8,6 @@ joining.py    which nodes make up one step
 lowering.py   a variable for the place, and an action for each step
 places.py     `NODE at LABEL`, and the end of all processes
 step_tests.py predicates about the finished steps
+receipts.py   predicates about `receive`, and the messages that it might pass over
 scheduling.py what fairness means for the steps of a process
 """

@@ -20,6 +20,11 @@ def connect(operator: str, *operands: c.Expr) -> c.Expr:
     return c.Op(BOOL, operator, operands)
 
 
+def recurs(formula: c.Expr) -> c.Expr:
+    """`always eventually` of a formula."""
+    return connect("always", connect("eventually", formula))
+
+
 def list_arguments(action: c.Action) -> tuple[c.Expr, ...]:
     """The parameters of an action, after the receiver of its message if that is its node."""
     params = tuple(c.Local(param.type, param.name) for param in action.params)
@@ -33,6 +38,13 @@ def list_moves(action: c.Action) -> list[c.Assign]:
     """The assignments of a step to the place of its process."""
     place = action.step.process.var if action.step else None
     return [node for node in descendants(action.body) if isinstance(node, c.Assign) and node.var == place]
+
+
+def may_idle(action: c.Action) -> bool:
+    """Whether it is a step of a process that can end at the place where it began."""
+    # A member of an enum is a string in a specification, and an atom in an instance.
+    ends = (move.value.value for move in list_moves(action) if isinstance(move.value, c.Lit))
+    return action.step is not None and action.step.place.name in (getattr(end, "name", end) for end in ends)
 
 
 @dataclass(frozen=True)

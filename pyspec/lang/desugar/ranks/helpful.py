@@ -14,8 +14,9 @@ from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants, rewritten, variables_read, variables_written
 from pyspec.lang.desugar.completes import TRUE
-from pyspec.lang.desugar.processes.scheduling import ProcessScheduling, may_idle
-from pyspec.lang.desugar.processes.step_tests import connect
+from pyspec.lang.desugar.processes.receipts import list_node
+from pyspec.lang.desugar.processes.scheduling import ProcessScheduling
+from pyspec.lang.desugar.processes.step_tests import ChosenSteps, connect, may_idle
 from pyspec.lang.desugar.ranks.givens import BehaviourGivens, FairGroup, GuardedSteps, quantify
 from pyspec.lang.desugar.ranks.orders import conjoin, given
 
@@ -31,12 +32,14 @@ class HelpfulGroup:
         self.group = group
         self._scheduling = scheduling
         self._tests = scheduling.tests
+        self._is_constant = givens.is_constant
         self.selected = [
             replace(member, pins=(*member.pins, *entry.pins), guard=conjoin(member.guard, entry.guard))
             for member in group.members
             for entry in using or [GuardedSteps(member.action)]
             if entry.action is member.action
         ]
+        self.may_receive_idly = any(scheduling.receipts.may_receive_idly(member.action) for member in group.members)
         self._is_strong = group.is_strong and self._can_use_strength(using, givens)
 
     def _can_use_strength(self, using: Sequence[GuardedSteps], givens: BehaviourGivens) -> bool:
@@ -72,10 +75,10 @@ class HelpfulGroup:
         return self._for_due(lambda keys: connect("not", self._some_member(keys, self._is_taken, self.group.members)))
 
     def stays_due(self) -> c.Expr:
-        """Whether each due condition is due after the step too."""
+        """Whether each due condition is due after the step too, and for the sake of the same messages."""
         if self._is_strong:
             return TRUE
-        claim = self._for_due(lambda keys: c.Prime(BOOL, self._is_due(keys)))
+        claim = self._for_due(lambda keys: conjoin(c.Prime(BOOL, self._is_due(keys)), self._stays_pressing(keys)))
         # The first alternative implies the second. It spares the solver the search for the same arguments again.
         read = variables_read(claim, {function.name: function for function in self._tests.functions})
         return connect("or", self._tests.is_unchanged(read), claim)
@@ -96,6 +99,28 @@ class HelpfulGroup:
             can_idle = self._some_member(steps.keys, self._scheduling.is_idle_turn, idling)
             return conjoin(can_change, connect("not", can_idle))
         return can_change
+
+    def _stays_pressing(self, keys: _Values) -> c.Expr:
+        """Whether a `receive` that can idle still can after the step, and no message has ceased to be pressing.
+
+        A due process can spend a turn on an old message, but then another one is pressing. If that stays so, it is
+        received in the end. Otherwise each message might come just when it has no effect.
+        """
+        receipts = self._scheduling.receipts
+        claims = []
+        for member in self.group.members:
+            action = member.action
+            if receipts.may_receive_idly(action):
+                params = [c.Local(param.type, param.name) for param in action.params]
+                node = list_node(action)
+                can_idle = self._tests.exists(ChosenSteps(action, node, node), self._tests.can_stay)
+                is_pressing = self._tests.exists(ChosenSteps(action, params, params), receipts.is_pressing)
+                both = conjoin(can_idle, is_pressing)
+                # A turn may come in any state with the guard, so the claim must not lapse in between.
+                pins = tuple(pin for pin in member.pins if self._is_constant(pin[1]))
+                steps = replace(member, guard=TRUE, pins=pins)
+                claims.append(self._bind("all", steps, keys, given(both, c.Prime(BOOL, both))))
+        return conjoin(*claims)
 
     def _some_member(self, keys: _Values, test: Callable[[c.Action], c.Expr], among: Sequence[GuardedSteps]) -> c.Expr:
         return connect("or", *(self._bind("exists", member, keys, test(member.action)) for member in among))

@@ -132,6 +132,8 @@ class _RankRule:
     def _declare(self, name: str, claim: c.Expr) -> c.Property:
         rank = self._rank
         kind, doc = _OBLIGATIONS[name]
+        if name == "stays_enabled" and any(group.may_receive_idly for group in self._helpful):
+            doc += ", and lets no message lose its effect on a `receive`"
         if (name, rank.kind) == ("starts", "eventually"):
             kind = "initially"
         # A `where` that reads the state is about the first state only. Without it, more is proved.
