@@ -13,7 +13,8 @@ from dataclasses import replace
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
-from pyspec.lang.core.walk import bodies, expressions, variables_read
+from pyspec.lang.core.type_walk import is_unbounded
+from pyspec.lang.core.walk import bodies, descendants_through_calls, expressions, variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance
 from pyspec.prove.conditions.obligations import Obligations
@@ -37,7 +38,20 @@ def check(spec: core.Spec, flaws: tuple[str, ...], instance: Instance | None, st
     if instance is not None:
         return _witness([("this model", replace(instance, spec=bare))], any_size=False) or _ask(bare, flaws, True)
     _check_quorums(bare, flaws)
-    return _witness(instances(bare, flaws), any_size=True) or _ask(bare, flaws, False)
+    found = _witness(instances(bare, flaws), any_size=True)
+    # A model cuts `int` short, so it can satisfy `all i in Offset: i <= TOP`. In a proof that is a contradiction.
+    if found and not _ranges_over_unbounded(bare):
+        return found
+    by_solver = _ask(bare, flaws, False)
+    return found or by_solver
+
+
+def _ranges_over_unbounded(spec: core.Spec) -> bool:
+    """Whether an assumption or the initial condition ranges over a type that only a model makes finite."""
+    assumptions = (prop for prop in spec.properties if prop.kind == "assume")
+    functions = {function.name: function for function in spec.functions}
+    nodes = descendants_through_calls((*assumptions, *spec.init_where), functions)
+    return any(isinstance(node, core.Domain) and is_unbounded(node.of) for node in nodes)
 
 
 def _pure(spec: core.Spec) -> tuple[core.Function, ...]:

@@ -54,7 +54,7 @@ def _conclude(
 ) -> PropertyProof:
     assert prop.rank is not None
     if prop.rank.needs_finite_sets and has_infinite_sets(spec):
-        hint = "this specification uses an infinite set as a value: give the elements a finite type"
+        hint = "this specification uses an infinite set, or may demand one: give the elements a finite type"
         problem = Diagnostic("E0881", "a set in this rank might shrink for ever", prop.span, hint)
         return PropertyProof(prop.name, KIND, "unsupported", problem=problem, span=prop.span)
     # A step that counts as enabled must really have a successor, so evaluation and capacities are needed too.

@@ -97,8 +97,8 @@ class Polarity:
     def _op(self, e: c.Op, known: Locals) -> Signs:
         if e.op in self._watched:  # an operator can stand for a variable, as `taken(...)` does
             return _signed(self._parts(e, known), "?") | {(e.op, True)}
-        how = _operands(e)
-        return NONE.union(*(_signed(self.of(arg, known), how[min(i, len(how) - 1)]) for i, arg in enumerate(e.args)))
+        pairs = zip(e.args, sign_operands(e), strict=True)
+        return NONE.union(*(_signed(self.of(arg, known), how) for arg, how in pairs))
 
     def _if(self, e: c.IfExpr, known: Locals) -> Signs:
         then, other = _truth(e.then), _truth(e.other)
@@ -139,6 +139,12 @@ class Polarity:
 
 def _truth(e: c.Expr) -> object:
     return e.value if isinstance(e, c.Lit) else None
+
+
+def sign_operands(e: c.Op) -> list[str]:
+    """For each operand: "+" if the operator is monotone in it, "-" if antitone, and "?" if neither."""
+    how = _operands(e)
+    return [how[min(at, len(how) - 1)] for at in range(len(e.args))]
 
 
 def _operands(e: c.Op) -> str:

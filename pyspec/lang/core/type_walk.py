@@ -51,3 +51,9 @@ def named_types(spec: core.Spec) -> list[ty.Type]:
 def is_unbounded(of: ty.Type) -> bool:
     """Whether a type has infinitely many values in a proof for any size."""
     return isinstance(of, ty.Int | ty.Seq | ty.Bag) or any(map(is_unbounded, type_parts(of)))
+
+
+def has_unbounded_collection(of: ty.Type) -> bool:
+    """Whether a value of a type may contain a set or a bag that the type of its elements does not keep finite."""
+    is_one = isinstance(of, ty.Set | ty.Bag) and is_unbounded(of.item)
+    return is_one or any(map(has_unbounded_collection, type_parts(of)))

@@ -17,6 +17,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import is_unbounded
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import bodies, descendants, expressions, locals_in
+from pyspec.prove.encoding.infinite_demands import may_demand_infinite_sets
 
 
 def with_greatest(goal: core.Expr) -> core.Expr:
@@ -110,11 +111,17 @@ _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
 
 
 def has_infinite_sets(spec: core.Spec) -> bool:
-    """Whether an infinite set is used as a value, and not only to bind a name or to test membership."""
+    """Whether an infinite set is used as a value, and not only to bind a name or to test membership.
+
+    With a rank, a set that the specification may force to be infinite counts too.
+    """
+    has_rank = any(prop.rank or prop.serves for prop in spec.properties)
+    if has_rank and may_demand_infinite_sets(spec):
+        return True
     unbounded = set()
     harmless = set()
-    numbers = (decl.default for decl in spec.consts if decl.default and isinstance(decl.type, ty.Int | ty.Range))
-    for node in (node for body in (*bodies(spec), *numbers) for node in descendants(body)):
+    defined = (decl for decl in spec.consts if decl.default and (has_rank or isinstance(decl.type, ty.Int | ty.Range)))
+    for node in (node for body in (*bodies(spec), *(decl.default for decl in defined)) for node in descendants(body)):
         if isinstance(node, core.Domain) and is_unbounded(node.of):
             unbounded.add(id(node))
         elif isinstance(node, core.Quant | core.Param | core.Any):

@@ -27,6 +27,7 @@ from pyspec.lang.desugar.enabled import of_steps
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.desugar.processes.scheduling import ProcessScheduling
 from pyspec.lang.desugar.processes.step_tests import connect
+from pyspec.lang.desugar.ranks.finiteness import describe_finite
 from pyspec.lang.desugar.ranks.givens import BehaviourGivens, GuardedSteps, quantify
 from pyspec.lang.desugar.ranks.helpful import HelpfulGroup
 from pyspec.lang.desugar.ranks.orders import RankBounds, conjoin, given, is_at_most, is_lexically_at_most
@@ -202,7 +203,4 @@ class _RankRule:
         faults = {action.fault for action in spec.actions}
         if finite := [*(name for fault, name in _REQUIRED_BUDGETS.items() if fault in faults), *self._limited]:
             yield f"finitely many {', '.join(finite)}"
-        if bounds := [
-            const.name for const in spec.consts if const.is_bound and const.name not in spec.unused_constants
-        ]:
-            yield f"bound {', '.join(bounds)} of any value: the steps that it limits come to an end"
+        yield from describe_finite(spec, [value for _, value in self._rank.parts])
