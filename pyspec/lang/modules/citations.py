@@ -76,7 +76,9 @@ def move_cited(own: Decls, imported: Decls, cited: Mapping[Span, s.Decl]) -> tup
         if isinstance(claim, s.PropertyDecl):
             return replace(claim, kind=d.kind, premises=d.premises)
         if isinstance(claim, s.LivenessDecl):
-            return replace(claim, rank=d.rank)
+            original = cited[d.span]
+            assert isinstance(original, s.LivenessDecl)
+            return replace(claim, rank=d.rank, protocol=original.protocol)
         assert isinstance(claim, s.RefinesDecl)
         return replace(claim, premises=d.premises)
 

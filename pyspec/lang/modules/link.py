@@ -23,6 +23,7 @@ from pyspec.lang.core.flaw_edits import AppliedEdit, explain_stale
 from pyspec.lang.modules import citations, terminals
 from pyspec.lang.modules.awaited import restore_calls
 from pyspec.lang.modules.bundled import find_unused
+from pyspec.lang.modules.claiming import note_protocol
 from pyspec.lang.modules.edits import EditSelection, apply_edits, refuse_hiding
 from pyspec.lang.modules.networks import settle_networks, with_default_stated
 from pyspec.lang.modules.refined import Abstract, abstract, find_protocol, list_nodes
@@ -445,7 +446,9 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
         raise error("E0115", f"{module_path.name} is not a module: a module begins with `module NAME`", d.span)
     decls = tuple(decl for decl in _expand(file, module_path, files, above) if not isinstance(decl, s.MachineDecl))
     if header.kind != "module":
-        cited = citations.find_cited(own, d.path[-1], decls)
+        models = [decl for decl in decls if isinstance(decl, s.ModelDecl) and not _is_imported_model(decl)]
+        found = citations.find_cited(own, d.path[-1], decls)
+        cited = {place: note_protocol(claim, file.path, models) for place, claim in found.items()}
         for claim in cited.values():
             files.cited_scopes.setdefault(claim.span, {decl.span for decl in decls})
         if claims := name_claims(tuple(decl for decl in decls if decl not in cited.values())):

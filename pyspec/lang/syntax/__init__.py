@@ -6,6 +6,7 @@ from dataclasses import field
 
 from pyspec.base.nodes import tree_node
 from pyspec.lang.core.flaw_edits import AppliedEdit
+from pyspec.lang.core.ranks import ClaimingProtocol
 from pyspec.lang.syntax.edits import BodyEdit, DeclareEdit, FlawEdit, VolatileEdit
 from pyspec.lang.syntax.expressions import (
     Attr,
@@ -375,6 +376,8 @@ class LivenessDecl(Decl):
     doc: str | None
     assuming: tuple[Name, ...] | None = None
     rank: RankClause | None = None
+    #: Set by the linker, if the rank is that of an importing file.
+    protocol: ClaimingProtocol | None = field(default=None, compare=False, repr=False, kw_only=True)
 
 
 @tree_node
