@@ -7,10 +7,14 @@ from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.lang import core
+from pyspec.lang.core.ranks import ClaimingProtocol
 from pyspec.lang.core.safety import is_fairness
+from pyspec.lang.core.typeops import BOOL, INT
+from pyspec.model.instances.instance import NO_MODEL
 from pyspec.prove import capacities
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, not_covered
 from pyspec.prove.encoding.greatest import has_infinite_sets
+from pyspec.prove.models import find_broken_ranges
 from pyspec.prove.result import ProofResult, PropertyProof
 
 KIND = "liveness"
@@ -24,13 +28,21 @@ def name_obligations(spec: core.Spec, names: Iterable[str]) -> tuple[str, ...]:
     return tuple(claim for name in names for claim in ranks.get(name, (name,)))
 
 
-def conclude_liveness(spec: core.Spec, result: ProofResult, holds_in_model: Callable[[str], bool]) -> ProofResult:
-    """A finished proof for any size, with a verdict for each liveness property whose obligations it has tried."""
+def conclude_liveness(
+    spec: core.Spec,
+    result: ProofResult,
+    holds_in_model: Callable[[str], bool],
+    holds_as_written: Callable[[ClaimingProtocol, str], bool] = lambda *_: False,
+) -> ProofResult:
+    """A finished proof for any size, with a verdict for each liveness property whose obligations it has tried.
+
+    The two functions search for a property: in the default model, and in the models of the protocol that states it.
+    """
     tried = {prop.name for prop in result.properties}
     ranked = {prop.name: prop for prop in spec.properties if prop.rank and tried.issuperset(prop.rank.claims)}
     if not ranked:
         return result
-    verdicts = [_conclude(spec, prop, result, holds_in_model) for prop in ranked.values()]
+    verdicts = [_conclude(spec, prop, result, holds_in_model, holds_as_written) for prop in ranked.values()]
     assumed = [f"{line}, in {name}" for name, prop in ranked.items() if prop.rank for line in prop.rank.assumed]
     is_open = result.verdict == "proved" and any(prop.fate != "proved" for prop in verdicts)
     # The first line of `not_covered` names the properties that are left to the model checker.
@@ -50,9 +62,15 @@ def conclude_liveness(spec: core.Spec, result: ProofResult, holds_in_model: Call
 
 
 def _conclude(
-    spec: core.Spec, prop: core.Property, result: ProofResult, holds_in_model: Callable[[str], bool]
+    spec: core.Spec,
+    prop: core.Property,
+    result: ProofResult,
+    holds_in_model: Callable[[str], bool],
+    holds_as_written: Callable[[ClaimingProtocol, str], bool],
 ) -> PropertyProof:
     assert prop.rank is not None
+    if problem := prop.rank.obstacle or _find_uncovered_model(spec, prop, result.flaws):
+        return PropertyProof(prop.name, KIND, "unsupported", problem=problem, span=prop.span)
     if prop.rank.needs_finite_sets and has_infinite_sets(spec):
         hint = "this specification uses an infinite set, or may demand one: give the elements a finite type"
         problem = Diagnostic("E0881", "a set in this rank might shrink for ever", prop.span, hint)
@@ -67,4 +85,31 @@ def _conclude(
     may_be_vacuous = prop.kind == "temporal" and prop.second is not None and not is_fairness(prop.second)
     if not needs and may_be_vacuous and not holds_in_model(prop.name):
         needs.append(FAIR_BEHAVIOUR)
+    protocol, added = prop.rank.protocol, prop.rank.added_on_runs
+    if not needs and protocol is not None and added and not holds_as_written(protocol, prop.name):
+        needs.append(f"the imported models, in which `check` must confirm it without {', '.join(added)}")
     return PropertyProof(prop.name, KIND, "depends" if needs else "proved", needs=tuple(needs), span=prop.span)
+
+
+def _find_uncovered_model(spec: core.Spec, prop: core.Property, flaws: tuple[str, ...]) -> Diagnostic | None:
+    """A model that claims the property, but lacks a budget or breaks an assumption that a proof file has added."""
+    rank = prop.rank
+    assert rank is not None
+    conditions: dict[str, core.Expr] = {}
+    for budget in rank.budgets:  # a negative one is none
+        is_given = core.Op(BOOL, "ge", (core.Const(INT, f"budget.{budget}"), core.Lit(INT, 0)))
+        conditions[f"there are finitely many {budget}"] = is_given
+    added = {f"`{other.name}` holds": other.body for other in spec.properties if other.name in rank.added_on_constants}
+    checks = [(model, conditions) for model in spec.models if _is_claimed(prop.name, model)]
+    if rank.protocol is not None:
+        imported = [model for model in spec.imported_models if model.span in rank.protocol.models]
+        checks += ((model, conditions | added) for model in imported or [core.Model(NO_MODEL, ())])
+    for model, needed in checks:
+        for reason in find_broken_ranges(spec, model, flaws, needed):
+            hint = "if the property is not meant to hold there, let that model `skip` it"
+            return Diagnostic("E0435", f"the rank does not cover model {model.name}: {reason}", prop.span, hint)
+    return None
+
+
+def _is_claimed(name: str, model: core.Model) -> bool:
+    return name not in model.left_out and all((line.kind, line.name) != ("violated", name) for line in model.expects)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
+from pyspec.lang.core.ranks import ClaimingProtocol
 
 
 @dataclass(frozen=True)
@@ -27,3 +28,4 @@ class TypedRank:
     pending: c.Expr | None
     premises: tuple[s.Name, ...]
     span: Span
+    protocol: ClaimingProtocol | None = None  # if the property is imported

@@ -6,6 +6,7 @@ from pyspec.base.diagnostics import error
 from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
+from pyspec.lang.core.ranks import ClaimingProtocol
 from pyspec.lang.core.temporal import is_temporal, operands
 from pyspec.lang.core.typeops import value_type
 from pyspec.lang.desugar.lower import Lowered
@@ -17,7 +18,7 @@ from pyspec.lang.typing.names import Env
 _FORMS = ("leads_to", "eventually", "always_eventually", "eventually_always")
 
 
-def type_rank(name: str, rank: s.RankClause, out: Lowered) -> None:
+def type_rank(name: str, rank: s.RankClause, out: Lowered, protocol: ClaimingProtocol | None = None) -> None:
     """Adds the rank of a property to `out.ranks`. It sees the parameters and the names of the outer quantifiers."""
     prop = next((prop for prop in out.properties if prop.name == name and prop.kind in c.LIVENESS), None)
     if prop is None:  # its error has been reported
@@ -56,6 +57,7 @@ def type_rank(name: str, rank: s.RankClause, out: Lowered) -> None:
         pending=None if rank.pending is None else boolean(rank.pending, env),
         premises=rank.premises,
         span=rank.span,
+        protocol=protocol,
     )
     out.ranks.append(typed)
 

@@ -17,21 +17,25 @@ def describe_finite(spec: c.Spec, parts: Sequence[c.Expr]) -> Iterator[str]:
     """
     sorts = [of for name in spec.sorts if isinstance(of := spec.types.get(name), t.Sort)]
     if ordered := [sort.name for sort in sorts if sort.ordered]:
-        yield f"ordered sort {', '.join(ordered)} is finite: the steps that go on to a greater element come to an end"
+        yield f"ordered {_call_finite('sort', ordered)}: the steps that go on to a greater element come to an end"
     if unordered := [sort.name for sort in sorts if not sort.ordered]:
-        yield f"sort {', '.join(unordered)} is finite"
+        yield _call_finite("sort", unordered)
     used = [const for const in spec.consts if const.name not in spec.unused_constants and not const.is_budget]
     if bounds := [const.name for const in used if const.is_bound]:
         yield f"bound {', '.join(bounds)} of any value: the steps that it limits come to an end"
     measured = _list_constants(spec, parts)
     numbers = (const for const in used if isinstance(const.type, t.Int | t.Range) and not const.is_bound)
     if limits := [const.name for const in numbers if const.name in measured]:
-        yield f"constant {', '.join(limits)} of any value limits the rank"
+        yield f"constant {', '.join(limits)} of any value: the rank may be limited by it"
     if sets := [const.name for const in used if has_unbounded_collection(const.type)]:
-        yield f"constant {', '.join(sets)} is finite"
+        yield _call_finite("constant", sets)
     domains = (node for node in descendants((spec.vars, spec.actions)) if isinstance(node, c.Domain))
     if any(has_unbounded_collection(domain.of) for domain in domains):
         yield "each set or bag that is chosen freely is finite"
+
+
+def _call_finite(kind: str, names: Sequence[str]) -> str:
+    return f"{kind} {names[0]} is finite" if len(names) == 1 else f"{kind}s {', '.join(names)} are finite"
 
 
 def _list_constants(spec: c.Spec, parts: Sequence[c.Expr]) -> set[str]:

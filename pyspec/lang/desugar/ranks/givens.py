@@ -14,6 +14,7 @@ from pyspec.lang.core.walk import variables_read
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.enabled import of_steps
 from pyspec.lang.desugar.fairness import Fairness, fairness_of, parameters
+from pyspec.lang.desugar.ranks.additions import ImporterAdditions
 from pyspec.lang.desugar.ranks.orders import conjoin, given
 from pyspec.lang.typing.names import Names
 
@@ -51,21 +52,54 @@ def quantify(kind: str, scope: Sequence[c.Gen], body: c.Expr) -> c.Expr:
 class BehaviourGivens:
     """The declared fairness, and the usable parts of the temporal assumptions of one property."""
 
-    def __init__(self, spec: c.Spec, names: Names, prop: c.Property) -> None:
+    def __init__(self, spec: c.Spec, names: Names, prop: c.Property, additions: ImporterAdditions) -> None:
         self._names = names
         self._actions = {action.name: action for action in spec.actions}
         self._functions = {function.name: function for function in spec.functions}
-        self.groups = [self._read_declared(fair) for fair in fairness_of(spec) if fair.condition is None]
+        self._additions = additions
+        declared = (fair for fair in fairness_of(spec) if fair.condition is None and not self._is_added(fair))
+        self.groups = [self._read_declared(fair) for fair in declared]
         #: The names of outer `exists`. The proof is for each of their values.
         self.witnesses: list[c.Gen] = []
         #: Predicates of states or of changing steps that always hold, and those that hold from some point on.
         self.always: list[c.Expr] = []
         self.at_last: list[c.Expr] = []
         self.assumed: list[str] = []
+        #: Those of the used assumptions that the protocol of an imported property does not make.
+        self.added: list[str] = []
         formulas = operands(prop.second, ASSUMING) if prop.second else ()
         for name, formula in zip(prop.premises, formulas, strict=True):
-            self.assumed.append(f"assumption {name}")
-            self._read(renew_binders(formula), (), TRUE)
+            if additions.include(formula.span):
+                self._read_added(name, renew_binders(formula))
+            elif not additions.names_added_action(formula):
+                self.assumed.append(f"assumption {name}")
+                self._read(renew_binders(formula), (), TRUE)
+
+    def _is_added(self, fair: Fairness) -> bool:
+        places = (fair.span, *(self._actions[member.action].span for member in fair.members))
+        return any(map(self._additions.include, places))
+
+    def _read_added(self, name: str, formula: c.Expr) -> None:
+        """Notes the parts `always p` about one state.
+
+        Such a part may rule out sizes, as "no counter fills up" does. The prover tests that the imported models have no
+        need of it. Anything else would be further fairness, or fewer faults.
+        """
+        count = len(self.always)
+        self._read_invariants(formula, ())
+        if len(self.always) > count:
+            self.added.append(name)
+            self.assumed.append(f"assumption {name}, which the imported protocol does not make")
+
+    def _read_invariants(self, formula: c.Expr, scope: tuple[c.Gen, ...]) -> None:
+        match formula:
+            case c.Quant(kind="all"):
+                self._read_invariants(formula.body, (*scope, c.Gen(formula.var, formula.domain)))
+            case c.Op(op="and"):
+                for part in formula.args:
+                    self._read_invariants(part, scope)
+            case c.Op(op="always", args=(claim,)) if not is_temporal(claim):
+                self._note(claim, scope, TRUE, self.always)
 
     def is_constant(self, value: c.Expr) -> bool:
         """Whether an expression has one value throughout a behaviour."""

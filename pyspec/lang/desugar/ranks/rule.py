@@ -27,6 +27,7 @@ from pyspec.lang.desugar.enabled import of_steps
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.desugar.processes.scheduling import ProcessScheduling
 from pyspec.lang.desugar.processes.step_tests import connect
+from pyspec.lang.desugar.ranks.additions import ImporterAdditions
 from pyspec.lang.desugar.ranks.finiteness import describe_finite
 from pyspec.lang.desugar.ranks.givens import BehaviourGivens, GuardedSteps, quantify
 from pyspec.lang.desugar.ranks.helpful import HelpfulGroup
@@ -88,15 +89,17 @@ class _RankRule:
         self._prop = prop
         self._rank = rank
         self._tests = scheduling.tests
-        self._givens = BehaviourGivens(spec, out.names, prop)
+        self._additions = ImporterAdditions(spec, out.names.imports, rank.protocol)
+        self._givens = BehaviourGivens(spec, out.names, prop, self._additions)
         self._bounds = RankBounds(spec)
         using = [steps for entry in rank.helpful for steps in self._read_helpful(replace_taken(entry, out))]
         groups = (HelpfulGroup(group, using, self._givens, scheduling) for group in self._givens.groups)
         self._helpful = [group for group in groups if group.selected]
         faults = {action.fault for action in spec.actions}
-        self._limited = [
-            name for fault, name in _OPTIONAL_BUDGETS.items() if fault in faults and self._is_limited(name)
-        ]
+        budgets = [name for fault, name in _OPTIONAL_BUDGETS.items() if fault in faults and self._is_limited(name)]
+        #: The budgets that this file's models have, but not those of the protocol whose property it imports.
+        self._endless = [name for name in budgets if rank.protocol and name not in rank.protocol.always_set]
+        self._limited = [name for name in budgets if name not in self._endless]
 
     def _read_helpful(self, entry: c.Expr) -> tuple[GuardedSteps, ...]:
         chosen = self._givens.read_steps(entry)
@@ -105,6 +108,8 @@ class _RankRule:
         fair = {member.action.name for group in self._givens.groups for member in group.members}
         if not any(steps.action.name in fair for steps in chosen):
             hint = "declare it `fair`, or assume `weakly_fair(taken(...))` of it"
+            if self._rank.protocol is not None:
+                hint = "an imported property has only the fairness of its own protocol: declare it there"
             raise error("E0435", f"no fairness makes `{chosen[0].action.name}` take a step", entry.span, hint)
         return chosen
 
@@ -123,16 +128,26 @@ class _RankRule:
                 raise error("E0509", message, premise.span, closest(premise.name, known))
         claims = (*self._state_waiting(), *self._state_progress())
         obligations = [self._declare(name, claim) for name, claim in claims if claim is not TRUE]
+        assumptions = (prop for prop in self._spec.properties if prop.kind == "assume")
         argument = RankArgument(
             claims=tuple(prop.name for prop in obligations),
             assumed=tuple(dict.fromkeys(self._list_assumed())),
             needs_finite_sets=self._bounds.needs_finite_sets,
+            budgets=tuple(self._limited),
+            protocol=rank.protocol,
+            added_on_constants=tuple(prop.name for prop in assumptions if self._additions.include(prop.span)),
+            added_on_runs=tuple(self._givens.added),
+            obstacle=self._additions.find_obstacle(self._prop),
         )
         return [*obligations, replace(self._prop, rank=argument)]
 
     def _declare(self, name: str, claim: c.Expr) -> c.Property:
         rank = self._rank
         kind, doc = _OBLIGATIONS[name]
+        if name == "never_back" and self._endless:
+            doc += f"; an imported model allows endless {' and '.join(self._endless)}"
+        if name == "not_stuck" and rank.protocol is not None:
+            doc += "; only the fairness of the imported protocol counts"
         if name == "stays_enabled" and any(group.may_receive_idly for group in self._helpful):
             doc += ", and lets no message lose its effect on a `receive`"
         if (name, rank.kind) == ("starts", "eventually"):
@@ -179,7 +194,8 @@ class _RankRule:
         yield "bounded", given(conjoin(self._in_state(assumed), is_ranked), conjoin(*bounds))
 
         # A budget only falls, and never below zero, so finitely many steps change one.
-        is_no_fault = self._tests.is_unchanged(var.name for var in self._spec.vars if var.kind == "budget")
+        budgets = {var.name for var in self._spec.vars if var.kind == "budget"}
+        is_no_fault = self._tests.is_unchanged(budgets - {f"budget.{name}" for name in self._endless})
         goes_on = conjoin(is_no_fault, self._in_step(assumed), is_ranked, _prime(is_ranked))
         pairs = [(value, _prime(value)) if is_rising else (_prime(value), value) for is_rising, value in rank.parts]
         yield "never_back", given(goes_on, is_lexically_at_most(pairs))
