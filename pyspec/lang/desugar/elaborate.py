@@ -395,7 +395,7 @@ def _lower_behaviour(decls: tuple[s.Decl, ...], functions: list[str], out: Lower
         if isinstance(d, s.LivenessDecl) and d.rank is not None:
             from pyspec.lang.desugar.ranks.clauses import type_rank
 
-            out.attempt(partial(type_rank, d.name, d.rank, out))
+            out.attempt(partial(type_rank, d.name, d.rank, out, d.protocol))
     allow_end(out)
     for d in decls:
         if isinstance(d, s.ScenarioDecl):

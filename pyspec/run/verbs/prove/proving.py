@@ -22,6 +22,7 @@ from pyspec.run.reports.untried import write_check_command
 from pyspec.run.search import cache, tla
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.prove import explaining, exporting, needed
+from pyspec.run.verbs.prove.as_written import holds_as_written
 from pyspec.run.verbs.prove.falsifying import break_line, holds_in_model, mark_false, search_model, violated
 from pyspec.run.verbs.prove.interim import SolverNews
 from pyspec.run.verbs.prove.reaching import AFTERWARDS, add_reached
@@ -196,7 +197,8 @@ def _prove(
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
     if not false and asked.model is None and not asked.consts:
-        result = conclude_liveness(spec, result, partial(holds_in_model, spec, asked, until))
+        as_written = partial(holds_as_written, asked, until)
+        result = conclude_liveness(spec, result, partial(holds_in_model, spec, asked, until), as_written)
     report = _report(result, path)
     if searched is not None:
         report["searched"] = {"model": searched.model, "verdict": searched.verdict, "distinct": searched.distinct}
