@@ -10,6 +10,7 @@ from typing import Any
 from tests.metamorphic import (
     capacities,
     generated_tests,
+    ghosts,
     hunts,
     machines,
     preludes,
@@ -180,6 +181,7 @@ CHANGES = (
     _relation(relations.choose_in_model, ("text", "search"), 1.0),
     _relation(relations.forget_messages, ("search",), 1.0),
     _relation(relations.add_rank, ("search",), 1.0),
+    _relation(ghosts.add_unread_ghost, ("search",), 1.0),
     _relation(relations.pause_for_safety, ("text", "search"), 1.0),
     _relation(hunts.hunt_beside, ("text",), 0.3, "check.hunt"),
     _relation(hunts.hunt_in_larger, ("text",), 0.3, "check.larger"),

@@ -1,6 +1,7 @@
 """Fairness to a process has one meaning, however it is written and wherever a variable is kept."""
 
 import re
+from pathlib import Path
 from random import Random
 from textwrap import indent
 
@@ -201,3 +202,13 @@ def test_random_receivers_agree_with_a_search_of_labelled_steps(seed):
     expected = "holds" if always_wins(text) else "violated"
     for form in (text, assume_instead(text, "Node", "serve"), add_ghost(text)):
         assert check(form).verdict == expected, form
+
+
+@pytest.mark.parametrize(("heed", "verdict"), [(MISSED, "violated"), (STEADY, "holds")])
+def test_the_export_allows_the_wrong_moments_too(heed, verdict, tmp_path):
+    text = write_offers(heed)
+    if verdict == "holds":  # it keeps the rule for a run that comes to rest
+        text = text.replace("open = west if open == east else east", "open = west")
+    (tmp_path / "p.pspec").write_text(text)
+    exported = run.export(tmp_path / "p.pspec", tmp_path / "out", symmetry=False)
+    assert run.check(Path(exported.files[0]), engine="python", cache=False).to_json()["verdict"] == verdict

@@ -90,7 +90,50 @@ liveness live(t: Node): <<eventually~eventually always~t at finish leads to~t at
     by <<rising t.run using t.run~rising {n: n.run for n in Node}~rising t.run~fairness using t.finish>>
 model ci: Node = 2<<~, crashes <= 1>>
 """
-_FAMILIES = (_COUNTERS, _MESSAGES, _PROCESSES, _COUNTERS, _QUEUES, _PROCESSES)
+_RECEIVERS = """
+message Offer(early: bool)
+var open, sent: bool = false
+action toggle: open = not open
+fair action post:
+    when not sent
+    sent = true
+    send Offer(true)
+    send Offer(false)
+role Node:
+    got: bool = false
+    <<fair ~strongly fair ~>>process buy:
+        while true:
+            atomic:
+                <<receive Offer(early)~receive Offer(early) where early == open~receive Offer(early) where open>>
+                if <<early~early == open~early == open~open~true>>: got = true
+<<~assume a(n: Node): weakly_fair(taken(n.buy))~assume a: eventually always open>>
+lemma both: all b in bool: sent == (Offer(b) in network)
+liveness live(t: Node): <<eventually~eventually always~sent leads to>> t.got
+    by rising sent<<, rising {n: n.got for n in Node}~~, rising t.got>>
+model ci: Node = 2
+"""
+_BALLOTS = """
+ordered sort Ballot
+var promised: Ballot? = none
+var tried: set[Ballot] = {}
+var chosen: bool = false
+role Node:
+    mine: Ballot? = none
+    <<fair ~strongly fair ~>>action prepare(b: Ballot):
+        when <<b > promised~b >= promised~b not in tried~b != promised>> <<~and mine != promised>>
+        promised = b
+        mine = b
+        tried += {b}
+    <<fair ~strongly fair ~>>action accept:
+        when mine != none and mine == promised
+        chosen = true
+lemma owned: promised != none implies exists n in Node: n.mine == promised
+liveness live: <<promised != none leads to~eventually~promised != none leads to>> chosen
+    by <<rising promised~rising tried~falling promised~falling count(b in Ballot where b > promised)>> <<using accept~>>
+model ci: Node = 2, Ballot = 3
+"""
+_FAMILIES = (_COUNTERS, _MESSAGES, _PROCESSES, _RECEIVERS, _QUEUES, _BALLOTS, _COUNTERS)
+_RANK = re.compile(r"(?s)\n    by .*(?=\nmodel)")
 
 
 def write_ranked(seed: int) -> str:
@@ -105,3 +148,39 @@ def write_ranked(seed: int) -> str:
     if "lossy" in text and random.random() < 0.5:
         text = text.replace("Node = 2", "Node = 2, losses <= 1")
     return text.replace("Node = 2", "Node = 2, duplications <= 1") if "duplicating" in text else text
+
+
+def strip_rank(text: str) -> str:
+    """Such a specification without its rank."""
+    return _RANK.sub("", text)
+
+
+def split_off_proof(text: str, seed: int) -> tuple[str, str]:
+    """A protocol `ranked`, and a file that gives its property the rank.
+
+    Some of the fairness, assumptions and budgets move to the proof file, which must not make the property provable.
+    """
+    random = Random(seed)
+    rank = _RANK.search(text)
+    assert rank is not None
+    protocol, _, settings = strip_rank(text).rpartition("model ci: ")
+    moved = []
+
+    def move_line(line: re.Match[str]) -> str:
+        if random.random() < 0.5:
+            return line[0]
+        moved.append(line[0])
+        return ""
+
+    def move_fairness(action: re.Match[str]) -> str:
+        if random.random() < 0.75:
+            return action[0]
+        moved.append(f"{action[2]} {action[4]}")
+        return f"{action[1]}{action[3]} {action[4]}"
+
+    protocol = re.sub(r"(?m)^(assume |(strongly )?fair (?!action)).*", move_line, protocol)
+    protocol = re.sub(r"(?m)^( *)((?:strongly )?fair) (action|process) (\w+)", move_fairness, protocol)
+    lemmas = [f"lemma ranked.{name}" for name in re.findall(r"(?m)^lemma (\w+)", protocol)]
+    kept = re.sub(r", losses <= 1", "", settings) if random.random() < 0.5 else settings
+    lines = ["protocol proof", "import ranked", *moved, *lemmas, f"liveness ranked.live{rank[0]}"]
+    return f"{protocol}model ci: {kept}", "\n".join([*lines, f"model ci: {settings}"])

@@ -60,7 +60,7 @@ def prove(folder, text):
 
 
 @pytest.mark.solver
-@pytest.mark.parametrize("rank", ["left", "len(left)"])
+@pytest.mark.parametrize("rank", ["left", pytest.param("len(left)", marks=pytest.mark.slow)])
 def test_an_infinite_set_is_no_rank(rank, tmp_path):
     result = prove(tmp_path, GIVEN.replace("falling left", f"falling {rank}") + ENDLESS + CUT_SHORT)
     assert result.exit_code == 3, result.text

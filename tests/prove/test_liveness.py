@@ -11,12 +11,12 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.search import check
-from pyspec.lang import load_text
+from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.engine import Options, prove
 from pyspec.prove.liveness import conclude_liveness
 from tests import sweeps
-from tests.prove.ranked import write_ranked
+from tests.prove.ranked import split_off_proof, strip_rank, write_ranked
 
 pytestmark = pytest.mark.solver
 
@@ -188,29 +188,39 @@ def test_a_rank_that_cannot_work_is_refused(text, words):
         load_text(f"protocol t{COUNTDOWN}{text}\n")
 
 
-def compare(seed: int) -> str:
+def compare(seed: int, folder: Path) -> str:
     text = write_ranked(seed)
+    protocol, proof_file = split_off_proof(text, seed) if seed % 3 == 2 else (strip_rank(text), text)
+    (folder / "ranked.pspec").write_text(protocol, encoding="utf-8")
+    (folder / "proof.pspec").write_text(proof_file, encoding="utf-8")
+    shown = f"seed {seed}:\n{protocol}\n{proof_file}"
     try:
-        spec = load_text(text)
+        spec = load_spec(folder / "proof.pspec")
     except SpecError as wrong:
-        assert wrong.diagnostics[0].code == "E0435", text
+        assert wrong.diagnostics[0].code == "E0435", shown
         return "refused"
-    plain = load_text(re.sub(r"(?s)\n    by .*(?=\nmodel)", "", text))
+    plain = load_text(protocol)
 
     def search(size: int) -> str:
         result = check(instantiate(plain, "ci", {"Node": size}))
         return next(prop.verdict for prop in result.properties if prop.name == "live")
 
+    def holds(*_: object) -> bool:
+        return search(2) == "holds"
+
     # Stating the obligations can take two seconds, and a proof that is cut short could not be wrong.
     options = Options(seconds=1, max_seconds=5, cti_seconds=1, first_only=True, threads=1, use_cache=False)
-    proof = prove(spec, options=options)
-    if conclude_liveness(spec, proof, lambda _: search(2) == "holds").verdict != "proved":
+    proof = conclude_liveness(spec, prove(spec, options=options), holds, holds)
+    if proof.verdict != "proved":
         return "not proved"
-    assert [search(size) for size in (1, 2, 3)] == ["holds"] * 3, f"seed {seed}:\n{text}"
+    assert [search(size) for size in (1, 2, 3)] == ["holds"] * 3, shown
+    # No search has endless ballots, so this is all that can be asked.
+    for sort in spec.sorts:
+        assert any(sort in line and "finite" in line for line in proof.axioms), shown
     return "proved"
 
 
 @sweeps.run_in_batches("liveness_proofs", 18)
-def test_what_is_proved_holds_at_three_sizes(seeds: range):
-    counts = Counter(map(compare, seeds))
+def test_what_is_proved_holds_at_three_sizes(seeds: range, tmp_path: Path):
+    counts = Counter(compare(seed, tmp_path) for seed in seeds)
     sweeps.require_variety(bool(counts["proved"] and counts["not proved"]), counts)
