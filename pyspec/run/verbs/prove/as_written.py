@@ -46,5 +46,5 @@ def _search(spec: core.Spec, model: core.Model, request: Request, until: float) 
     seconds = min(until - cpu_time(), SEARCH_SECONDS)
     with suppress(OutOfTime), cpu_limit(cpu_time() + seconds + GRACE):
         searched = search_for(seconds, request, instantiate(spec, model))
-        return next((prop.verdict for prop in searched.properties if prop.name in request.only), None)
+        return next((prop.verdict for prop in searched.properties if (prop.name,) == request.only), None)
     return None
