@@ -9,5 +9,6 @@ loop_heads.py the further places of 0.5.0, for what it stored
 lowering.py   a variable for the place, and an action for each step
 places.py     `NODE at LABEL`, and the end of all processes
 step_tests.py predicates about the finished steps
+receipts.py   predicates about `receive`, and the messages that it might pass over
 scheduling.py what fairness means for the steps of a process
 """
