@@ -40,4 +40,7 @@ class EditChoice:
 def explain_stale(flaw: str, edits: Iterable[AppliedEdit]) -> list[Diagnostic]:
     """An error for each stale edit of a flaw."""
     problems = (edit.problem for edit in edits if edit.problem is not None)
-    return [replace(problem, message=f"flaw `{flaw}` is stale: {problem.message}") for problem in problems]
+    return [
+        replace(problem, message=f"flaw `{flaw}` is stale: {problem.message}; update or delete the flaw")
+        for problem in problems
+    ]
