@@ -82,6 +82,33 @@ def test_only_a_harmful_edit_fails(pyspec_command, name, model, old, new, violat
     assert violated in list_violated(done) if violated else done.code == 0
 
 
+def test_new_names_the_file_that_a_system_stands_for(pyspec_command):
+    assert pyspec_command("new mine --from mongodb").out.startswith("copied replica_set from the library\n")
+    assert not Path("mine_progress.pspec").exists()
+
+
+@pytest.mark.parametrize("option", ["", "--bare"])
+def test_the_progress_follows_a_copy_of_a_copy(pyspec_command, option):
+    pyspec_command("new first --from two_phase_commit --bare")
+    pyspec_command(f"new second --from first.pspec {option}")
+    Path("first.pspec").unlink()
+    assert pyspec_command("check second_progress.pspec --engine python").code == 0
+    text = Path("second.pspec").read_text()
+    Path("second.pspec").write_text(text.replace("when Abort in network", "when false"))
+    assert list_violated(pyspec_command("check second_progress.pspec --engine python --json")) == {
+        "participants_finish"
+    }
+
+
+def test_a_stale_flaw_of_a_full_copy_says_what_to_do(pyspec_command):
+    pyspec_command("new mine --from paxos")
+    text = Path("mine.pspec").read_text()
+    Path("mine.pspec").write_text(text.replace("when b >= max_ballot", "when b == max_ballot", 1))
+    done = pyspec_command("check mine.pspec --flaw forgets_promise")
+    assert done.code == 2
+    assert "update or delete the flaw" in done.err
+
+
 def make_condition(random: Random, depth: int) -> str:
     if not depth:
         return random.choice(["bug", "not bug", "n < 5", "n % 2 == 0", "(exists i in 0..n: i == 3 or bug)"])
@@ -131,8 +158,8 @@ def test_raft_may_have_flexible_quorums(pyspec_command):
         "const ON: bool = true\n    in up: 1 becomes 2",
         "const K: int = 2\nconst ON: bool = K > 1\n    in up: 1 becomes 2",
         "const ON: bool = false\n    in up: 1 becomes 2\nmodel base: ON = true\nmodel ci from base",
-        "invariant calm: x < 2 or not ON\n# --- options\nconst ON: bool = false\nmodel ci: ON = true",
-        "# --- other\n# --- Guarantees for clients\ninvariant lower: x < 2",
+        "guarantee invariant calm: x < 2 or not ON\nconst ON: bool = false\nmodel ci: ON = true",
+        "invariant helper: x < 4\nguarantee invariant lower: x < 2",
         "var n: 0..1 = 0\naction bump: n += 1",
     ],
 )
@@ -161,7 +188,7 @@ def test_a_line_says_what_was_left_out(pyspec_command):
 def test_the_printed_commands_pass(pyspec_command, name):
     printed = pyspec_command(f"new mine --from {name} --bare").out.partition("after an edit")[0]
     commands = re.findall(r": pyspec (.*)", printed.replace("'", ""))
-    assert [command.split()[0] for command in commands] == ["check", "diagram", "diagram", "prove"]
+    assert [command.split()[0] for command in commands][-4:] == ["check", "diagram", "diagram", "prove"]
     assert [command for command in commands if pyspec_command(command).code] == []
 
 
@@ -205,6 +232,6 @@ def test_strict_allows_a_model_to_do_without_a_sort(pyspec_command, size, option
     ],
 )
 def test_new_says_which_guarantees_the_proof_lacks(pyspec_command, flag, claims, purpose):
-    Path("spec.pspec").write_text(COUNTER.replace("protocol p", "protocol spec") + "step grows: x' >= x\n")
+    Path("spec.pspec").write_text(COUNTER.replace("protocol p", "protocol spec") + "guarantee step grows: x' >= x\n")
     Path("spec_proof.pspec").write_text(f"protocol spec_proof\nimport spec\nlemma small: x <= 3\n{claims}\n")
     assert f"\n{purpose}: pyspec prove mine_proof.pspec" in pyspec_command(f"new mine --from spec.pspec {flag}").out

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from pyspec.base.files import write_all
+from pyspec.base.library import name_in_library
 from pyspec.cli.output.console import make_console
 from pyspec.run.reports import exits
 from pyspec.run.reports.text import plain
@@ -40,7 +41,9 @@ model ci: Worker = 2
 @click.option(
     "--from", "source", metavar="SPEC", help="The specification to copy: a name from `pyspec list`, or a file."
 )
-@click.option("--bare", is_flag=True, help="Copy only the protocol, its guarantees, diagrams, proof and a few models.")
+@click.option(
+    "--bare", is_flag=True, help="Copy only the protocol, its guarantees, progress, diagrams, proof and a few models."
+)
 def command(name: str, source: str | None, bare: bool = False) -> int:
     """Create NAME.pspec from a small template, or as a copy of another specification with its imports.
 
@@ -48,7 +51,8 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     overwritten.
 
     A bare copy has no flaws, goals or refinements. Its lemmas are in NAME_proof.pspec, and its normal run is in
-    NAME_run.pspec. If the file declares a `guarantee`, the copy has only the guarantees, and the variants above them.
+    NAME_run.pspec. A file of `liveness/` that checks its progress becomes NAME_progress.pspec. If the file declares a
+    `guarantee`, the copy has only the guarantees, and the variants above them.
     """
     from pyspec.run.verbs.next_steps import list_next_steps
 
@@ -58,18 +62,23 @@ def command(name: str, source: str | None, bare: bool = False) -> int:
     if bare and source is None:
         raise click.UsageError("--bare needs --from")
     left_out = ""
+    library_name = None
     if source is None:
         files = {f"{name}.pspec": _FIRST.format(name=name)}
     else:
         from pyspec.run.verbs.copying import copy_specification
 
-        files, left_out = copy_specification(name, locate(source, folders=False), bare=bare)
+        original = locate(source, folders=False)
+        library_name = name_in_library(original)
+        files, left_out = copy_specification(name, original, bare=bare)
     taken = [file for file in files if Path(file).exists() and Path(file).read_bytes() != files[file].encode()]
     if taken:
         verb = "exists" if len(taken) == 1 else "exist"
         raise click.UsageError(f"{', '.join(taken)} already {verb}; nothing was written. Choose another name")
     write_all((Path(file), text) for file, text in files.items())
     console = make_console()
+    if library_name:
+        console.print(plain(f"copied {library_name} from the library"))
     console.print(plain("wrote " + ", ".join(files)))
     if left_out:
         console.print(plain(f"left out: {left_out}"))

@@ -1,4 +1,4 @@
-"""Copies a specification for editing, with its proof and the files that it imports or refines."""
+"""Copies a specification for editing, with its proof, its progress and the files that it imports or refines."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.modules.link import find, read
 from pyspec.lang.text.parser import parse
 from pyspec.run.verbs.bare.drawings import name_run
+from pyspec.run.verbs.bare.progress import find_progress, name_progress
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.bare.stripping import make_bare
 from pyspec.run.verbs.prove.proof_files import find_proofs, name_proof
@@ -28,18 +29,19 @@ def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[d
         return _copy(name, main, bare=bare, with_importers=True)
     except SpecError as wrong:
         problem = wrong.diagnostics[0].message
-    # If neither the proof nor the run was at fault, this raises the error again.
+    # If no importer was at fault, this raises the error again.
     texts, left_out = _copy(name, main, bare=bare, with_importers=False)
-    return texts, ", ".join(
-        filter(None, (left_out, f"the proof and the normal run, whose copy would have an error ({problem})"))
-    )
+    importers = f"the proof, the progress and the normal run, since a copy of them would have an error ({problem})"
+    return texts, ", ".join(filter(None, (left_out, importers)))
 
 
 def _copy(name: str, main: Path, *, bare: bool, with_importers: bool) -> tuple[dict[str, str], str]:
-    path, proof, run = f"{name}.pspec", name_proof(name), name_run(name)
+    path, proof, progress, run = f"{name}.pspec", name_proof(name), name_progress(name), name_run(name)
     originals = {path: main}
     if with_importers and (proofs := find_proofs(main)):
         originals[proof] = proofs[0].resolve()
+    if with_importers and (original_progress := find_progress(main, bare=bare)):
+        originals[progress] = original_progress.resolve()
     if with_importers and (earlier_run := main.with_name(name_run(main.stem))).is_file():
         originals[run] = earlier_run
     texts = _read_with_imports(originals, main, bare=bare)
@@ -48,11 +50,11 @@ def _copy(name: str, main: Path, *, bare: bool, with_importers: bool) -> tuple[d
         if target != path:
             texts[target] = _redirect(ParsedText(target, texts[target]), main.stem, name)
     if not bare:
-        _load_copies(texts, [proof, run])
+        _load_copies(texts, [proof, progress, run])
         return texts, ""
     try:
         texts, left_out = make_bare(texts, main.stem, with_importers=with_importers)
-        _load_copies(texts, [path, proof, run])
+        _load_copies(texts, [path, proof, progress, run])
     except SpecError as wrong:
         if with_importers:
             raise

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.claims import name_claim
 from pyspec.run.verbs.bare.drawings import find_normal_run, name_run
+from pyspec.run.verbs.bare.progress import name_progress
 from pyspec.run.verbs.bare.sections import list_guarantees
 from pyspec.run.verbs.bare.splices import ParsedText
 from pyspec.run.verbs.prove.proof_files import name_proof
@@ -19,8 +20,9 @@ def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, 
     """Yield the purpose and the text of each command. `files` has the text of each new file by its path."""
     path = f"{name}.pspec"
     main = ParsedText(path, files[path])
-    small = [decl for decl in main.decls if isinstance(decl, s.ModelDecl) and decl.name.startswith("ci")]
-    yield "now", f"pyspec check {path}" + (" -m 'ci*'" if len(small) > 1 else "")
+    yield "now", _write_check_command(main)
+    if (progress := name_progress(name)) in files:
+        yield "check its progress", _write_check_command(ParsedText(progress, files[progress]))
     if any(isinstance(decl, s.MachineDecl) for decl in main.decls):
         yield "draw its states", f"pyspec diagram {path} --machine"
     run = ParsedText(name_run(name), files[name_run(name)]) if name_run(name) in files else main
@@ -33,6 +35,11 @@ def list_next_steps(name: str, files: Mapping[str, str]) -> Iterator[tuple[str, 
         yield "prove it", _write_proof_command(main)
     yield "after an edit", f"pyspec check {path} --larger"
     yield "if you saved it as old.pspec before the edit", f"pyspec diff old.pspec {path}"
+
+
+def _write_check_command(file: ParsedText) -> str:
+    small = [decl for decl in file.decls if isinstance(decl, s.ModelDecl) and decl.name.startswith("ci")]
+    return f"pyspec check {file.path}" + (" -m 'ci*'" if len(small) > 1 else "")
 
 
 def _describe_proof(main: ParsedText, proof: ParsedText) -> str:

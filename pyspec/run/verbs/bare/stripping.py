@@ -19,6 +19,7 @@ from pyspec.run.verbs.bare.drawings import name_run, remove_causes, write_run
 from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
 from pyspec.run.verbs.bare.models import list_default_settings, write_models
 from pyspec.run.verbs.bare.omissions import describe_omissions
+from pyspec.run.verbs.bare.progress import name_progress
 from pyspec.run.verbs.bare.proof import move_definitions, outline_proof, strip_proof
 from pyspec.run.verbs.bare.pruning import prune
 from pyspec.run.verbs.bare.sections import list_guarantees, locate_guarantees, locate_sections
@@ -37,25 +38,34 @@ _MODELS = f"# {'-' * 94} models\n\n"
 def make_bare(texts: Mapping[str, str], original: str, *, with_importers: bool) -> tuple[dict[str, str], str]:
     """Strip a specification and its imports, given by path with the main file first.
 
-    The importers are the files of its proof and its normal run. They are written unless `texts` has them.
+    The importers are the files of its proof, its normal run and its progress. The first two are written unless `texts`
+    has them.
     Returns the new texts, and a line on what they lack. Raises SpecError.
     """
     parsed = {path: ParsedText(path, text + "\n") for path, text in texts.items()}
     main = next(iter(parsed.values()))
     protocol = main.path.removesuffix(".pspec")
-    proof = run = None
+    proof = run = progress = None
     if with_importers:
         proof = parsed.pop(name_proof(protocol), None) or outline_proof(main, name_proof(protocol))
         run = parsed.pop(name_run(protocol), None)
+        progress = parsed.pop(name_progress(protocol), None)
     files = list(parsed.values())
-    copies = _strip_all(files, proof, run, writes_run=with_importers and run is None)
+    copies = _strip_all(files, proof, run, progress, writes_run=with_importers and run is None)
     bare = {file.path: _tidy(file) for file in copies}
     remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
-    return bare | {main.path: remark + bare[main.path]}, describe_omissions(files, copies)
+    # The models of the progress may have the names of some that the protocol has lost.
+    omissions = describe_omissions(files, [copy for copy in copies if progress is None or copy.path != progress.path])
+    return bare | {main.path: remark + bare[main.path]}, omissions
 
 
 def _strip_all(
-    files: list[ParsedText], proof: ParsedText | None, run: ParsedText | None, *, writes_run: bool
+    files: list[ParsedText],
+    proof: ParsedText | None,
+    run: ParsedText | None,
+    progress: ParsedText | None,
+    *,
+    writes_run: bool,
 ) -> list[ParsedText]:
     main, *imported = files
     machines = [decl for decl in main.decls if isinstance(decl, s.MachineDecl)]
@@ -71,6 +81,9 @@ def _strip_all(
     for file in imported:
         lemmas = [decl for decl in file.decls if name_claim(decl) in cited]
         stripped.append(_strip(file, switches, given, citable, lemmas, gone))
+    if progress is not None:
+        stripped.append(_strip(progress, switches, given, citable, (), gone))
+        files = [*files, progress]
     if writes_run:
         run = write_run(main, {*switches, *gone})
     if run is not None:
