@@ -1,20 +1,15 @@
 """The commands of the supplied workflow, in the repository of someone who has followed both tutorials."""
 
-import os
-import subprocess
-import sys
-import sysconfig
+import shutil
 
 import pytest
-import yaml
 
 from tests.docs.steps import Edit, commands
 from tests.repository import ROOT
+from tests.workflow import commit_all, run_job
 
 pytestmark = [pytest.mark.processes, pytest.mark.solver, pytest.mark.compiler]
 
-WORKFLOW = yaml.safe_load((ROOT / "docs/ci/pyspec.yml").read_text())
-ACTION = yaml.safe_load((ROOT / ".github/actions/check/action.yml").read_text())
 NEEDS_NO_MODEL = "protocol lamp\nvar n: 0..2 = 0\naction flip: n = 1 - n\ninvariant small: n < 2\n"
 FORGETS = """protocol diary
 flaw lazy violates kept
@@ -36,32 +31,11 @@ model ci_crashes: Clerk = 1, crashes <= 2
 def repository(tmp_path):
     folder = tmp_path / "repository"
     folder.mkdir()
-    (tmp_path / "pyspec").symlink_to(sys.prefix)  # in place of the environment that the action installs
     for page in ("tutorial.md", "tutorial-2.md"):
         for step in commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
             if isinstance(step, Edit):
                 step.apply(folder)
     return folder
-
-
-def run_job(name, folder, **variables):
-    """Runs the steps of a job but those that install, and returns the exit code, the log and the summary."""
-    summary = folder.parent / "summary.md"
-    summary.write_text("")
-    environment = {**os.environ, **WORKFLOW["env"], **variables}
-    environment |= {"RUNNER_TEMP": str(folder.parent), "GITHUB_STEP_SUMMARY": str(summary)}
-    environment["PATH"] = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
-    conditions = {None: True, "env.PROVED != ''": environment["PROVED"], "env.PROVED == ''": not environment["PROVED"]}
-    scripts = []
-    for step in WORKFLOW["jobs"][name]["steps"]:
-        if "/actions/check@" in step.get("uses", ""):
-            environment |= {key.upper(): value for key, value in step["with"].items()}
-            scripts += [inner["run"] for inner in ACTION["runs"]["steps"] if inner["name"] == "check"]
-        elif "run" in step and not step["run"].startswith("pip ") and conditions[step.get("if")]:
-            scripts.append(step["run"])
-    command = ["bash", "-ec", "\n".join(scripts)]
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr, summary.read_text()
 
 
 def test_correct_files_pass(repository):
@@ -92,25 +66,49 @@ def test_a_true_invariant_that_lacks_a_lemma_is_not_called_false(repository):
 
 
 def test_changed_files_are_hunted(tmp_path):
-    folder = tmp_path / "repository"
-    git = ["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@example.org"]
-    subprocess.run(["git", "init", "-q", folder], check=True)
+    folder = tmp_path
     deep = "protocol deep\nbound N: int = 1\nvar n: 0..N = 0\naction up: n = N\ninvariant small: n < 2\n"
     for name, text in (("a deep.pspec", deep), ("notes.txt", "")):
         (folder / name).write_text(text)
-        subprocess.run([*git, "add", name], check=True)
-        subprocess.run([*git, "commit", "-qm", "edit"], check=True)
+        commit_all(folder)
     assert run_job("larger", folder, BASE="HEAD^")[0] == 0
     code, log, _ = run_job("larger", folder, BASE="0" * 40)
     assert (code, "invariant small is violated, with N = 2" in log) == (1, True), log
 
 
-def test_a_change_of_behaviour_is_in_the_summary(repository):
-    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
-    subprocess.run([*git, "init", "-q"], cwd=repository, check=True)
-    for text in (NEEDS_NO_MODEL, NEEDS_NO_MODEL + "action jump: n = 2\n"):
-        (repository / "a lamp.pspec").write_text(text)
-        subprocess.run([*git, "add", "a lamp.pspec"], cwd=repository, check=True)
-        subprocess.run([*git, "commit", "-qm", "edit"], cwd=repository, check=True)
-    code, log, summary = run_job("diff", repository)
-    assert (code, "jump" in summary) == (0, True), log
+def test_a_change_of_behaviour_is_in_the_summary(tmp_path):
+    (tmp_path / "part.pspec").write_text("module part(Item)\nvar held: Item? = none\n")
+    (tmp_path / "a lamp.pspec").write_text(NEEDS_NO_MODEL)
+    commit_all(tmp_path)
+    (tmp_path / "a lamp.pspec").write_text(NEEDS_NO_MODEL + "action jump: n = 2\n")
+    (tmp_path / "torch.pspec").write_text(NEEDS_NO_MODEL)
+    commit_all(tmp_path)
+    job = run_job("diff", tmp_path)
+    assert job.code == 0
+    assert "error" not in job.log
+    assert "jump" in job.summary
+    assert "torch.pspec is new" in job.summary
+
+
+def test_only_the_proof_and_the_run_of_a_copy_are_set_aside(tmp_path):
+    failing = NEEDS_NO_MODEL + "invariant dark: n == 0\n"
+    for name, text in {"lamp": NEEDS_NO_MODEL, "lamp_proof": failing, "lamp_run": failing}.items():
+        (tmp_path / f"{name}.pspec").write_text(text)
+    job = run_job("check", tmp_path)
+    assert job.code == 0, job.log
+    assert "Not checked in this job: ./lamp_proof.pspec" in job.summary
+    (tmp_path / "dry_run.pspec").write_text(failing)
+    assert run_job("check", tmp_path).code == 1
+
+
+def test_the_code_is_tested(tmp_path):
+    assert run_job("code", tmp_path) == (0, "", "No code was tested, because TESTED lists no file.\n")
+    examples = ROOT / "docs/examples/systems"
+    adapter = (examples / "test_paxos_node.py").read_text().replace("then=[]", "then=[], runs=1")
+    shutil.copy(examples / "udp_peer.py", tmp_path)
+    shutil.copy(examples / "paxos_node.py", tmp_path)
+    (tmp_path / "test_right.py").write_text(adapter)
+    (tmp_path / "test_wrong.py").write_text(adapter.replace("node.learned", '"x"'))
+    job = run_job("code", tmp_path, TESTED="test_wrong.py test_right.py")
+    assert job.code == 1, job.log
+    assert "passed: no run failed" in job.log
