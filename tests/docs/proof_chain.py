@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from pyspec.base.library import in_folders, list_systems, name_in_library
+from pyspec.base.library import find_in_library, in_folders, list_systems, name_in_library
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
 from pyspec.refine.unevaluated import list_further
@@ -105,7 +105,7 @@ def read_promises(page: str) -> tuple[str, list[str]]:
     text = (ROOT / "docs" / "systems" / f"{page}.md").read_text(encoding="utf-8")
     promises = text.partition("## What it guarantees")[2].partition("It does not guarantee")[0]
     names = [name for listed in re.findall(r"\(`(.*?)`\)", promises) for name in listed.split("`, `")]
-    return re.findall(r"(?m)^pyspec check (\w+)", text)[0], names
+    return find_in_library(re.findall(r"(?m)^pyspec check (\w+)", text)[0]).stem, names
 
 
 def derive_page_chain(page: str) -> ProofChain:

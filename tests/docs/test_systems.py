@@ -46,7 +46,7 @@ def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_system(page, tmp_path):
     *lines, cluster = re.findall(r"^(pyspec .*?) +#", page.read_text(encoding="utf-8"), re.MULTILINE)
-    assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 1, 0]
+    assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 1, 0, 0]
     assert cluster.split()[3] in protocols()
 
 
