@@ -124,13 +124,45 @@ def test_a_label_is_named_if_only_the_condition_of_its_state_changed(diff):
     old += '    worn: is_worn() and n == 1 "used twice"\n'
     old += '    fresh: true\n    fresh -> worn by push: "the second push"\n'
     (machine,) = diff(old.replace(">= 2", ">= 1"), old=old).json["machines"]
-    assert list_labels(machine).keys() == {"used twice", "the second push"}
+    assert list_labels(machine).keys() == {"used twice"}
 
 
 @pytest.mark.parametrize("effect", ["mode = shut", "pushes = 0"])
-def test_the_words_of_a_state_are_named_if_an_edited_action_runs_in_it(diff, effect):
-    (machine,) = diff(f"{DOOR}action pick:\n    when mode == locked\n    {effect}\n").json["machines"]
-    assert list_labels(machine) == {"for good": ["pick"]}
+def test_the_words_of_a_state_are_not_named_for_an_action_that_does_not_enter_it(diff, effect):
+    machines = diff(f"{DOOR}action pick:\n    when mode == locked\n    {effect}\n").json["machines"]
+    assert [label for machine in machines for label in machine["labels"]] == []
+
+
+def test_an_arrow_that_an_unedited_action_gains_casts_no_doubt_on_its_label(diff):
+    old = DOOR.replace("when may_lock()", "when mode == shut or pushes > PUSHES - 1").replace("step shuts_first", "#")
+    (machine,) = diff(old, old=old.replace("pushes += 1", "pushes = 0")).json["machines"]
+    assert list_arrows(machine, "appeared") == [("open", "locked", "lock")]
+    assert list_labels(machine) == {"is pushed": ["push"]}
+
+
+def test_a_mark_names_the_action_that_is_gone(diff):
+    old = DOOR + "action blow:\n    when mode == shut\n    mode = open\n"
+    (machine,) = diff(DOOR, old=old).json["machines"]
+    assert "GONE: blow" in machine["mermaid"]
+
+
+def test_a_review_is_short_however_much_fails(diff):
+    claims = "".join(f"invariant early{number}: pushes < 3\n" for number in range(40))
+    old = DOOR.replace("0..PUSHES", "0..99") + claims + "guarantee invariant late: pushes < 30\n"
+    summary = diff(old.replace("pushes < PUSHES", "pushes < 30"), "--markdown", old).out
+    shown, _, folded = summary.partition("<details>")
+    assert len(shown.splitlines()) <= 60
+    assert "**Counterexample to late**" in shown
+    assert "59  push" in shown
+    assert "early39: holds" in folded
+    assert folded.count("</details>") == folded.count("<details>") + 1
+
+
+def test_the_text_has_one_counterexample(diff):
+    old = DOOR + "step never_opens_locked: mode == open implies mode' != locked\n"
+    out = diff(old.replace("bool: mode == shut", "bool: mode == open"), "", old).out
+    assert out.count("holds -> violated") == 2
+    assert ("shuts_first is false" in out) != ("never_opens_locked is false" in out)
 
 
 def test_an_unfinished_search_claims_no_arrow(diff):

@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from pyspec.check.diff.actions import EditedActions
+from pyspec.check.diff.actions import EditedActions, name_action
 from pyspec.draw.analysis.observed import Observed
 from pyspec.draw.diagrams.machine import GREY, MachineArrow, draw_observed, find_words, list_arrows, merge_arrows
 from pyspec.draw.measures.graph import Edge, Graph
 from pyspec.lang import core
+from pyspec.lang.core.machines import StateMachine
 
 
 class DoubtedLabel(NamedTuple):
@@ -42,13 +43,13 @@ class MachineChanges:
         return arrow.before, arrow.after, actor
 
     def list_labels(self) -> Iterator[DoubtedLabel]:
-        """The labels of the arrows and states that an edited action touches, or whose conditions changed."""
+        """The labels whose own actions were edited. A state's own actions are those that lead into it.
+
+        An arrow that another action has gained or lost is reported as such, and casts no doubt on that action's words.
+        """
         old, new = self._old.machine, self._new.machine
         changes = self._edited.changes
         arrows = [arrow for arrow in (*self._arrows, *self._old_arrows) if arrow.action.name in changes]
-        arrows += (*self.appeared, *self.vanished)
-        redefined = {state for machine, state in self._edited.redefined if machine == new.name}
-        arrows += (arrow for arrow in self._arrows if redefined & {arrow.before, arrow.after})
         earlier = {words.text for words in old.words}
         for words in new.words:
             covered = [arrow for arrow in arrows if find_words(new, arrow.before, arrow.after, arrow.action) is words]
@@ -58,31 +59,27 @@ class MachineChanges:
             if actions and words.text and words.text in earlier:
                 yield DoubtedLabel(words.text, f"line {words.span.line}", actions)
         for state, text in new.meanings.items():
-            actions = [arrow.action for arrow in arrows if state in (arrow.before, arrow.after)]
-            actions += self._list_edited_in(state)
-            if actions and old.meanings.get(state) == text:
+            is_redefined = (new.name, state) in self._edited.redefined
+            actions = [arrow.action for arrow in (self._arrows if is_redefined else arrows) if arrow.after == state]
+            if (actions or is_redefined) and old.meanings.get(state) == text:
                 yield DoubtedLabel(text, f"state {state}", actions)
-
-    def _list_edited_in(self, state: str) -> Iterator[core.Action]:
-        """The edited actions that run in a state. Its words often speak of these, although they have no arrow."""
-        for observed in (self._new, self._old):
-            numbers = sorted({step.action for step in observed.steps if step.before == state})
-            actions = (observed.spec.actions[number] for number in numbers)
-            yield from (action for action in actions if action.name in self._edited.changes)
 
     def draw(self) -> Graph:
         """The new machine with the old one's lost arrows. Marks are words too, so they do not rest on colour."""
         graph = draw_observed(self._new)
         machine = self._new.machine
         edges = list(merge_arrows(machine, [arrow for arrow in self._arrows if arrow not in self.appeared]))
-        edges += (replace(_mark(edge, "NEW"), ink="green.line") for edge in merge_arrows(machine, self.appeared))
-        for edge in merge_arrows(self._old.machine, self.vanished):
-            edges.append(replace(_mark(edge, "GONE"), style="dashed", ink="orange.line"))
+        edges += (replace(edge, ink="green.line") for edge in _mark(machine, self.appeared, "NEW"))
+        for edge in _mark(self._old.machine, self.vanished, "GONE"):
+            edges.append(replace(edge, style="dashed", ink="orange.line"))
         missing = {end for edge in edges for end in (edge.source, edge.target)} - {node.id for node in graph.nodes}
         lost = [replace(node, hue=GREY, initial=False) for node in draw_observed(self._old).nodes if node.id in missing]
         notes = ("NEW: only the new version has it. GONE: only the old one had it.",)
         return replace(graph, nodes=(*graph.nodes, *lost), edges=tuple(edges), notes=notes)
 
 
-def _mark(edge: Edge, word: str) -> Edge:
-    return replace(edge, label=(": ".join((word, *edge.label[:1])), *edge.label[1:]))
+def _mark(machine: StateMachine, arrows: list[MachineArrow], word: str) -> Iterator[Edge]:
+    """Each mark names its actions, since an unchanged arrow between the same states may have the same words."""
+    for edge in merge_arrows(machine, arrows):
+        own = (arrow.action for arrow in arrows if (arrow.before, arrow.after) == (edge.source, edge.target))
+        yield replace(edge, label=(f"{word}: {', '.join(dict.fromkeys(map(name_action, own)))}", *edge.label))

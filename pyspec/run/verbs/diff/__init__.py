@@ -161,6 +161,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
     projection = Projection(before, after)
     notes = list(_changed_sorts(before, after))
     engine = engine_reason = None
+    told: list[str] = []
     edits: EditFindings = {"actions": [], "not_exercised": None, "machines": []}
     if is_same or definitions is None:
         behaviour = Behaviour(ExtraRun("none"), ExtraRun("none"))
@@ -174,6 +175,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
             scope = diff_scope.of_same_core(new.spec)
     else:
         searches = (_search(old), _search(new))
+        told = searches[1]["told"]
         stale = {flaw.name for flaw in (*old.spec.flaws, *new.spec.flaws) if flaw.is_stale}
         verdicts = (_verdicts(old, searches[0], stale), _verdicts(new, searches[1], stale))
         runs = compare_runs(
@@ -208,6 +210,7 @@ def _compare(old: _Version, new: _Version, *, unchanged: bool) -> DiffFindings:
         **changes,
         **edits,
         "definitions": [_of_definition(change) for change in redefined],
+        "told": told,
         **scope.to_json(),
     }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
@@ -41,11 +42,16 @@ def introduction(report: DiffReport) -> Iterator[str]:
         yield f"Compared: {', '.join(report['shared']) or 'no variable'}"
         for one in report["left_out"]:
             yield f"Left out: {one['name']} ({one['reason']})"
+    yield from describe_edits(report)
+    for note in report["notes"]:
+        yield f"Note: {note}"
+
+
+def describe_edits(report: DiffReport) -> Iterator[str]:
+    """A line with the edited actions, unless the verdict names them."""
     is_in_verdict = report["not_exercised"] and all(action["change"] == "changed" for action in report["actions"])
     if report["actions"] and not is_in_verdict:
         yield f"Edited: {', '.join(map(_name_edit, report['actions']))}"
-    for note in report["notes"]:
-        yield f"Note: {note}"
 
 
 def _was_searched(report: DiffFindings) -> bool:
@@ -77,7 +83,8 @@ def machine_lines(machine: MachineChangeReport) -> Iterator[str]:
         for arrow in arrows:
             yield f"{word} arrow: {arrow['from']} -> {arrow['to']}, by {arrow['action']}"
     for label in machine["labels"]:
-        yield f'Still true? "{label["text"]}" ({label["place"]}; {", ".join(label["actions"])})'
+        causes = "; ".join(filter(None, (label["place"], ", ".join(label["actions"]))))
+        yield f'Still true? "{label["text"]}" ({causes})'
 
 
 def run_line(direction: Direction, found: ExtraRunReport) -> str:
@@ -117,11 +124,32 @@ def sections(report: DiffFindings) -> Iterator[tuple[str, TraceReport | None]]:
         yield f"Undecided: {verdict_line(change)}", None
 
 
+class TitledRun(NamedTuple):
+    """A run, and what it shows."""
+
+    title: str
+    trace: TraceReport
+
+
+def choose_run(report: DiffFindings) -> TitledRun | None:
+    """The run to read first: the counterexample that `check` would lead with, or else one that only one version has."""
+    order = {name: place for place, name in enumerate(report["told"])}
+    for change in sorted(report["changed"], key=lambda change: order.get(change["name"], len(order))):
+        if trace := change["trace"]:
+            is_error = change["kind"] == "evaluation"
+            return TitledRun("Run to the error" if is_error else f"Counterexample to {change['name']}", trace)
+    runs = ((direction, report[direction]["trace"]) for direction in DIRECTIONS)
+    return next((TitledRun(run_line(name, report[name]), trace) for name, trace in runs if trace), None)
+
+
 def _write_findings(out: Printer, report: DiffReport) -> None:
+    """Of the counterexamples, only one is shown. `check --property` shows any other."""
     out.print()
+    leading = choose_run(report)
+    shown = [*(report[direction]["trace"] for direction in DIRECTIONS), leading and leading.trace]
     for line, trace in sections(report):
         out.print(Line(plain(line), "bold"))
-        if trace:
+        if trace and any(trace is one for one in shown):
             out.print(trace["text"] + "\n")
     for heading, *lines in map(machine_lines, report["machines"]):
         out.print(Line(plain(heading), "bold"))

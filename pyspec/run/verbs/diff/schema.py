@@ -122,6 +122,7 @@ class DiffFindings(ScopeFields, VerdictChanges, EditFindings):
     newly_possible: ExtraRunReport
     no_longer_possible: ExtraRunReport
     definitions: list[DefinitionChangeReport]
+    told: list[str]  # the violated properties of the new version, the most important first
 
 
 class DiffReport(DiffFindings):
