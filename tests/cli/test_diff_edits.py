@@ -143,7 +143,7 @@ def test_an_arrow_that_an_unedited_action_gains_casts_no_doubt_on_its_label(diff
 def test_a_mark_names_the_action_that_is_gone(diff):
     old = DOOR + "action blow:\n    when mode == shut\n    mode = open\n"
     (machine,) = diff(DOOR, old=old).json["machines"]
-    assert "GONE: blow" in machine["mermaid"]
+    assert "GONE (blow): is pushed" in machine["mermaid"]
 
 
 def test_a_review_is_short_however_much_fails(diff):

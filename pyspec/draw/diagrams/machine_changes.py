@@ -82,4 +82,5 @@ def _mark(machine: StateMachine, arrows: list[MachineArrow], word: str) -> Itera
     """Each mark names its actions, since an unchanged arrow between the same states may have the same words."""
     for edge in merge_arrows(machine, arrows):
         own = (arrow.action for arrow in arrows if (arrow.before, arrow.after) == (edge.source, edge.target))
-        yield replace(edge, label=(f"{word}: {', '.join(dict.fromkeys(map(name_action, own)))}", *edge.label))
+        mark = f"{word} ({', '.join(dict.fromkeys(map(name_action, own)))})"
+        yield replace(edge, label=(": ".join((mark, *edge.label[:1])), *edge.label[1:]))
