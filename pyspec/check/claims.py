@@ -102,7 +102,7 @@ def scope_of_search(instance: Instance, result: CheckResult) -> VerdictScope:
     unnamed = [name for name in _written_names(instance) if name not in searched]
     skipped += [SkippedClaim(name, NOT_NAMED, excused=True) for name in unnamed]
     skipped += list_unchosen(instance)
-    skipped += _unused_parts(instance)
+    skipped += _unused_parts(instance, result)
     skipped += _list_idle_roles(instance, result)
     skipped += list_untried_values(instance, searched)
     if not result.covers_forgeries:
@@ -132,9 +132,12 @@ def _find_vacuous(instance: Instance, result: CheckResult) -> dict[str, SkippedC
 def _add_departures(
     instance: Instance, result: CheckResult, checked: list[CheckedClaim], skipped: list[SkippedClaim]
 ) -> None:
-    """Adds the abstract claims that stand in for a hypothesis, for each refinement that was checked."""
+    """Adds the abstract claims that were watched or stand in for a hypothesis, for each checked refinement."""
     failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
     passed = {claim.claim: claim for claim in checked if claim.claim not in failed}
+    for refines in instance.spec.refines:
+        if refines.other in result.watched and refines.name in passed:
+            checked.append(replace(passed[refines.name], claim=f"the claims of {refines.other}"))
     checked += result.checked_apart
     decided = {claim.claim for claim in result.checked_apart}
     for departure in instance.departures:
@@ -203,7 +206,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
     if result.stopped_by:
         skipped.append(SkippedClaim(rest, BUDGETS[result.stopped_by]))
     skipped += list_unchosen(instance)
-    skipped += _unused_parts(instance)
+    skipped += _unused_parts(instance, result)
     skipped += _list_idle_roles(instance, result)
     skipped += [replace(values, excused=True) for values in list_untried_values(instance)]  # runs claim no coverage
     assumed = forging_assumptions(instance.spec, (p for p in instance.spec.properties if p.kind not in LIVENESS))
@@ -361,13 +364,13 @@ def _assumptions(instance: Instance, searched: set[str]) -> Iterator[str]:
         yield f"assumption {written(name)}, in {', '.join(users)}"
 
 
-def _unused_parts(instance: Instance) -> Iterator[SkippedClaim]:
+def _unused_parts(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:
     """A lone `terminal`, the claims and faults of imported protocols, and a common budget that every role overrides."""
     kinds = {prop.kind for prop in instance.spec.properties}
     for prop in instance.spec.properties:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
-    yield from list_unimported(instance.spec)
+    yield from list_unimported(instance.spec, result.watched)
     if instance.model.module is not None:
         claim = f"settings other than those of model {instance.model.name}"
         yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
@@ -492,10 +495,10 @@ def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]
 
 
-def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
+def list_unimported(spec: core.Spec, watched: Container[str] = ()) -> Iterator[SkippedClaim]:
     """The properties of imported protocols and the assertions of refined ones, which are no claims of this one.
 
-    Also the stale flaws, which loading leaves out in the same way.
+    Also the stale flaws, which loading leaves out in the same way. A search has evaluated the `watched` protocols.
     """
     for flaw in spec.flaws:
         if flaw.is_stale:
@@ -503,7 +506,7 @@ def list_unimported(spec: core.Spec) -> Iterator[SkippedClaim]:
     for protocol, names in spec.unimported:
         yield SkippedClaim(f"{', '.join(names)} of {protocol}", NOT_IMPORTED, excused=True)
     for refined in spec.refines:
-        if refined.has_assertions:
+        if refined.has_assertions and refined.other not in watched:
             reason = f"a refinement leaves them out: check {refined.other} itself"
             yield SkippedClaim(f"the assertions of {refined.other}", reason, excused=True)
 

@@ -17,17 +17,16 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.check.driver import search_briefly
 from pyspec.check.plan.excuses import excuse_claims
 from pyspec.lang import core
-from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.desugar.departures import (
     Departure,
     HypothesisTest,
-    bind_ends,
     drop_hypotheses,
     list_claimed,
     list_unmet,
     list_unmet_in_chain,
     map_claims,
     restate_abstract,
+    state_mapped_claim,
 )
 from pyspec.model.instances.instance import InstanceRecipe
 from pyspec.prove.conditions.beside import SideSolver
@@ -155,10 +154,7 @@ class RefinementProver:
         is_infinite_above = any(above.infinite_sorts for above in abstract.refines)
         if is_infinite_above or any(departure.apart or departure.problem for departure in departures):
             return
-        goals = []
-        for claim in claims:
-            body = bind_ends(refines, claim.second) if claim.kind == "step" and claim.second else claim.body
-            goals.append(core.Property(claim.kind, f"{claim.name}.{claim.kind}", spell_binders(body), span=claim.span))
+        goals = [replace(state_mapped_claim(refines, claim), name=f"{claim.name}.{claim.kind}") for claim in claims]
         own = (prop for prop in mapped.properties if prop.kind != "refines")
         yield replace(mapped, properties=(*own, *goals)), [goal.name for goal in goals]
 

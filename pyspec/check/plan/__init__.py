@@ -10,7 +10,8 @@ The stages, in order:
 6. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
 7. `departures.py` searches a refined protocol for the claims that its mapping does not show. If `excuses.py` finds
    that a claim fails also without the departure, all begins again without that claim.
-8. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
+8. `watching.py` warns of the other abstract claims that are false. Each search above has evaluated them.
+9. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures, and
 `pyspec.check.reorder` puts the steps of counterexamples in a readable order.
@@ -72,6 +73,11 @@ def decide(
         from pyspec.check.plan.forgetting import ForgettingSearch
 
         ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
+    watch = None
+    if instance.spec.refines:
+        from pyspec.check.plan.watching import ClaimWatch
+
+        ledger.search_own = watch = ClaimWatch(ledger.search_own)
     search_safety_first(ledger)
     if "the search beyond a violation" not in omit:
         search_beyond(ledger, expected)
@@ -103,6 +109,8 @@ def decide(
         if excused := excuse_failure(ledger.instance, ledger.result, search):
             rest = replace(options, max_seconds=ledger.seconds_left, checkpoint=None, resume=None)
             return decide(excused, rest, engines, expected=expected, counts_all=counts_all, omit=omit)
+    if watch is not None:
+        watch.conclude(ledger, engines.interpret)
     if any(prop.trace and prop.trace.loop_start is not None for prop in ledger.result.properties):
         from pyspec.check.plan.fairness_advice import advise_fairness
 

@@ -40,7 +40,7 @@ def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch,
         if instance.recipe is None or needs_ticks(departure.apart):
             ledger.doubt(departure.claim, f"{departure.other} with these values cannot be searched")
             continue
-        for recipe in _list_searches(instance.recipe, departure.apart):
+        for recipe in list_searches(instance.recipe, departure.apart):
             outcome = _search_apart(recipe, search, is_sample, departure.apart.bounds)
             if isinstance(outcome, str):
                 ledger.doubt(departure.claim, outcome)
@@ -58,12 +58,15 @@ def needs_ticks(abstract: core.Spec) -> bool:
     return needs_steps and any(action.timing == "tick" for action in abstract.actions)
 
 
-def _list_searches(recipe: InstanceRecipe, abstract: AbstractSpec) -> Iterator[InstanceRecipe]:
+def list_searches(
+    recipe: InstanceRecipe, abstract: AbstractSpec, *, lifts_budgets: bool = True
+) -> Iterator[InstanceRecipe]:
     """Yields one for the properties, and one for each scenario."""
     if abstract.properties:
         # The refinement does not claim the abstract fairness.
         actions = () if _has_only_laws(abstract) else tuple(replace(action, fair=None) for action in abstract.actions)
-        yield recipe.for_abstract(_lift_budgets(replace(abstract, actions=actions, scenarios=())))
+        plain = replace(abstract, actions=actions, scenarios=())
+        yield recipe.for_abstract(_lift_budgets(plain) if lifts_budgets else plain)
     for scenario in abstract.scenarios:
         yield _take_settings(recipe.for_abstract(_forbid_scenario(abstract, scenario)), scenario)
 

@@ -95,6 +95,7 @@ STATED: Mapping[str, MergeRule] = {
     "notes": unite,
     "compared": unite,
     "checked_apart": unite,
+    "watched": unite,
     "covers_forgeries": take_either,
 }
 _COUNTS = ("distinct", "generated", "depth", "actions", "symmetry", "partial", "sample")

@@ -23,6 +23,7 @@ from pyspec.lang.desugar.action_claims import ActionClaims, may_raise
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.conformance import conj, fits, loosen_type
 from pyspec.lang.desugar.lower import Lowered, op
+from pyspec.lang.desugar.regions import type_region
 from pyspec.lang.desugar.scenarios import lower_scenarios, take_conditions
 from pyspec.lang.desugar.settings import settings_of
 from pyspec.lang.desugar.temporal import build_formula, put_under
@@ -38,6 +39,8 @@ class AbstractSpec(c.Spec):
 
     #: The names of properties, each with a condition on constants under which it is known to be false.
     waivers: tuple[tuple[str, c.Expr], ...] = ()
+    #: Likewise, the conditions under which its file skips one or expects it to fail. They only silence a warning.
+    denials: tuple[tuple[str, c.Expr], ...] = ()
     #: What the scenarios have in place of the elements that they name. They are impossible for all values of these.
     elements: tuple[c.ConstDecl, ...] = ()
     #: That its actions raise no error. Any search or proof of it shows that, so in `properties` these are just true.
@@ -103,6 +106,7 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
         doubtful=frozenset() if abstract.is_redefined else doubtful,
         fixed=frozenset(f"{abstract.alias}.{name}" for name in list_fixed(abstract)),
         waivers=tuple(_type_waivers(abstract, below)),
+        denials=tuple((name, type_region(region, below.names)) for name, region in abstract.denials),
         elements=tuple(decl for decl in consts if decl.name in elements),
     )
 

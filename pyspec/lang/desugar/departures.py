@@ -105,7 +105,7 @@ def carry_claims(spec: c.Spec, holds: HypothesisTest) -> tuple[c.Spec, list[Depa
     for refines in list_claimed(spec):
         if unmet := list_unmet_in_chain(spec, refines, holds):
             spec, claims, chain = map_claims(drop_hypotheses(spec, refines), refines, unmet, holds)
-            spec = _demand(spec, refines.other, claims, unmet)
+            spec = demand_claims(spec, refines.other, claims, unmet)
             departures += chain
     return spec, departures
 
@@ -155,6 +155,18 @@ def map_claims(
     except SpecError as wrong:
         return spec, [], [replace(departure, problem=wrong.diagnostics[0].message)]
     assert isinstance(abstract, AbstractSpec)
+    spec, claims, apart = split_claims(spec, refines, abstract)
+    names = (abstract.name_in_report(claim.name) for claim in claims)
+    departure = replace(departure, mapped=tuple(dict.fromkeys(names)))
+    if apart or abstract.scenarios:
+        departure = replace(departure, apart=replace(abstract, properties=tuple(apart)))
+    return spec, claims, [departure, *(replace(above, claim=refines.name, excused=frozenset()) for above in chain)]
+
+
+def split_claims(
+    spec: c.Spec, refines: c.Refines, abstract: AbstractSpec
+) -> tuple[c.Spec, list[c.Property], list[c.Property]]:
+    """The specification with what the mapped claims use, those claims, and the ones that the mapping does not show."""
     mapper = _ClaimMapper(spec, refines, abstract)
     claims: list[c.Property] = []
     apart: list[c.Property] = []
@@ -166,15 +178,17 @@ def map_claims(
             claims += mapper.map_claim(stated)
         else:
             apart.append(prop)
-    names = (abstract.name_in_report(claim.name) for claim in claims)
-    departure = replace(departure, mapped=tuple(dict.fromkeys(names)))
-    if apart or abstract.scenarios:
-        departure = replace(departure, apart=replace(abstract, properties=tuple(apart)))
     known = {decl.name for decl in spec.consts}
     added = tuple(decl for decl in abstract.consts if decl.name not in known and not decl.is_budget)
     functions = _add_functions(spec, map(spell_binders, mapper.functions), (tuple(claims), added))
     spec = replace(spec, consts=(*spec.consts, *added), functions=functions, types=abstract.types | spec.types)
-    return spec, claims, [departure, *(replace(above, claim=refines.name, excused=frozenset()) for above in chain)]
+    return spec, claims, apart
+
+
+def state_mapped_claim(refines: c.Refines, claim: c.Property) -> c.Property:
+    """A mapped claim as a property of the refining protocol."""
+    body = bind_ends(refines, claim.second) if claim.kind == "step" and claim.second else claim.body
+    return c.Property(claim.kind, claim.name, spell_binders(body), span=claim.span)
 
 
 def bind_ends(refines: c.Refines, step: c.Expr) -> c.Expr:
@@ -232,7 +246,7 @@ class _ClaimMapper(Rewrite):
         return super()._walk(node, state)
 
 
-def _demand(spec: c.Spec, other: str, claims: list[c.Property], unmet: tuple[str, ...]) -> c.Spec:
+def demand_claims(spec: c.Spec, other: str, claims: list[c.Property], unmet: tuple[str, ...]) -> c.Spec:
     """Makes mapped claims a part of their refinement's property."""
     refines = next(refines for refines in spec.refines if refines.other == other)
     prop = _get_property(spec, refines)
@@ -245,9 +259,8 @@ def _demand(spec: c.Spec, other: str, claims: list[c.Property], unmet: tuple[str
 
     start = conj((prop.second, *(claim.body for claim in claims)), prop.span)
     prop = spell_binders(replace(prop, body=extend(prop.body), second=start))
-    return _put(
-        spec, prop, replace(refines, has_assertions=False, unmet=unmet, claims=tuple(map(spell_binders, claims)))
-    )
+    stated = (*refines.claims, *map(spell_binders, claims))
+    return _put(spec, prop, replace(refines, has_assertions=False, unmet=unmet, claims=stated))
 
 
 def _add_functions(spec: c.Spec, offered: Iterable[c.Function], users: tuple[object, ...]) -> tuple[c.Function, ...]:

@@ -299,13 +299,12 @@ def refined(a: Abstract, linked: Linked, out: Lowered) -> None:
 
 def _attach_restatements(out: Lowered, linked: Linked, path: tuple[int, ...]) -> None:
     for at, refines in enumerate(out.refines):
-        if refines.hypotheses or refines.has_hypotheses_above or refines.infinite_sorts:
-            own = _Restatement(linked, (*path, at), has_own_values=True)
-            out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)), restate_own=own)
+        own = _Restatement(linked, (*path, at), has_own_values=True)
+        out.refines[at] = replace(refines, restate=_Restatement(linked, (*path, at)), restate_own=own)
 
 
 class _Restatement:
-    """`Refines.restate`, which few runs need. `path` has the position of each `refines` up a chain."""
+    """`Refines.restate`, made on demand. `path` has the position of each `refines` up a chain."""
 
     def __init__(self, linked: Linked, path: tuple[int, ...], has_own_values: bool = False) -> None:
         self._has_own_values = has_own_values

@@ -1,4 +1,4 @@
-"""Links the claims of an abstract protocol, for a refinement that departs from a hypothesis (`desugar/departures.py`).
+"""Links the claims of an abstract protocol, for `desugar/departures.py` and `desugar/watched_claims.py`.
 
 The refinement has its own models. So what the abstract models say about a claim is attached to that claim: the settings
 with which it is known to be false, and those of a scenario.
@@ -12,8 +12,17 @@ from itertools import combinations
 
 from pyspec.lang import syntax as s
 from pyspec.lang.core.quorums import list_quorum_hypotheses
+from pyspec.lang.modules.claimed_settings import (
+    Settings,
+    collect_settings,
+    list_bases,
+    list_denials,
+    list_expected,
+    list_models,
+    list_sorts,
+)
 from pyspec.lang.modules.refined import Abstract, Replaced, Waiver, build_renaming, list_nodes, move_declarations
-from pyspec.lang.modules.rename import Decls, declared, vocabulary
+from pyspec.lang.modules.rename import Decls, vocabulary
 from pyspec.lang.modules.resolved import TopLevel
 from pyspec.lang.modules.scopes import Renaming, dotted
 from pyspec.lang.typing.declare import Refined
@@ -21,8 +30,6 @@ from pyspec.lang.typing.declare import Refined
 #: The kinds of properties that carry over to a refinement as they are.
 INHERITED = ("invariant", "lemma", "initially", "step", "law")
 _RUN_LINES = (s.ScenarioStep, s.ScenarioGap, s.ScenarioCondition)
-#: The sizes, constants and budgets of a model, by name.
-_Settings = dict[str, s.SettingDecl]
 
 
 def with_claims(a: Abstract) -> Abstract:
@@ -41,12 +48,15 @@ def with_claims(a: Abstract) -> Abstract:
     change = replace(change, uses={**properties, **change.uses})
     waivers = [waiver for d in claims for waiver in _list_waivers(d.name, d, a)]
     waivers += (waiver for top in above for waiver in _list_waivers(f"refines_{top.alias}", top.decl, a))
+    denials = [denial for d in claims for denial in list_denials(d.name, d, a.written)]
+    denials += (denial for top in above for denial in list_denials(f"refines_{top.alias}", top.decl, a.written))
     refinements = {f"refines_{alias}": f"refines_{a.alias}.{alias}" for alias in _list_aliases(above)}
     change = replace(change, declared={**change.declared, **refinements})
     return replace(
         a,
         claims=tuple(map(change.apply, (*claims, *scenarios))),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in waivers),
+        denials=tuple((change.full_name("property", one.claim), one.denied.rename(change)) for one in denials),
         doubtful=frozenset(change.full_name("property", d.name) for d in claims if _is_doubtful(d, a)),
         bounds=_rename_settings(_list_bounds(a), change),
         above=tuple(_move_under(top, a.alias, change) for top in above),
@@ -101,8 +111,8 @@ def list_parameters(a: Abstract) -> frozenset[str]:
     failing: list[s.SettingDecl] = []
     for model in a.written:
         if isinstance(model, s.ModelDecl):
-            lines = failing if _list_expected(model, a.written) else passing
-            lines += _collect_settings(model, a.written).values()
+            lines = failing if list_expected(model, a.written) else passing
+            lines += collect_settings(model, a.written).values()
     return a.model_settings - {line.name for line in failing if line not in passing}
 
 
@@ -126,38 +136,9 @@ def may_need_limit(a: Abstract) -> bool:
 
 
 def _list_bounds(a: Abstract) -> tuple[s.SettingDecl, ...]:
-    default = next(iter(_list_models(a.decl, a.written)), None)
-    lines = (line for block in reversed(list(_list_bases(default, a.written))) for line in block.settings)
+    default = next(iter(list_models(a.decl, a.written)), None)
+    lines = (line for block in reversed(list(list_bases(default, a.written))) for line in block.settings)
     return tuple(line for line in lines if line.kind in ("limit", "capacity"))
-
-
-def _list_models(claim: s.Decl, decls: Decls) -> list[s.ModelDecl]:
-    """The models in which a claim is checked, with the default one first."""
-    # See `link._imported_models` for these names.
-    models = [d for d in decls if isinstance(d, s.ModelDecl) and not d.name.startswith("flaw ")]
-    own = [model for model in models if model.span.file == claim.span.file]
-    own = own or [model for model in models if " " not in model.name]
-    return sorted(own, key=lambda model: model.name.split()[0] != "ci")
-
-
-def _list_bases(model: s.ModelDecl | None, decls: Decls) -> Iterator[s.ModelDecl]:
-    """Yields the model, its base, and so on."""
-    left = {d.name: d for d in decls if isinstance(d, s.ModelDecl)}
-    while model is not None:
-        yield model
-        model = left.pop(model.base.name, None) if model.base else None
-
-
-def _collect_settings(model: s.ModelDecl | None, decls: Decls, more: tuple[s.SettingDecl, ...] = ()) -> _Settings:
-    lines = [line for block in reversed(list(_list_bases(model, decls))) for line in block.settings]
-    return {line.name: line for line in (*lines, *more) if line.kind in ("=", "<=")}
-
-
-def _list_expected(model: s.ModelDecl, decls: Decls) -> list[str]:
-    for block in _list_bases(model, decls):
-        if any(line.kind in ("violated", "count") for line in block.settings):
-            return [line.words[-1] for line in block.settings if line.kind == "violated"]
-    return []
 
 
 def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
@@ -165,19 +146,19 @@ def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
     for d in a.written:
         if isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True) and name in _list_names(d.violates):
             yield Waiver(name)
-    models = _list_models(claim, a.written)
-    failing = [model for model in models if name in _list_expected(model, a.written)]
-    passing = [_collect_settings(model, a.written) for model in models if model not in failing]
-    sorts = _list_sorts(a.written)
+    models = list_models(claim, a.written)
+    failing = [model for model in models if name in list_expected(model, a.written)]
+    passing = [collect_settings(model, a.written) for model in models if model not in failing]
+    sorts = list_sorts(a.written)
     constants = {d.name: d for d in a.written if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
     defaults = {d.name: s.SettingDecl("=", d.name, d.default) for d in constants.values() if d.default}
     for model in failing:
-        departing = (line for line in _collect_settings(model, a.written).values() if line.name in list_fixed(a))
+        departing = (line for line in collect_settings(model, a.written).values() if line.name in list_fixed(a))
         if any(all(line not in other.values() for other in passing) for line in departing):
             continue  # it may show that this very departure is unsafe
         tests: list[s.Expr] = []
         budgets = []
-        for line in (defaults | _collect_settings(model, a.written)).values():
+        for line in (defaults | collect_settings(model, a.written)).values():
             assert line.value is not None
             const = constants.get(line.name)
             is_size = line.name in sorts or (isinstance(const, s.ConstDeclaration) and const.is_bound)
@@ -223,19 +204,19 @@ def _detach_scenario(d: s.ScenarioDecl, a: Abstract) -> Iterator[s.Decl]:
         is_impossible = not is_impossible
     if not is_impossible or any(line.name in flaws - on for line in d.settings):
         return
-    models = _list_models(d, a.written)
+    models = list_models(d, a.written)
     default = next(iter(models), None)
     named = (
         m for m in (*models, *a.written) if isinstance(m, s.ModelDecl) and m.name.split()[0] in _list_names(d.model)
     )
-    settings = _collect_settings(next(named, default), a.written, d.settings)
+    settings = collect_settings(next(named, default), a.written, d.settings)
     lines = [line for line in d.lines if isinstance(line, _RUN_LINES)]
     lines = [replace(line, lane=None) if isinstance(line, s.ScenarioCondition) else line for line in lines]
     elements, tests = _generalize_elements(_list_names(tuple(lines)), settings, a.written)
     for element, sort in elements.items():
         yield s.ConstDeclaration(f"{d.name}..element {element}", s.Name(sort), None, None, span=d.span)
-    usual = _collect_settings(default, a.written)
-    taken_over = {*_list_sorts(a.written), *a.computed, *a.given, *(quorums.name for quorums in a.quorums)}
+    usual = collect_settings(default, a.written)
+    taken_over = {*list_sorts(a.written), *a.computed, *a.given, *(quorums.name for quorums in a.quorums)}
     constants = (const.name for const in a.written if isinstance(const, s.ConstDeclaration))
     taken_over |= flaws | {name for name in constants if settings.get(name) == usual.get(name)}
     known = vocabulary(a.written).names()
@@ -246,12 +227,12 @@ def _detach_scenario(d: s.ScenarioDecl, a: Abstract) -> Iterator[s.Decl]:
     yield Renaming(given={name: TopLevel(f"{d.name}..element {name}") for name in elements}).apply(detached)
 
 
-def _generalize_elements(names: set[str], settings: _Settings, decls: Decls) -> tuple[dict[str, str], list[s.Expr]]:
+def _generalize_elements(names: set[str], settings: Settings, decls: Decls) -> tuple[dict[str, str], list[s.Expr]]:
     """The sort of each of these names that is an element, and what any elements that stand for them must satisfy."""
     names = names - vocabulary(decls).names()
     elements: dict[str, str] = {}
     tests: list[s.Expr] = []
-    for sort, is_ordered in _list_sorts(decls).items():
+    for sort, is_ordered in list_sorts(decls).items():
         match settings.get(sort):
             case s.SettingDecl(value=s.SetDisplay(items=items)):
                 listed = [item.name for item in items if isinstance(item, s.Name)]
@@ -266,12 +247,6 @@ def _generalize_elements(names: set[str], settings: _Settings, decls: Decls) -> 
         if isinstance(line.value, s.Name) and line.value.name in elements:
             tests.append(s.Compare((s.Name(line.name), line.value), ("==",)))
     return elements, tests
-
-
-def _list_sorts(decls: Decls) -> dict[str, bool]:
-    """Whether each sort or role is ordered."""
-    roles = {d.name: False for d in decls if isinstance(d, s.RoleDecl)}
-    return roles | {name: d.ordered for d in decls if isinstance(d, s.SortDecl) for name in declared(d)}
 
 
 def _list_names(tree: object) -> set[str]:
@@ -291,7 +266,7 @@ def _with_defaults(top: Abstract, middle: Decls) -> Abstract:
 
     No model further down the chain can set them.
     """
-    model = next(iter(_list_models(top.decl, middle)), None)
+    model = next(iter(list_models(top.decl, middle)), None)
     if model is None:
         return top
     values = {line.name: line.value for line in model.settings if line.kind == "="}
@@ -319,6 +294,7 @@ def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
         decls=tuple(d if isinstance(d, Refined) else change.apply(d) for d in top.decls),
         claims=tuple(map(change.apply, top.claims)),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in top.waivers),
+        denials=tuple((change.full_name("property", name), region.rename(change)) for name, region in top.denials),
         doubtful=frozenset(change.full_name("property", name) for name in top.doubtful),
         bounds=_rename_settings(top.bounds, change),
         mapping={name: replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},

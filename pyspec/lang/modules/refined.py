@@ -17,6 +17,7 @@ from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.core.temporal import FAIRNESS
+from pyspec.lang.modules.claimed_settings import Region
 from pyspec.lang.modules.networks import DEFAULT, with_network
 from pyspec.lang.modules.rename import Decls, closed, declared, list_action_names, vocabulary
 from pyspec.lang.modules.scopes import Renaming, dotted
@@ -92,6 +93,8 @@ class Abstract:
     shared: frozenset[str] = frozenset()
     claims: Decls = ()
     waivers: tuple[Waiver, ...] = ()
+    #: The settings with which its file skips a claim or expects it to fail.
+    denials: tuple[tuple[str, Region], ...] = ()
     #: The protocols that it refines in turn, or why one of them could not be read.
     above: tuple[Abstract, ...] = ()
     problems: tuple[Diagnostic, ...] = ()

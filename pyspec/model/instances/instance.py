@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Source, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -32,6 +33,7 @@ from pyspec.model.instances.unroll import key_by_key
 
 if TYPE_CHECKING:
     from pyspec.lang.desugar.departures import Departure
+    from pyspec.lang.desugar.watched_claims import WatchedClaims
 
 #: The name of the empty model of a specification that declares none.
 NO_MODEL = "(none)"
@@ -70,6 +72,8 @@ class Instance:
     )
     #: The refinements that depart from a hypothesis with these values.
     departures: tuple[Departure, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: The abstract claims that `InstanceRecipe.watches_claims` has added to each refinement.
+    watched: tuple[WatchedClaims, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: The rules of the model's `forget` lines. No engine reads them: `pyspec.check.forgetting` makes another instance.
     forgets: tuple[core.Quant, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
@@ -129,6 +133,13 @@ class InstanceRecipe:
     changes: tuple[Callable[[Instance], Instance], ...] = ()
     #: Makes `spec` from its source, if that adds something such as a goal. A wider translation has a new source.
     load: Callable[[Source], core.Spec] | None = None
+    #: Whether each refinement also demands the claims of its abstract protocol. See `check/plan/watching.py`.
+    watches_claims: bool = field(default=False, kw_only=True)
+
+    @cached_property
+    def watched(self) -> Instance:
+        """The instance with `watches_claims`. Raises SpecError."""
+        return dataclasses.replace(self, watches_claims=True).make()
 
     def for_abstract(self, abstract: core.Spec) -> InstanceRecipe:
         """The same sizes and constants for a protocol that this one refines, which has other variables."""
@@ -169,12 +180,21 @@ class InstanceRecipe:
 
                 spec, departures = carry_claims(spec, partial(holds_in_model, make))
                 make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
+            watched: list[WatchedClaims] = []
+            if self.watches_claims:
+                from pyspec.lang.desugar.watched_claims import watch_claims
+
+                demanded = {departure.other for departure in departures}
+                spec, watched = watch_claims(spec, partial(holds_in_model, make), demanded)
+                make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             with phase("putting the sizes and constants into the specification"):
                 instance = _instantiate(make, block, self.flaws, self.searched)
         except RecursionError:
             raise error("E0712", f"{spec.name} nests expressions or statements too deeply") from None
         overridden = tuple(f"{name} = {value}" for name, value in self.overrides.items())
-        instance = dataclasses.replace(instance, overridden=overridden, departures=tuple(departures))
+        instance = dataclasses.replace(
+            instance, overridden=overridden, departures=tuple(departures), watched=tuple(watched)
+        )
         for change in self.changes:
             instance = change(instance)
         object.__setattr__(instance, "recipe", self)

@@ -98,6 +98,7 @@ class Campaign:
 
     def _compiled_together(self, flaws: Sequence[Flaw]) -> Together:
         """Groups the searches so that instances which differ only in some actions are compiled once."""
+        from pyspec.check.plan.watching import choose_searched
         from pyspec.run.search.together import Together
 
         together = Together()
@@ -106,7 +107,7 @@ class Campaign:
         for request in dict.fromkeys([*self._models, *controls.values(), *(pair[0] for pair in pairs)]):
             narrowed = runner.narrow_to_request(request, self.spec)
             instance, first, _ = together.prepared[request] = runner.prepare_search(request, narrowed)
-            together.add(instance, first)
+            together.add(choose_searched(instance, first), first)
         return together
 
     def _requests(self, flaw: Flaw) -> tuple[Request, Request]:

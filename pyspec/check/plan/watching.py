@@ -1,0 +1,227 @@
+"""Evaluates the claims of refined protocols under the mapping, and warns of a false one.
+
+They are a part of the refinement's property in a *watched* instance (`lang/desugar/watched_claims.py`), which has the
+same states and steps. That one is searched in place of the instance, so true claims cost no second search. If one ends
+the search, only a warning is kept, and the instance itself is searched. So no verdict or count depends on them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.check.options import SearchOptions
+from pyspec.check.plan.departures import MOST_STATES, list_searches, needs_ticks
+from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
+from pyspec.check.room import SearchedInstance
+from pyspec.check.widening import widen_like
+from pyspec.lang import core
+from pyspec.lang.desugar.abstract_claims import AbstractSpec
+from pyspec.lang.desugar.watched_claims import WatchedClaims
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.instance import Instance, InstanceRecipe
+from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.refinement import list_false_claims
+from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.text import label
+from pyspec.model.traces.trace import Trace
+
+FALSE_CLAIM = "W0804"
+#: The states of an abstract protocol in which to look for a claim that no mapping shows. Every check pays for them.
+APART_STATES = 1_000
+#: A warning lists no more steps of its run.
+MOST_STEPS = 30
+
+
+def _list_asked(instance: Instance, options: SearchOptions) -> list[str]:
+    """The properties of the refinements that a search decides."""
+    names = (prop.name for prop in instance.spec.properties if prop.kind == "refines")
+    return [name for name in names if options.only is None or name in options.only]
+
+
+def _make_watched(instance: Instance) -> Instance | None:
+    """The watched instance; None if the claims have no meaning with its values."""
+    if instance.recipe is not None:
+        with suppress(SpecError):
+            return instance.recipe.watched
+    return None
+
+
+def choose_searched(instance: Instance, options: SearchOptions) -> Instance:
+    """The watched instance, if a search of it finds all that one of `instance` would. Otherwise `instance`."""
+    # A saved search belongs to one instance, and a guided one would take other turns.
+    is_special = options.folder or options.guided or options.ranks is not None
+    watched = _make_watched(instance) if _list_asked(instance, options) and not is_special else None
+    if watched is None or not any(claims.mapped for claims in watched.watched):
+        return instance
+    # A claim with `choose` can tell the elements of a sort apart, and the counts would change.
+    return watched if (watched.symmetric, watched.permutable) == (instance.symmetric, instance.permutable) else instance
+
+
+class ClaimWatch:
+    """Makes the searches of one check, in place of `search`."""
+
+    def __init__(self, search: InstanceSearch) -> None:
+        self._search = search
+        self._has_watched = False
+        #: Why the claims are no longer watched.
+        self._obstacle = ""
+        self._warnings: list[Diagnostic] = []
+
+    def __call__(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
+        """The result of a search of the instance."""
+        watched = instance if self._obstacle else choose_searched(instance, options)
+        if watched is instance:
+            return self._search(instance, options)
+        spent = Ledger()
+        if result := self._search_watched(instance, watched, options, spent):
+            return result
+        result, instance = self._search(instance, options.deduct(spent.seconds))
+        spent.make_main(spent.charge(result))
+        return SearchedInstance(spent.result, instance)
+
+    def _search_watched(
+        self, instance: Instance, watched: Instance, options: SearchOptions, spent: Ledger
+    ) -> SearchedInstance | None:
+        """The result for the instance itself; None if an abstract claim may have decided it."""
+        try:
+            result, watched = self._search(watched, options)
+        except SpecError as wrong:  # if the claims are not at fault, the next search raises it again
+            self._obstacle = wrong.diagnostics[0].message
+            return None
+        spent.charge(result)
+        self._has_watched = True
+        instance = widen_like(instance, watched)
+        for trace in _list_suspect_runs(instance, result):
+            self._warnings += _warn_of_run(trace, watched)
+            self._obstacle = result.error.message if result.error else "their search ended at a false one"
+        return None if self._obstacle else SearchedInstance(_rebase(result, instance), instance)
+
+    def conclude(self, ledger: SearchLedger, interpret: InstanceSearch) -> None:
+        """Records the warnings, and which abstract claims were evaluated."""
+        asked = _list_asked(ledger.instance, ledger.options)
+        # Nothing carries over to a protocol that is no refinement.
+        unrefuted = [
+            prop.name for prop in ledger.result.properties if prop.name in asked and prop.verdict != "violated"
+        ]
+        passed = [prop.name for prop in ledger.result.properties if prop.name in asked and prop.verdict == "holds"]
+        watched = _make_watched(ledger.instance) if passed else None
+        if watched and not self._has_watched and not self._obstacle:
+            self._search_again(ledger, watched, tuple(passed))
+        if unrefuted:
+            ledger.state(warnings=tuple(self._warnings))
+        if passed and watched is None:
+            ledger.omit("the claims of refined protocols", "they cannot be stated with these values")
+        for claims in watched.watched if watched else ():
+            if claims.claim in passed:
+                self._record(ledger, claims, interpret)
+
+    def _search_again(self, ledger: SearchLedger, watched: Instance, names: tuple[str, ...]) -> None:
+        """Gives the claims a search of their own, since the main one could not evaluate them."""
+        if not any(claims.mapped for claims in watched.watched):
+            return
+        options = replace(ledger.options, checkpoint=None, resume=None, interlude=None, explain=False, ranks=None)
+        options = replace(options, only=names, whole=False, keep_going=False, recheck=False, examine_traps=None)
+        options = replace(options, max_states=options.max_states or MOST_STATES, max_seconds=ledger.seconds_left)
+        searched = self._search_watched(ledger.instance, watched, options, ledger)
+        if searched and searched.result.stopped_by:
+            self._obstacle = "they needed a search of their own, which did not finish"
+            _pass_on_interrupt(ledger, searched.result)
+
+    def _record(self, ledger: SearchLedger, claims: WatchedClaims, interpret: InstanceSearch) -> None:
+        if claims.problem:
+            ledger.omit(f"the claims of {claims.other} with these values", claims.problem)
+        if claims.mapped and self._obstacle:
+            ledger.omit(f"the {'other ' if self._warnings else ''}claims of {claims.other}", self._obstacle)
+        elif claims.mapped:
+            ledger.state(watched=(claims.other,))
+        for name in claims.denied:
+            ledger.omit(name, "its file does not claim it with these constants")
+        for abstract in claims.apart:
+            assert ledger.instance.recipe is not None
+            _search_apart(ledger, ledger.instance.recipe, abstract, interpret)
+
+
+def _pass_on_interrupt(ledger: Ledger, result: CheckResult) -> None:
+    if result.stopped_by == "interrupt":
+        ledger.interrupt()
+
+
+def _list_suspect_runs(instance: Instance, result: CheckResult) -> Iterator[Trace]:
+    """The runs that end a search of the watched instance, unless they would end one of `instance` too."""
+    trace = result.error_trace
+    is_error_of_action = trace is not None and bool(trace.steps) and trace.steps[-1].state is None
+    if result.error is not None and not is_error_of_action:
+        yield trace or Trace()
+    for prop in result.properties:
+        if prop.kind == "refines" and prop.trace is not None and not _is_refuted(instance, prop.name, prop.trace):
+            yield prop.trace
+
+
+def _is_refuted(instance: Instance, refinement: str, trace: Trace) -> bool:
+    machine = Machine(instance)
+    states = [machine.state(state.values()) for state in trace.states()[-2:]]
+    try:
+        return not (machine.holds(refinement, *states) if len(trace) else machine.second(refinement, *states))
+    except EvaluationError:
+        return False
+
+
+def _rebase(result: CheckResult, instance: Instance) -> CheckResult:
+    """The result with runs of `instance`, whose digest is in a saved trace."""
+
+    def rebase(trace: Trace | None) -> Trace | None:
+        return trace and replace(trace, instance=instance)
+
+    properties = tuple(replace(prop, trace=rebase(prop.trace)) for prop in result.properties)
+    return replace(result, properties=properties, error_trace=rebase(result.error_trace))
+
+
+def _warn_of_run(trace: Trace, watched: Instance) -> Iterator[Diagnostic]:
+    """A warning for each abstract claim that is false at the end of a run."""
+    for claims in watched.watched:
+        refines = next(refines for refines in watched.spec.refines if refines.other == claims.other)
+        for claim, outcome in list_false_claims(watched.spec, refines, trace.states()[-2:]):
+            if claim.name in claims.mapped:
+                message = (
+                    f"{claim.name} {outcome} under this mapping, so the refinement does not give you that guarantee"
+                )
+                yield _warn(message, refines, claim, trace)
+
+
+def _warn(message: str, refines: core.Refines, claim: core.Property, trace: Trace) -> Diagnostic:
+    steps = [f"{number}. {label(trace, step)}" for number, step in enumerate(trace.steps) if number][-MOST_STEPS:]
+    lines = [
+        f"compare the constants and sizes with those of the models in {refines.other}",
+        f"the claim is at {claim.span}, and fails " + ("after these steps:" if steps else "in an initial state"),
+        *steps,
+    ]
+    return Diagnostic(FALSE_CLAIM, message, refines.span, "\n".join(lines), "warning")
+
+
+def _search_apart(
+    ledger: SearchLedger, recipe: InstanceRecipe, abstract: AbstractSpec, interpret: InstanceSearch
+) -> None:
+    """Searches the first states of an abstract protocol for the claims that no mapping shows."""
+    refines = next(one for one in recipe.spec.refines if f"{abstract.name}.".startswith(f"{one.other}."))
+    place = f"{abstract.name} with these values"
+    is_complete = not needs_ticks(abstract)
+    for part in list_searches(recipe, abstract, lifts_budgets=False) if is_complete else ():
+        try:
+            result = interpret(
+                part.make(), SearchOptions(max_states=APART_STATES, max_seconds=ledger.seconds_left)
+            ).result
+        except SpecError:
+            is_complete = False
+            continue
+        _pass_on_interrupt(ledger, ledger.charge(result))
+        is_complete &= result.verdict == "holds"
+        for prop, claim in ((prop, claim) for prop in result.properties for claim in part.spec.properties):
+            if prop.verdict == "violated" and prop.name == claim.name:
+                message = f"{prop.name} is false in {place}, so the refinement does not give you that guarantee"
+                ledger.state(warnings=(_warn(message, refines, claim, prop.trace or Trace()),))
+    if not is_complete:
+        reason = f"no search of {place} finished; check {abstract.name} itself"
+        ledger.omit(f"the claims of {abstract.name} that the mapping does not show", reason)

@@ -1,0 +1,203 @@
+"""Reads from the models of a file with which settings it makes a claim, for a search that has another model.
+
+    model ci: Node = 3
+    model hasty: Node = 2, NEEDED = 1, expect violated agreed
+
+The model `hasty` *denies* `agreed`, as it would with `skip agreed`. What tells it from `ci` is `NEEDED`, so the file
+denies the claim where `NEEDED` is 1, and makes it where `NEEDED` has its default. Of other values it says nothing.
+Sizes and bounds count only if two models differ in nothing else.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from pyspec.lang import syntax as s
+from pyspec.lang.modules.rename import Decls, declared
+from pyspec.lang.modules.scopes import Renaming
+
+#: The sizes, constants and budgets of a model, by name.
+Settings = dict[str, s.SettingDecl]
+#: The faults that a model without a budget has without limit. Others then never happen.
+UNLIMITED_FAULTS = ("losses", "duplications")
+_FAULTS = ("crashes", "disconnects", "byzantine", "pauses", *UNLIMITED_FAULTS)
+
+
+@dataclass(frozen=True)
+class Region:
+    """The settings that pass all `tests` and none of `unless`, and whose budgets are within these bounds."""
+
+    tests: tuple[s.Expr, ...] = ()
+    unless: tuple[s.Expr, ...] = ()
+    at_least: tuple[tuple[str, int], ...] = ()
+    at_most: tuple[tuple[str, int], ...] = ()
+
+    def intersect(self, other: Region) -> Region:
+        """The settings that are in both."""
+        conditions = (self.tests + other.tests, self.unless + other.unless)
+        return Region(*conditions, self.at_least + other.at_least, self.at_most + other.at_most)
+
+    def rename(self, change: Renaming) -> Region:
+        """The region in other names. The elements of a model keep theirs, and typing then drops the test."""
+        change = replace(change, unknown=None)
+        return replace(self, tests=tuple(map(change.expr, self.tests)), unless=tuple(map(change.expr, self.unless)))
+
+
+@dataclass(frozen=True)
+class Denial:
+    """What one model that skips a claim, or expects its violation, says about other settings."""
+
+    claim: str
+    #: The settings that are like this model, in all that tells it from those that check the claim.
+    denied: Region
+    #: For each model that checks the claim, the settings that are like that one instead.
+    claimed: tuple[Region, ...]
+
+
+def list_denials(name: str, claim: s.Decl, decls: Decls) -> Iterator[Denial]:
+    """Yields one for each model that denies a claim. `decls` has the models and the constants."""
+    kinds = _SettingKinds(decls)
+    own = list_models(claim, decls) or _list_all_models(decls)
+    # A file that cites the claim may deny it too.
+    citing = (model for model in _list_all_models(decls) if model not in own)
+    models = [*own, *(model for model in citing if name in _list_denied_by_name(model))]
+    models = [model for model in models if not kinds.needs_absent_flaw(collect_settings(model, decls))]
+    denying = [model for model in models if _leaves_out(model, name, decls) or name in list_expected(model, decls)]
+    checking = [collect_settings(model, decls) for model in models if model not in denying]
+    for model in denying:
+        sides = [kinds.tell_apart(collect_settings(model, decls), other) for other in checking]
+        # With the settings of a model that checks the claim, a `skip` only saves time.
+        if all(denied != Region() for denied, _ in sides):
+            everywhere = Region()
+            for denied, _ in sides:
+                everywhere = everywhere.intersect(denied)
+            yield Denial(name, everywhere, tuple(claimed for _, claimed in sides))
+
+
+def list_models(claim: s.Decl, decls: Decls) -> list[s.ModelDecl]:
+    """The models in which a claim is checked, with the default one first."""
+    # See `link._imported_models` for these names.
+    models = [d for d in decls if isinstance(d, s.ModelDecl) and not d.name.startswith("flaw ")]
+    own = [model for model in models if model.span.file == claim.span.file]
+    own = own or [model for model in models if " " not in model.name]
+    return sorted(own, key=lambda model: model.name.split()[0] != "ci")
+
+
+def _list_all_models(decls: Decls) -> list[s.ModelDecl]:
+    return [d for d in decls if isinstance(d, s.ModelDecl) and not d.name.startswith("flaw ")]
+
+
+def list_bases(model: s.ModelDecl | None, decls: Decls) -> Iterator[s.ModelDecl]:
+    """Yields the model, its base, and so on."""
+    left = {d.name: d for d in decls if isinstance(d, s.ModelDecl)}
+    while model is not None:
+        yield model
+        model = left.pop(model.base.name, None) if model.base else None
+
+
+def collect_settings(model: s.ModelDecl | None, decls: Decls, more: tuple[s.SettingDecl, ...] = ()) -> Settings:
+    """The settings of a model with those of its bases, and with `more` in place of both."""
+    lines = [line for block in reversed(list(list_bases(model, decls))) for line in block.settings]
+    return {line.name: line for line in (*lines, *more) if line.kind in ("=", "<=")}
+
+
+def list_expected(model: s.ModelDecl, decls: Decls) -> list[str]:
+    """The properties whose violation a model expects."""
+    for block in list_bases(model, decls):
+        if any(line.kind in ("violated", "count") for line in block.settings):
+            return [line.words[-1] for line in block.settings if line.kind == "violated"]
+    return []
+
+
+def list_sorts(decls: Decls) -> dict[str, bool]:
+    """Whether each sort or role is ordered."""
+    roles = {d.name: False for d in decls if isinstance(d, s.RoleDecl)}
+    return roles | {name: d.ordered for d in decls if isinstance(d, s.SortDecl) for name in declared(d)}
+
+
+def _list_denied_by_name(model: s.ModelDecl) -> list[str]:
+    return [line.words[-1] for line in model.settings if line.kind in ("skip", "violated")]
+
+
+def _leaves_out(model: s.ModelDecl, name: str, decls: Decls) -> bool:
+    """A `skip` line adds to the choice of the base, and a `check` line replaces it."""
+    for block in list_bases(model, decls):
+        if any(line.kind == "skip" and line.words[-1] == name for line in block.settings):
+            return True
+        if chosen := [line.words[-1] for line in block.settings if line.kind == "check"]:
+            return name not in chosen
+    return False
+
+
+class _SettingKinds:
+    """Compares two models, each setting according to what it sets."""
+
+    def __init__(self, decls: Decls) -> None:
+        self._sorts = list_sorts(decls)
+        self._bounds = {d.name for d in decls if isinstance(d, s.ConstDeclaration) and d.is_bound}
+        self._defaults = {d.name: d.default for d in decls if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
+        self._defaults |= {d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl)}
+
+    def needs_absent_flaw(self, settings: Settings) -> bool:
+        """Whether a model turns on a flaw that an import has removed, so that it is about another protocol."""
+        return any(line.value == s.Literal(True) and name not in self._defaults for name, line in settings.items())
+
+    def tell_apart(self, denying: Settings, checking: Settings) -> tuple[Region, Region]:
+        """The settings that are like the first model, and those that are like the second."""
+        constants = [name for name in self._defaults if name not in self._bounds]
+        differences = [*self._compare_values(constants, denying, checking), *_compare_budgets(denying, checking)]
+        differences = differences or list(
+            self._compare_values([*self._sorts, *sorted(self._bounds)], denying, checking)
+        )
+        denied = claimed = Region()
+        for like_denying, like_checking in differences:
+            denied = denied.intersect(like_denying)
+            claimed = claimed.intersect(like_checking)
+        return denied, claimed
+
+    def _compare_values(
+        self, names: list[str], denying: Settings, checking: Settings
+    ) -> Iterator[tuple[Region, Region]]:
+        for name in names:
+            first = self._find_value(name, denying)
+            second = self._find_value(name, checking)
+            if first != second:
+                yield self._side_with(name, first, second), self._side_with(name, second, first)
+
+    def _find_value(self, name: str, settings: Settings) -> s.Expr | None:
+        value = settings[name].value if name in settings else self._defaults.get(name)
+        if name in self._sorts and isinstance(value, s.SetDisplay):
+            return s.Literal(len(value.items))
+        return value
+
+    def _side_with(self, name: str, value: s.Expr | None, rival: s.Expr | None) -> Region:
+        """Where a setting has `value`. A size may also be still further from its `rival`."""
+        actual = s.CallExpr(s.Name("len"), (s.Name(name),)) if name in self._sorts else s.Name(name)
+        if value is None:  # such as the majorities, which no expression gives
+            assert rival is not None
+            return Region(unless=(s.Compare((actual, rival), ("==",)),))
+        relation = "=="
+        if name in self._sorts or name in self._bounds:
+            match value, rival:
+                case s.Literal(value=int(size)), s.Literal(value=int(other)):
+                    relation = ">=" if size > other else "<="
+        return Region(tests=(s.Compare((actual, value), (relation,)),))
+
+
+def _compare_budgets(denying: Settings, checking: Settings) -> Iterator[tuple[Region, Region]]:
+    """Fewer faults only remove runs, so only a larger budget can be why a claim is denied."""
+    for fault in _FAULTS:
+        allowed = _count_faults(fault, checking)
+        breaking = _count_faults(fault, denying)
+        if breaking > allowed:
+            least = allowed + 1 if math.isinf(breaking) else breaking
+            yield Region(at_least=((fault, int(least)),)), Region(at_most=((fault, int(allowed)),))
+
+
+def _count_faults(fault: str, settings: Settings) -> float:
+    """The largest budget of any role. One that is no number allows at least one fault."""
+    values = (line.value for name, line in settings.items() if name.rpartition(".")[2] == fault)
+    budgets = (value.value if isinstance(value, s.Literal) and isinstance(value.value, int) else 1 for value in values)
+    return max(budgets, default=math.inf if fault in UNLIMITED_FAULTS else 0)
