@@ -12,8 +12,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.source import Span
+from pyspec.base.words import plural
 from pyspec.check.options import SearchOptions
-from pyspec.check.plan.departures import MOST_STATES, list_searches, needs_ticks
+from pyspec.check.plan.departures import MOST_STATES, AbstractSearch, list_searches, needs_ticks
 from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
 from pyspec.check.room import SearchedInstance
 from pyspec.check.widening import widen_like
@@ -29,8 +31,10 @@ from pyspec.model.traces.text import label
 from pyspec.model.traces.trace import Trace
 
 FALSE_CLAIM = "W0804"
-#: The states of an abstract protocol in which to look for a claim that no mapping shows. Every check pays for them.
-APART_STATES = 1_000
+#: The states of an abstract protocol in which to look for a claim that no mapping shows. With constants that its own
+#: file checks, only the sizes are new, and that is not worth a compilation.
+APART_STATES = 100_000
+USUAL_APART_STATES = 200
 #: A warning lists no more steps of its run.
 MOST_STEPS = 30
 
@@ -139,9 +143,19 @@ class ClaimWatch:
             ledger.state(watched=(claims.other,))
         for name in claims.denied:
             ledger.omit(name, "its file does not claim it with these constants")
+        if claims.unwatched:
+            reason = f"they would slow this search; check {claims.other} itself"
+            ledger.omit(f"{plural(len(claims.unwatched), 'further claim')} of {claims.other}", reason)
+
+        def search(abstract: Instance) -> CheckResult:
+            options = SearchOptions(max_states=USUAL_APART_STATES, max_seconds=ledger.seconds_left)
+            if claims.is_usual:
+                return ledger.charge(interpret(abstract, options).result)
+            return ledger.search(abstract, only=None, max_states=APART_STATES, recheck=False, may_be_short=True)
+
         for abstract in claims.apart:
             assert ledger.instance.recipe is not None
-            _search_apart(ledger, ledger.instance.recipe, abstract, interpret)
+            _search_apart(ledger, ledger.instance.recipe, abstract, search)
 
 
 def _pass_on_interrupt(ledger: Ledger, result: CheckResult) -> None:
@@ -188,40 +202,36 @@ def _warn_of_run(trace: Trace, watched: Instance) -> Iterator[Diagnostic]:
                 message = (
                     f"{claim.name} {outcome} under this mapping, so the refinement does not give you that guarantee"
                 )
-                yield _warn(message, refines, claim, trace)
+                yield _warn(message, refines, claim.span, trace)
 
 
-def _warn(message: str, refines: core.Refines, claim: core.Property, trace: Trace) -> Diagnostic:
+def _warn(message: str, refines: core.Refines, claim: Span, trace: Trace) -> Diagnostic:
     steps = [f"{number}. {label(trace, step)}" for number, step in enumerate(trace.steps) if number][-MOST_STEPS:]
     lines = [
         f"compare the constants and sizes with those of the models in {refines.other}",
-        f"the claim is at {claim.span}, and fails " + ("after these steps:" if steps else "in an initial state"),
+        f"the claim is at {claim}, and fails " + ("after these steps:" if steps else "in an initial state"),
         *steps,
     ]
     return Diagnostic(FALSE_CLAIM, message, refines.span, "\n".join(lines), "warning")
 
 
-def _search_apart(
-    ledger: SearchLedger, recipe: InstanceRecipe, abstract: AbstractSpec, interpret: InstanceSearch
-) -> None:
-    """Searches the first states of an abstract protocol for the claims that no mapping shows."""
+def _search_apart(ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec, search: AbstractSearch) -> None:
+    """Searches an abstract protocol for the claims that no mapping shows."""
     refines = next(one for one in recipe.spec.refines if f"{abstract.name}.".startswith(f"{one.other}."))
     place = f"{abstract.name} with these values"
     is_complete = not needs_ticks(abstract)
     for part in list_searches(recipe, abstract, lifts_budgets=False) if is_complete else ():
         try:
-            result = interpret(
-                part.make(), SearchOptions(max_states=APART_STATES, max_seconds=ledger.seconds_left)
-            ).result
+            result = search(part.make())
         except SpecError:
             is_complete = False
             continue
-        _pass_on_interrupt(ledger, ledger.charge(result))
-        is_complete &= result.verdict == "holds"
-        for prop, claim in ((prop, claim) for prop in result.properties for claim in part.spec.properties):
-            if prop.verdict == "violated" and prop.name == claim.name:
+        _pass_on_interrupt(ledger, result)
+        is_complete &= result.verdict != "incomplete" and result.error is None
+        for prop in result.properties:
+            if prop.verdict == "violated":
                 message = f"{prop.name} is false in {place}, so the refinement does not give you that guarantee"
-                ledger.state(warnings=(_warn(message, refines, claim, prop.trace or Trace()),))
+                ledger.state(warnings=(_warn(message, refines, prop.span, prop.trace or Trace()),))
     if not is_complete:
         reason = f"no search of {place} finished; check {abstract.name} itself"
         ledger.omit(f"the claims of {abstract.name} that the mapping does not show", reason)

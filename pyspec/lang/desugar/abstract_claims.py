@@ -41,6 +41,8 @@ class AbstractSpec(c.Spec):
     waivers: tuple[tuple[str, c.Expr], ...] = ()
     #: Likewise, the conditions under which its file skips one or expects it to fail. They only silence a warning.
     denials: tuple[tuple[str, c.Expr], ...] = ()
+    #: Whether its constants have values with which its own file is checked.
+    is_usual: c.Expr = TRUE
     #: What the scenarios have in place of the elements that they name. They are impossible for all values of these.
     elements: tuple[c.ConstDecl, ...] = ()
     #: That its actions raise no error. Any search or proof of it shows that, so in `properties` these are just true.
@@ -107,6 +109,7 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
         fixed=frozenset(f"{abstract.alias}.{name}" for name in list_fixed(abstract)),
         waivers=tuple(_type_waivers(abstract, below)),
         denials=tuple((name, type_region(region, below.names)) for name, region in abstract.denials),
+        is_usual=type_region(abstract.usual, below.names),
         elements=tuple(decl for decl in consts if decl.name in elements),
     )
 

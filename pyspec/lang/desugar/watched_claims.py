@@ -3,15 +3,20 @@
 A refinement that departs from no hypothesis (`departures.py`) claims only that its steps are abstract steps. Yet it may
 give the abstract protocol a constant or a size with which that one is wrong. So a search *watches* the abstract claims,
 and warns of a false one (`check/plan/watching.py`).
+
+The dozens of invariants in the proof of a large protocol would make that search several times slower. So if the
+constants are those with which the abstract file is checked anyway, only its first guarantees are watched.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core as c
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.abstract_claims import AbstractSpec
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.departures import (
@@ -23,6 +28,11 @@ from pyspec.lang.desugar.departures import (
     split_claims,
     state_mapped_claim,
 )
+
+#: Claims of so many nodes in all cost a search little. A typical invariant has 60.
+CHEAP_CLAIMS = 750
+#: The nodes of the guarantees that are watched in place of more claims than that.
+FIRST_GUARANTEES = 350
 
 
 @dataclass(frozen=True)
@@ -40,6 +50,23 @@ class WatchedClaims:
     denied: tuple[str, ...] = ()
     #: Why some claims cannot be stated with these values.
     problem: str = ""
+    #: The claims that serve a proof: lemmas, and the premises of other claims.
+    supporting: frozenset[str] = frozenset()
+    #: Whether each protocol of the chain has constants with which its own file is checked.
+    is_usual: bool = True
+    #: The claims that the mapping shows, and that are left out for their cost.
+    unwatched: tuple[str, ...] = ()
+
+    def include(self, higher: WatchedClaims) -> WatchedClaims:
+        """Adds what became of the claims of a protocol further up the chain."""
+        return replace(
+            self,
+            apart=self.apart + higher.apart,
+            denied=self.denied + higher.denied,
+            problem=self.problem or higher.problem,
+            supporting=self.supporting | higher.supporting,
+            is_usual=self.is_usual and higher.is_usual,
+        )
 
 
 def watch_claims(spec: c.Spec, holds: HypothesisTest, demanded: Collection[str]) -> tuple[c.Spec, list[WatchedClaims]]:
@@ -47,10 +74,33 @@ def watch_claims(spec: c.Spec, holds: HypothesisTest, demanded: Collection[str])
     watched = []
     for refines in list_claimed(spec):
         spec, claims, outcome = _map_chain(spec, refines, holds, demanded)
-        if claims:
-            spec = demand_claims(spec, refines.other, claims, refines.unmet)
-        watched.append(outcome)
+        kept = _keep_affordable(claims, outcome.supporting) if outcome.is_usual else claims
+        mapped = tuple(dict.fromkeys(claim.name for claim in kept))
+        unwatched = tuple(dict.fromkeys(claim.name for claim in claims if claim.name not in mapped))
+        if kept:
+            spec = demand_claims(spec, refines.other, kept, refines.unmet)
+        watched.append(replace(outcome, mapped=mapped, unwatched=unwatched))
     return spec, watched
+
+
+def _keep_affordable(claims: list[c.Property], supporting: Collection[str]) -> list[c.Property]:
+    sizes: Counter[str] = Counter()
+    for claim in claims:
+        sizes[claim.name] += sum(1 for _ in descendants(claim.second or claim.body))
+    if sizes.total() <= CHEAP_CLAIMS:
+        return claims
+    names = set()
+    spent = 0
+    for name, size in sizes.items():
+        if name not in supporting and spent < FIRST_GUARANTEES:
+            names.add(name)
+            spent += size
+    return [claim for claim in claims if claim.name in names]
+
+
+def _name_supporting(abstract: AbstractSpec) -> frozenset[str]:
+    premises = {f"{abstract.name}.{name}" for prop in abstract.properties for name in prop.premises or ()}
+    return frozenset(premises | {prop.name for prop in abstract.properties if prop.kind == "lemma"})
 
 
 def _map_chain(
@@ -68,14 +118,14 @@ def _map_chain(
     kept = tuple(prop for prop in abstract.properties if prop.name not in unwanted)
     scenarios = tuple(scenario for scenario in abstract.scenarios if scenario.name not in denied)
     whole: c.Spec = replace(abstract, properties=kept, scenarios=scenarios)
-    outcome = replace(outcome, denied=tuple(sorted(denied)))
+    outcome = replace(outcome, denied=tuple(sorted(denied)), supporting=_name_supporting(abstract))
+    outcome = replace(outcome, is_usual=holds(abstract, abstract.is_usual))
 
     from_above: list[c.Property] = []
     for above in list_claimed(whole):
         whole, claims, higher = _map_chain(drop_hypotheses(whole, above), above, holds, demanded)
         from_above += (state_mapped_claim(above, claim) for claim in claims)
-        outcome = replace(outcome, apart=outcome.apart + higher.apart, denied=outcome.denied + higher.denied)
-        outcome = replace(outcome, problem=outcome.problem or higher.problem)
+        outcome = outcome.include(higher)
     assert isinstance(whole, AbstractSpec)
     if refines.other in demanded:
         assumptions = tuple(prop for prop in whole.properties if prop.kind == "assume")
@@ -86,4 +136,4 @@ def _map_chain(
     spec, claims, unmapped = split_claims(spec, refines, whole)
     if unmapped or whole.scenarios:
         outcome = replace(outcome, apart=(replace(whole, properties=tuple(unmapped)), *outcome.apart))
-    return spec, claims, replace(outcome, mapped=tuple(dict.fromkeys(claim.name for claim in claims)))
+    return spec, claims, outcome

@@ -11,7 +11,7 @@ Sizes and bounds count only if two models differ in nothing else.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import dataclass, replace
 
 from pyspec.lang import syntax as s
@@ -56,13 +56,10 @@ class Denial:
     claimed: tuple[Region, ...]
 
 
-def list_denials(name: str, claim: s.Decl, decls: Decls) -> Iterator[Denial]:
-    """Yields one for each model that denies a claim. `decls` has the models and the constants."""
+def list_denials(name: str, files: Container[str], decls: Decls) -> Iterator[Denial]:
+    """Yields one for each model that denies a claim, in the `files` that state it. `decls` has models and constants."""
     kinds = _SettingKinds(decls)
-    own = list_models(claim, decls) or _list_all_models(decls)
-    # A file that cites the claim may deny it too.
-    citing = (model for model in _list_all_models(decls) if model not in own)
-    models = [*own, *(model for model in citing if name in _list_denied_by_name(model))]
+    models = [model for model in _list_all_models(decls) if model.span.file in files]
     models = [model for model in models if not kinds.needs_absent_flaw(collect_settings(model, decls))]
     denying = [model for model in models if _leaves_out(model, name, decls) or name in list_expected(model, decls)]
     checking = [collect_settings(model, decls) for model in models if model not in denying]
@@ -74,6 +71,19 @@ def list_denials(name: str, claim: s.Decl, decls: Decls) -> Iterator[Denial]:
             for denied, _ in sides:
                 everywhere = everywhere.intersect(denied)
             yield Denial(name, everywhere, tuple(claimed for _, claimed in sides))
+
+
+def find_usual(decls: Decls) -> Region:
+    """The settings in which each constant has its default or a value from a model. Sizes and bounds may be any."""
+    models = [collect_settings(model, decls) for model in _list_all_models(decls)]
+    tests: list[s.Expr] = []
+    for d in decls:
+        if isinstance(d, s.ConstDeclaration | s.QuorumDecl) and not (isinstance(d, s.ConstDeclaration) and d.is_bound):
+            values = [settings[d.name].value if d.name in settings else d.default for settings in models] or [d.default]
+            if None not in values:  # for the majorities, see `departures.py`
+                equalities = (s.Compare((s.Name(d.name), value), ("==",)) for value in values if value is not None)
+                tests.append(s.Logic("or", (s.Literal(False), *equalities)))
+    return Region(tuple(tests))
 
 
 def list_models(claim: s.Decl, decls: Decls) -> list[s.ModelDecl]:
@@ -115,10 +125,6 @@ def list_sorts(decls: Decls) -> dict[str, bool]:
     """Whether each sort or role is ordered."""
     roles = {d.name: False for d in decls if isinstance(d, s.RoleDecl)}
     return roles | {name: d.ordered for d in decls if isinstance(d, s.SortDecl) for name in declared(d)}
-
-
-def _list_denied_by_name(model: s.ModelDecl) -> list[str]:
-    return [line.words[-1] for line in model.settings if line.kind in ("skip", "violated")]
 
 
 def _leaves_out(model: s.ModelDecl, name: str, decls: Decls) -> bool:

@@ -13,8 +13,10 @@ from itertools import combinations
 from pyspec.lang import syntax as s
 from pyspec.lang.core.quorums import list_quorum_hypotheses
 from pyspec.lang.modules.claimed_settings import (
+    Denial,
     Settings,
     collect_settings,
+    find_usual,
     list_bases,
     list_denials,
     list_expected,
@@ -48,8 +50,8 @@ def with_claims(a: Abstract) -> Abstract:
     change = replace(change, uses={**properties, **change.uses})
     waivers = [waiver for d in claims for waiver in _list_waivers(d.name, d, a)]
     waivers += (waiver for top in above for waiver in _list_waivers(f"refines_{top.alias}", top.decl, a))
-    denials = [denial for d in claims for denial in list_denials(d.name, d, a.written)]
-    denials += (denial for top in above for denial in list_denials(f"refines_{top.alias}", top.decl, a.written))
+    denials = [denial for d in claims for denial in _list_denials(d.name, d, a)]
+    denials += (denial for top in above for denial in _list_denials(f"refines_{top.alias}", top.decl, a))
     refinements = {f"refines_{alias}": f"refines_{a.alias}.{alias}" for alias in _list_aliases(above)}
     change = replace(change, declared={**change.declared, **refinements})
     return replace(
@@ -57,6 +59,7 @@ def with_claims(a: Abstract) -> Abstract:
         claims=tuple(map(change.apply, (*claims, *scenarios))),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in waivers),
         denials=tuple((change.full_name("property", one.claim), one.denied.rename(change)) for one in denials),
+        usual=find_usual(a.written).rename(change),
         doubtful=frozenset(change.full_name("property", d.name) for d in claims if _is_doubtful(d, a)),
         bounds=_rename_settings(_list_bounds(a), change),
         above=tuple(_move_under(top, a.alias, change) for top in above),
@@ -114,6 +117,12 @@ def list_parameters(a: Abstract) -> frozenset[str]:
             lines = failing if list_expected(model, a.written) else passing
             lines += collect_settings(model, a.written).values()
     return a.model_settings - {line.name for line in failing if line not in passing}
+
+
+def _list_denials(name: str, claim: s.Decl, a: Abstract) -> Iterator[Denial]:
+    """The models of the file that declares a claim have a say, and those of the abstract file if that cites it."""
+    own = (d for d in a.written if isinstance(d, s.ModelDecl) and " " not in d.name and claim.span in a.stated)
+    return list_denials(name, {model.span.file for model in (*list_models(claim, a.written), *own)}, a.written)
 
 
 def _is_doubtful(claim: s.PropertyDecl | s.LivenessDecl, a: Abstract) -> bool:
@@ -295,6 +304,7 @@ def _move_under(top: Abstract, alias: str, change: Renaming) -> Abstract:
         claims=tuple(map(change.apply, top.claims)),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in top.waivers),
         denials=tuple((change.full_name("property", name), region.rename(change)) for name, region in top.denials),
+        usual=top.usual.rename(change),
         doubtful=frozenset(change.full_name("property", name) for name in top.doubtful),
         bounds=_rename_settings(top.bounds, change),
         mapping={name: replace(m, value=change.expr(m.value)) for name, m in top.mapping.items()},

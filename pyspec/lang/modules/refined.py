@@ -95,6 +95,8 @@ class Abstract:
     waivers: tuple[Waiver, ...] = ()
     #: The settings with which its file skips a claim or expects it to fail.
     denials: tuple[tuple[str, Region], ...] = ()
+    #: The constants with which its file is checked.
+    usual: Region = dataclasses.field(default_factory=Region)
     #: The protocols that it refines in turn, or why one of them could not be read.
     above: tuple[Abstract, ...] = ()
     problems: tuple[Diagnostic, ...] = ()
