@@ -80,8 +80,8 @@ class ClaimWatch:
         if watched is instance:
             return self._search(instance, options)
         spent = Ledger()
-        if result := self._search_watched(instance, watched, options, spent):
-            return result
+        if searched := self._search_watched(instance, watched, options, spent):
+            return searched
         result, instance = self._search(instance, options.deduct(spent.seconds))
         spent.make_main(spent.charge(result))
         return SearchedInstance(spent.result, instance)
@@ -178,7 +178,9 @@ def _is_refuted(instance: Instance, refinement: str, trace: Trace) -> bool:
     machine = Machine(instance)
     states = [machine.state(state.values()) for state in trace.states()[-2:]]
     try:
-        return not (machine.holds(refinement, *states) if len(trace) else machine.second(refinement, *states))
+        return not (
+            machine.holds(refinement, states[0], states[1]) if len(trace) else machine.second(refinement, states[0])
+        )
     except EvaluationError:
         return False
 

@@ -31,6 +31,7 @@ from pyspec.lang.modules.resolved import ModuleArgument
 from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.modules.shadowing import NameKey, follow_shadowing, locate_names, rename_shadowed
 from pyspec.lang.modules.timed import refuse_foreign_clocks
+from pyspec.lang.modules.uncited import UncitedClaims
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 from pyspec.lang.typing.import_graph import ImportGraph
@@ -64,6 +65,7 @@ class Linked:
     selection: EditSelection = dataclasses.field(default_factory=EditSelection, kw_only=True, compare=False)
     parsed: _ParsedFiles | None = dataclasses.field(default=None, kw_only=True, compare=False, repr=False)
     appended: tuple[s.Decl, ...] = dataclasses.field(default=(), kw_only=True, compare=False, repr=False)
+    uncited: UncitedClaims | None = dataclasses.field(default=None, kw_only=True, compare=False, repr=False)
 
     def append(self, *decls: s.Decl) -> Linked:
         """The protocol with further declarations, such as a goal from the command line."""
@@ -77,7 +79,8 @@ class Linked:
     def select(self, selection: EditSelection) -> Linked:
         """Link the same texts again, leaving out other edits."""
         assert self.parsed is not None
-        return link_file(self.parsed.main, self.parsed, selection).append(*self.appended)
+        refinements = self.uncited.with_refinements if self.uncited else None
+        return link_file(self.parsed.main, self.parsed, selection, refinements).append(*self.appended)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,6 +103,7 @@ class Files:
     cited_scopes: dict[Span, set[Span]] = dataclasses.field(default_factory=dict)
     #: Whether an imported protocol brings its claims too, as `inherited.py` needs.
     imports_claims: bool = False
+    uncited: UncitedClaims | None = None
 
     def open(self, path: Path, span: Span) -> s.File:
         """Parse a file and record its path."""
@@ -199,11 +203,17 @@ def link(source: Source, texts: Texts = DISK) -> Linked:
     return dataclasses.replace(linked, files=source.origin.files, origin=source.origin)
 
 
-def link_file(main: s.File, texts: Texts = DISK, selection: EditSelection | None = None) -> Linked:
-    """Like `link`, for a file that is already parsed."""
+def link_file(
+    main: s.File, texts: Texts = DISK, selection: EditSelection | None = None, uncited_refinements: bool | None = None
+) -> Linked:
+    """Like `link`, for a file that is already parsed.
+
+    Unless `uncited_refinements` is None, imports keep their safety claims, with or without refinements (`uncited.py`).
+    """
     selection = selection or EditSelection()
     while True:
-        files = Files([main.path], texts, selection=selection)
+        uncited = None if uncited_refinements is None else UncitedClaims(uncited_refinements)
+        files = Files([main.path], texts, selection=selection, uncited=uncited)
         try:
             return _link_files(main, files)
         except SpecError as wrong:
@@ -237,6 +247,7 @@ def _link_files(main: s.File, files: Files) -> Linked:
     linked = dataclasses.replace(linked, generic_patterns=files.generic_patterns, unused_constants=unused.constants)
     linked = dataclasses.replace(linked, edits=tuple(files.edits.values()), mapped_edits=frozenset(files.mapped_edits))
     linked = dataclasses.replace(linked, selection=files.selection, parsed=_ParsedFiles(main, files.parsed))
+    linked = dataclasses.replace(linked, uncited=files.uncited)
     flaws = tuple(dict.fromkeys(files.unimported_flaws))
     return dataclasses.replace(linked, unimported=tuple(files.unimported.items()), unimported_flaws=flaws)
 
@@ -269,7 +280,7 @@ def _read_abstract(
     """Read the protocol that a `refines` names. `chain` has the lines `refines` that led to this one."""
     refined_path = find_protocol(d, Path(d.span.file) if d.span.file in files.names else path)
     # What the refined protocol leaves out of its own imports was not asked of this one.
-    apart = dataclasses.replace(files, unimported={}, unimported_flaws=[], shadowed={})
+    apart = dataclasses.replace(files, unimported={}, unimported_flaws=[], shadowed={}, uncited=None)
     other = _expand(files.open(refined_path, d.span), refined_path, apart, ())
     files.generic_patterns.update({span: set() for span in _list_binding_patterns(other)})  # a sort may become an enum
     other = follow_shadowing(other, files.shadowed, {entry.name for entry in d.mapping})
@@ -459,9 +470,15 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
             kept += (line for line in decls if isinstance(line, s.RefinesDecl) and line.other not in refined)
             kept += (claim for claim in decls if isinstance(claim, s.LivenessDecl | s.ScenarioDecl))
             kept += (claim for claim in decls if isinstance(claim, s.PropertyDecl) and claim.kind not in _NO_CLAIMS)
+        if files.uncited is not None:
+            decls, uncited = files.uncited.keep(header, decls, cited.values(), own)
+            kept += uncited
+            for claim in uncited:
+                files.cited_scopes.setdefault(claim.span, {decl.span for decl in decls})
         behaviour = with_default_stated(_keep_behaviour(decls, flaws, kept), header.span)
         declared = tuple(decl for decl in decls if isinstance(decl, s.FlawDecl))
-        return _Imported(d, header, (*behaviour, *_imported_models(decls, header.name)), declared, cited)
+        models = _imported_models(decls, header.name, keeps_limits=files.uncited is not None)
+        return _Imported(d, header, (*behaviour, *models), declared, cited)
     for scenario in (decl for decl in decls if isinstance(decl, s.ScenarioDecl)):
         raise error("E0560", "a module cannot have a scenario", scenario.span, "move it to the protocol")
     # Left in, the module's `terminal` would excuse deadlocks of the importer.
@@ -514,12 +531,13 @@ def _keep_behaviour(decls: tuple[s.Decl, ...], flaws: set[str], cited: Collectio
     return tuple(map(off.apply, kept))
 
 
-def _imported_models(decls: tuple[s.Decl, ...], protocol: str) -> tuple[s.ModelDecl, ...]:
+def _imported_models(decls: tuple[s.Decl, ...], protocol: str, keeps_limits: bool) -> tuple[s.ModelDecl, ...]:
     """The models of an imported protocol, and the settings of its flaws, under names that no file can declare."""
     models = []
+    dropped = ("view", "forget") if keeps_limits else ("limit", "view", "forget")
     for d in (d for d in decls if isinstance(d, s.ModelDecl)):
         base = d.base and dataclasses.replace(d.base, name=f"{d.base.name} of {protocol}")
-        settings = tuple(x for x in d.settings if x.kind not in ("limit", "view", "forget"))
+        settings = tuple(x for x in d.settings if x.kind not in dropped)
         models.append(dataclasses.replace(d, name=f"{d.name} of {protocol}", base=base, settings=settings))
     for flaw in (d for d in decls if isinstance(d, s.FlawDecl) and d.settings):
         expected = s.SettingDecl("violated", words=("violated", flaw.name), span=flaw.span)

@@ -52,14 +52,15 @@ def _search(spec: core.Spec, asked: Asked, names: tuple[str, ...], seconds: floa
     if not spec.models or not names:
         return None
     limits = Request("", only=names, threads=asked.threads, use_cache=False)
-    instance = _searched(spec, asked)
+    instance = instantiate_searched(spec, asked)
     seconds = min(seconds, SEARCH_SECONDS)
     with suppress(OutOfTime), cpu_limit(cpu_time() + seconds + GRACE):  # one step can take longer than the limit
         return search_for(seconds, limits, instance)
     return None
 
 
-def _searched(spec: core.Spec, asked: Asked) -> Instance:
+def instantiate_searched(spec: core.Spec, asked: Asked) -> Instance:
+    """The small model of a proof."""
     from pyspec.model.instances.instance import choose_model, instantiate
 
     own = [flaw for flaw in spec.flaws if flaw.name in asked.flaws and (flaw.model or flaw.overrides)]

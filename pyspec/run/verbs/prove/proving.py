@@ -22,7 +22,14 @@ from pyspec.run.reports.untried import write_check_command
 from pyspec.run.search import cache, tla
 from pyspec.run.search.runner import load
 from pyspec.run.verbs.prove import explaining, exporting, needed
-from pyspec.run.verbs.prove.falsifying import break_line, holds_in_model, mark_false, search_model, violated
+from pyspec.run.verbs.prove.falsifying import (
+    SEARCH_SECONDS,
+    break_line,
+    holds_in_model,
+    mark_false,
+    search_model,
+    violated,
+)
 from pyspec.run.verbs.prove.interim import SolverNews
 from pyspec.run.verbs.prove.reaching import AFTERWARDS, add_reached
 from pyspec.run.verbs.prove.request import Asked as Asked
@@ -34,6 +41,7 @@ from pyspec.run.verbs.prove.scope import (
     excuse_capacities,
     left_out,
     list_proof_warnings,
+    list_unwatched,
     name_first,
     of_translation,
     require_claims,
@@ -52,6 +60,7 @@ if TYPE_CHECKING:
     from pyspec.prove.engine import Options, Progress
     from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof
     from pyspec.prove.unfinished import ProofWatcher
+    from pyspec.run.verbs.prove.uncited import UncitedFindings
 
 #: More claims than this that were not tried would bury the false one, so they are only listed as skipped.
 MOST_UNTRIED = 8
@@ -68,6 +77,7 @@ def prove_file(
     from pyspec.prove.conditions.solve import solver_version
     from pyspec.prove.liveness import name_obligations
     from pyspec.prove.unfinished import ProofWatcher
+    from pyspec.run.verbs.prove.uncited import UncitedFindings, search_uncited
 
     until = cpu_time() + asked.max_seconds
     name = None
@@ -82,12 +92,17 @@ def prove_file(
     require_claims(spec, asked.only)
     files = {**{file: cache.digest(file) for file in spec.files}, **before}
     warnings, unsought = list_proof_warnings(path, asked)
+    uncited = UncitedFindings()
+    search_seconds = min(SEARCH_SECONDS, (until - cpu_time()) / 4)
+    if whole.unimported and whole.origin is None and not (asked.no_search or asked.only or asked.laws):
+        uncited = search_uncited(path, asked, search_seconds)
+        warnings += map(diagnostics.to_json, uncited.warnings)
     began = cpu_time()
 
     def open_report(opening: ProofResult) -> ProofReport:
         report = _report(replace(opening, seconds=cpu_time() - began), path)
         report["warnings"] = warnings
-        return with_scope(report, _scope(report, opening, whole, spec, asked))
+        return with_scope(report, _scope(report, opening, whole, spec, asked, uncited))
 
     watcher = None
     if on_news is not None:
@@ -95,7 +110,7 @@ def prove_file(
             on_start=lambda opening: on_news(open_report(opening)),
             on_answer=lambda answer: on_news(SolverNews(_obligation(answer), cpu_time() - began)),
         )
-    report, result = _prove(spec, path, asked, until, progress, watcher)
+    report, result = _prove(spec, path, asked, until, progress, watcher, uncited)
     if asked.no_refinement and (skipped := [prop.name for prop in whole.properties if prop.kind == "refines"]):
         report["not_covered"].append(f"{', '.join(skipped)} (--no-refinement)")
     if spec.origin and (coverage := spec.origin.coverage):
@@ -105,25 +120,29 @@ def prove_file(
         report["hints"] = [] if report["exit_code"] == exits.OK else list(coverage.hints)
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
-    report["warnings"] = warnings
-    report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked)), path, unsought)
+    report["warnings"] = [*warnings, *report.get("warnings", ())]
+    report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked, uncited)), path, unsought)
     if asked.export is not None:
         exporting.export(report, _obligations(result), exporting.folder_of(asked.export, path))
     # Whatever is left open may be decided with more time, and the time limits are not in the key.
     decided = report["exit_code"] != exits.BUDGET and not report["out_of_time"] and not needed.is_open(report)
-    if name and decided and not unsought:
+    could_search_longer = uncited.is_out_of_time and search_seconds < SEARCH_SECONDS
+    if name and decided and not unsought and not could_search_longer:
         cache.store(name, report, files)
     return report
 
 
-def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked) -> VerdictScope:
+def _scope(
+    report: ProofReport, result: ProofResult, whole: core.Spec, spec: core.Spec, asked: Asked, uncited: UncitedFindings
+) -> VerdictScope:
     """The three lists. `spec` has those properties of `whole` that the options ask for."""
     from pyspec.check.claims import list_unchecked_scenarios, list_unimported
     from pyspec.prove.result import scope_of
 
     skipped = [*result.skipped, *left_out(whole, spec, "--laws" if asked.laws else "--no-refinement")]
     skipped += left_out(spec, _keep_tried(spec, result), NOT_NAMED)
-    skipped += [*of_translation(spec), *list_unimported(whole)]
+    skipped += [*of_translation(spec), *uncited.skipped, *list_unimported(uncited.leave_out(whole))]
+    skipped += list_unwatched(spec, asked)
     skipped += list_unchecked_scenarios(whole, ONLY_SEARCHED)
     if not result.satisfiable and all(prop.fate == "proved" for prop in result.properties):
         skipped.append(MAY_BE_VACUOUS)
@@ -132,7 +151,8 @@ def _scope(report: ProofReport, result: ProofResult, whole: core.Spec, spec: cor
     for prop in result.properties[len(outcomes) :]:
         rechecks = {one.get("recheck", "confirmed") for one in report["obligations"] if one["property"] == prop.name}
         outcomes.append((prop.name, "proved" if rechecks == {"confirmed"} else "unconfirmed"))
-    return scope_of(outcomes, report["setting"], report["axioms"], skipped)
+    scope = scope_of(outcomes, report["setting"], report["axioms"], skipped)
+    return replace(scope, checked=(*scope.checked, *uncited.checked))
 
 
 def _keep_tried(spec: core.Spec, result: ProofResult) -> core.Spec:
@@ -173,9 +193,16 @@ def _asked_for(spec: core.Spec, asked: Asked) -> core.Spec:
 
 
 def _prove(
-    spec: core.Spec, path: str, asked: Asked, until: float, progress: Progress | None, watcher: ProofWatcher | None
+    spec: core.Spec,
+    path: str,
+    asked: Asked,
+    until: float,
+    progress: Progress | None,
+    watcher: ProofWatcher | None,
+    uncited: UncitedFindings,
 ) -> tuple[ProofReport, ProofResult]:
     """Searches, proves, and explains what is left, all until `cpu_time` reaches `until`. A recheck has its own time."""
+    from pyspec.check.plan.watching import FALSE_CLAIM
     from pyspec.lang.modules.link import read
     from pyspec.prove.conditions.limits import cpu_limit, cpu_time
     from pyspec.prove.dependencies import CYCLE
@@ -192,17 +219,22 @@ def _prove(
     options = replace(
         _limits(asked, until), scripts=asked.scripts, only=frozenset(asked.only), resumes=not asked.no_cache
     )
-    result = _untried(spec, asked) if false else _proof(asked, spec, options, progress, watcher)
+    false |= {prop.name: trace for prop, trace in uncited.false}
+    with_uncited = replace(spec, properties=(*spec.properties, *(prop for prop, _ in uncited.false)))
+    result = _untried(spec, asked, with_uncited) if false else _proof(asked, spec, options, progress, watcher)
     if asked.model is not None or (asked.consts and not asked.flaws):  # the search was of the same instance
         result = replace(result, skipped=excuse_capacities(result.skipped, searched))
     if not false and asked.model is None and not asked.consts:
         result = conclude_liveness(spec, result, partial(holds_in_model, spec, asked, until))
     report = _report(result, path)
+    if shown := uncited.result if uncited.false else searched:
+        report["searched"] = {"model": shown.model, "verdict": shown.verdict, "distinct": shown.distinct}
     if searched is not None:
-        report["searched"] = {"model": searched.model, "verdict": searched.verdict, "distinct": searched.distinct}
+        report["warnings"] = [diagnostics.to_json(found) for found in searched.warnings if found.code == FALSE_CLAIM]
     mark_false(report, false)
+    _add_uncited(report, uncited)
     add_reached(_listed(result), report, until)
-    if supporting and (hints := list(explain_breaks(report, searched, again))):
+    if supporting and not uncited.false and (hints := list(explain_breaks(report, searched, again))):
         report["hints"] = hints
     if (
         not false
@@ -230,6 +262,16 @@ def _prove(
         exporting.add_recheck(report, results, recheck(results, afresh, progress))
     report["exit_code"] = exit_code(report)
     return report, result
+
+
+def _add_uncited(report: ProofReport, uncited: UncitedFindings) -> None:
+    """Names the imported claims that no proof covers, and adds the error of one that cannot be evaluated."""
+    false = [prop.name for prop, _ in uncited.false]
+    if uncited.claims:
+        report["uncited"] = [claim.name for claim in uncited.claims]
+    for prop in report["properties"]:
+        if prop["name"] in false and uncited.result is not None and uncited.result.error is not None:
+            prop["error"] = diagnostics.to_json(uncited.result.error)
 
 
 def _proof(
@@ -311,15 +353,15 @@ def _limits(asked: Asked, until: float) -> Options:
     return Options(asked.seconds, max_seconds=left, threads=asked.threads, use_cache=not asked.no_cache)
 
 
-def _untried(spec: core.Spec, asked: Asked) -> ProofResult:
-    """The result when the search has found a property false, so that no proof is tried."""
+def _untried(spec: core.Spec, asked: Asked, listed: core.Spec) -> ProofResult:
+    """The result when the search has found a property false, so that none of those `listed` gets a proof."""
     from pyspec.model.instances.instance import describe_constants, instantiate
     from pyspec.prove.engine import untried
 
     setting = "any size"
     if asked.model is not None or asked.consts:
         setting = describe_constants(instantiate(spec, asked.model, dict(asked.consts), asked.flaws))
-    return untried(spec, setting, asked.flaws)
+    return untried(listed, setting, asked.flaws)
 
 
 # ---------------------------------------------------------------------------------------------------- report
@@ -442,8 +484,8 @@ def write(out: Printer, report: ProofReport | InvalidFileReport) -> None:
     for prop in report["properties"]:
         if prop["name"] not in others and not (broken and prop["verdict"] == "undecided"):
             _write_property(out, prop)
-    if others:
-        out.print(f"  --property NAME shows the counterexample for {name_first(others, 55)}")
+    if cited := [name for name in others if name not in report.get("uncited", ())]:
+        out.print(f"  --property NAME shows the counterexample for {name_first(cited, 55)}")
     _write_rest(out, report)
     for hint in report.get("hints", ()):
         write_wrapped(out, f"hint: {hint}")
@@ -504,7 +546,9 @@ def _write_property(out: Printer, prop: ClaimProofReport) -> None:
         out.print()
         out.print(Line(f"{plain(prop['name'])} is false in a reachable state", "bold red"))
         out.print(Line(prop["trace"]["text"].rstrip("\n")))
-        if prop["breaks"]:
+        if error := prop.get("error"):
+            diagnostics.show(out, [diagnostics.from_json(error)])
+        elif prop["breaks"]:
             out.print(Line("  " + plain(break_line(prop["breaks"]))))
     elif prop["verdict"] == "not inductive" and prop["trace"]:
         out.print()
@@ -556,7 +600,14 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
     needed.write(out, report)
     scope = VerdictScope.from_json({"assumed": report["axioms"], **report})
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if _is_clean_pass(report) else None
-    write_lists(out, scope, report["setting"], kinds=kinds)
+    listed = {prop["name"] for prop in report["properties"]}
+    write_lists(
+        out,
+        scope,
+        report["setting"],
+        kinds=kinds,
+        searched=[name for name in report.get("uncited", ()) if name not in listed],
+    )
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
         write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
     exporting.write(out, report)
@@ -586,8 +637,10 @@ def _conclusion(report: ProofReport) -> Line:
         return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
         return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
+    lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
+    if "uncited" in report:
+        return Line(f"{lead} {_name_setting(report)}: only the properties listed as inductive{cached}", "bold green")
     if any(omission["reason"] in (NOT_NAMED, NOT_IMPORTED, SETTLED) for omission in report.get("skipped", ())):
-        lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
         return Line(f"{lead} {_name_setting(report)}: only the properties listed as checked{cached}", "bold green")
     if report["verdict"] == "proved":
         laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])

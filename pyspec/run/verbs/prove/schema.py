@@ -189,6 +189,7 @@ class ProofReport(FileFields):
     build_seconds: float
     cached: bool
     searched: PrecedingSearch | None
+    uncited: NotRequired[list[str]]  # the imported claims that were left to the search
     hints: NotRequired[list[str]]
     interrupted: NotRequired[bool]
     why_open: NotRequired[FragmentAnalysis]

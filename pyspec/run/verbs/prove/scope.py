@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
@@ -51,6 +51,16 @@ def left_out(whole: core.Spec, kept: core.Spec, option: str) -> list[SkippedClai
     names = {prop.name for prop in kept.properties}
     claims = (prop for prop in whole.properties if prop.kind not in ("assume", "hint", "terminal"))
     return [SkippedClaim(prop.name, option, excused=True) for prop in claims if prop.name not in names]
+
+
+def list_unwatched(spec: core.Spec, asked: Asked) -> list[SkippedClaim]:
+    """A proved refinement does not show that the abstract protocol is right with these values. The search does."""
+    if spec.models and not asked.no_search:
+        return []
+    reason = "--no-search" if asked.no_search else "there is no model"
+    claimed = {prop.name for prop in spec.properties if not asked.only or prop.name in asked.only}
+    others = (refines.other for refines in spec.refines if refines.name in claimed)
+    return [SkippedClaim(f"the search for a false claim of {other}", reason, excused=True) for other in others]
 
 
 def of_translation(spec: core.Spec) -> list[SkippedClaim]:
@@ -115,10 +125,15 @@ def unexcused_claims(report: FileFields) -> list[str]:
 
 
 def write_lists(
-    out: Printer, scope: VerdictScope, setting: str = "", *, kinds: Mapping[str, str] | None = None
+    out: Printer,
+    scope: VerdictScope,
+    setting: str = "",
+    *,
+    kinds: Mapping[str, str] | None = None,
+    searched: Container[str] = (),
 ) -> None:
-    """Writes the three lists. A claim with a counterexample has been reported above them."""
-    proved = tuple(claim for claim in scope.checked if claim.evidence != "bounded")
+    """Writes the three lists. A claim with a counterexample has been reported above them; the `searched` have none."""
+    proved = tuple(claim for claim in scope.checked if claim.evidence != "bounded" or claim.claim in searched)
     write_scope(out, replace(scope, checked=proved), setting, kinds=kinds)
 
 

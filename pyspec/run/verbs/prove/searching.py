@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from pyspec.base import stop
@@ -13,13 +14,13 @@ if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
 
-LEFT_TO_THE_PROOF: dict[PlanStage, str] = {
-    "the search beyond a violation": "one violation refutes a proof",
-    "the runs between ticks": "the proof covers them",
-}
+ONE_VIOLATION: dict[PlanStage, str] = {"the search beyond a violation": "one violation refutes a proof"}
+LEFT_TO_THE_PROOF: dict[PlanStage, str] = {**ONE_VIOLATION, "the runs between ticks": "the proof covers them"}
 
 
-def search_for(seconds: float, request: Request, instance: Instance) -> CheckResult:
+def search_for(
+    seconds: float, request: Request, instance: Instance, omit: Mapping[PlanStage, str] = LEFT_TO_THE_PROOF
+) -> CheckResult:
     """Searches an instance for at most `seconds` of CPU time. `Request.max_seconds` would use the wall clock."""
     from pyspec.prove.conditions.limits import cpu_time
 
@@ -30,4 +31,4 @@ def search_for(seconds: float, request: Request, instance: Instance) -> CheckRes
             stop.request("time")
 
     with ending_at_interrupt():
-        return decide(request, instance, stop_when_late, LEFT_TO_THE_PROOF)
+        return decide(request, instance, stop_when_late, omit)
