@@ -36,7 +36,12 @@ if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
 
 #: The stages that a caller may omit, by the names under which the result then lists them as skipped.
-PlanStage = Literal["the search beyond a violation", "the runs between ticks", "the search for a standstill"]
+PlanStage = Literal[
+    "the search beyond a violation",
+    "the runs between ticks",
+    "the search for a standstill",
+    "the claims of refined protocols",
+]
 
 
 def decide(
@@ -74,7 +79,7 @@ def decide(
 
         ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
     watch = None
-    if instance.spec.refines:
+    if instance.spec.refines and "the claims of refined protocols" not in omit:
         from pyspec.check.plan.watching import ClaimWatch
 
         ledger.search_own = watch = ClaimWatch(ledger.search_own)

@@ -148,7 +148,8 @@ class _SettingKinds:
 
     def needs_absent_flaw(self, settings: Settings) -> bool:
         """Whether a model turns on a flaw that an import has removed, so that it is about another protocol."""
-        return any(line.value == s.Literal(True) and name not in self._defaults for name, line in settings.items())
+        values = (line.value for name, line in settings.items() if name not in self._defaults)
+        return any(isinstance(value, s.Literal) and value.value is True for value in values)
 
     def tell_apart(self, denying: Settings, checking: Settings) -> tuple[Region, Region]:
         """The settings that are like the first model, and those that are like the second."""

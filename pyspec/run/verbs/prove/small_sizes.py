@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import SpecError
+from pyspec.check.plan import PlanStage
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance, describe_constants
@@ -23,6 +24,7 @@ from pyspec.run.verbs.prove.searching import LEFT_TO_THE_PROOF
 
 #: The largest sort that is tried, the states of the first pass, and their growth from one pass to the next.
 MAX_SIZE, FIRST_STATES, GROWTH = 5, 300, 20
+_OMITTED: dict[PlanStage, str] = {**LEFT_TO_THE_PROOF, "the claims of refined protocols": "a warning refutes nothing"}
 
 
 @dataclass(frozen=True)
@@ -48,7 +50,7 @@ def search_small_sizes(spec: core.Spec, flaws: tuple[str, ...], until: float) ->
             unfinished = []
             for small in itertools.takewhile(lambda _: cpu_time() < until, pending):
                 with suppress(SpecError):  # this instance cannot be searched
-                    result = decide(request, small, None, LEFT_TO_THE_PROOF)
+                    result = decide(request, small, None, _OMITTED)
                     if violated(result):
                         return Violation(result, describe_constants(small), _suggest_assumption(spec, small))
                     if result.stopped_by == "interrupt":

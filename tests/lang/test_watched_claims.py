@@ -1,0 +1,216 @@
+"""A refinement evaluates the claims of its abstract protocol under the mapping, and warns of a false one."""
+
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from pyspec.lang.desugar import watched_claims
+
+GATE = """const NEED: int = 2
+var knocks: 0..4 = 0
+var is_open: bool = false
+var asked: int = NEED
+action knock:
+    when knocks < 4
+    knocks += 1
+action admit:
+    when knocks >= NEED
+    is_open = true
+"""
+SAFE = "is_open implies knocks > 1"
+INVARIANT = f"invariant safe: {SAFE}\n"
+#: Each holds if NEED is 2, and not if it is 1.
+CLAIMS = {
+    "invariant": INVARIANT,
+    "lemma": f"lemma safe: {SAFE}",
+    "always": f"liveness safe: always ({SAFE})",
+    "initially": "initially safe: asked > 1",
+    "constant": "invariant safe: NEED > 1",
+    "step": "step safe: is_open' != is_open implies knocks > 1",
+    "taken": "step safe: taken(admit) implies knocks > 1",
+    "enabled": "invariant safe: enabled(admit) implies knocks > 1",
+    "assertion": f"action audit:\n    assert {SAFE}\n    when knocks > 3",
+    "error": "invariant safe: is_open implies 6 // (knocks - 1) > 0",
+    "error in a step": "step safe: is_open' implies 6 // (knocks' - 1) > 0",
+    "law": "law safe(n: 0..4): n >= NEED implies n > 1",
+    "omitted ghost": "    seen = knocks\nghost var seen: 0..4 = 4\ninvariant safe: seen > 1",
+    "scenario": "scenario early is impossible:\n    knock\n    admit",
+}
+#: The models of the abstract file, and whether a refinement with NEED = 1 is warned.
+MODELS = {
+    "skipped everywhere": ("model ci: skip safe", False),
+    "not chosen": ("invariant few: knocks < 9\nmodel ci: check few", False),
+    "skipped with that value": ("model ci: NEED = 2\nmodel low: NEED = 1, skip safe", False),
+    "skipped by a base": ("model ci: NEED = 2\nmodel zero: NEED = 0, skip safe\nmodel low from zero: NEED = 1", False),
+    "expected with that value": ("model ci: NEED = 2\nmodel low: NEED = 1, expect violated safe", False),
+    "skipped with another value": ("model ci: NEED = 2\nmodel high: NEED = 3, skip safe", True),
+    "expected with another value": ("model ci: NEED = 2\nmodel zero: NEED = 0, expect violated safe", True),
+    "skipped to save time": ("model ci: NEED = 2\nmodel quick from ci: skip safe", True),
+    "checked again": ("model ci: NEED = 2, skip safe\nmodel low from ci: NEED = 1, check safe", True),
+}
+VOTES = """sort Node, Value
+var voted: map[Node, Value?] = {n: none for n in Node}
+action cast(n: Node, v: Value):
+    when voted[n] == none
+    voted[n] = v
+"""
+CHOSEN = "def is_chosen(v: Value) -> bool: count(n in Node where voted[n] == v) >= 2\n"
+AGREED = "invariant agreed: all v, w in Value: is_chosen(v) and is_chosen(w) implies v == w\n"
+
+
+def write_chain(folder: Path, *texts: str) -> Path:
+    """Writes p0, p1, ..., of which each refines the one before it, and returns the last."""
+    for at, text in enumerate(texts):
+        refinement = f"refines p{at - 1}" if at and "refines p" not in text else ""
+        (folder / f"p{at}.pspec").write_text(f"protocol p{at}\n{text}\n{refinement}\n")
+    return folder / f"p{len(texts) - 1}.pspec"
+
+
+def gate(need: int, more: str = "") -> str:
+    return GATE.replace("= 2", f"= {need}") + more
+
+
+def check(path: Path, **options: object) -> dict:
+    return run.check(path, **{"engine": "python", "cache": False, **options}).to_json()
+
+
+def list_warnings(report: dict) -> list[str]:
+    return [warning["message"] for warning in report["warnings"] if warning["code"] == "W0804"]
+
+
+def list_claims(report: dict, key: str) -> list[str]:
+    return [entry["claim"] for entry in report[key]]
+
+
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+def test_a_false_claim_is_a_warning(tmp_path: Path, claim: str) -> None:
+    report = check(write_chain(tmp_path, gate(2, claim), gate(1)))
+    assert report["exit_code"] == 0
+    assert len(list_warnings(report)) == 1
+    assert report["distinct"] == 9
+
+
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+def test_a_true_claim_is_no_warning(tmp_path: Path, claim: str) -> None:
+    assert check(write_chain(tmp_path, gate(2, claim), gate(3)))["warnings"] == []
+
+
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+def test_a_false_claim_is_found_two_refinements_up(tmp_path: Path, claim: str) -> None:
+    report = check(write_chain(tmp_path, gate(2, claim), gate(2), gate(1)))
+    assert report["exit_code"] == 0
+    assert len(list_warnings(report)) == 1
+
+
+def test_the_warning_fails_strict_and_has_the_run(tmp_path: Path) -> None:
+    report = check(write_chain(tmp_path, gate(2, INVARIANT), gate(1)), strict=True)
+    assert report["exit_code"] == 1
+    assert report["warnings"][0]["message"].startswith("p0.safe is false under this mapping")
+    assert report["warnings"][0]["hint"].endswith("1. knock\n2. admit")
+    assert "the claims of p0" not in list_claims(report, "checked")
+
+
+def test_true_claims_are_listed_as_checked(tmp_path: Path) -> None:
+    report = check(write_chain(tmp_path, gate(2, CLAIMS["assertion"]), gate(2)))
+    assert "the claims of p0" in list_claims(report, "checked")
+    assert report["skipped"] == []
+
+
+@pytest.mark.parametrize(("models", "is_warned"), MODELS.values(), ids=MODELS)
+@pytest.mark.parametrize("between", [(), (gate(2),)], ids=["direct", "chain"])
+def test_the_models_of_the_abstract_file_are_heeded(
+    tmp_path: Path, models: str, is_warned: bool, between: tuple
+) -> None:
+    report = check(write_chain(tmp_path, gate(2, INVARIANT + models), *between, gate(1)))
+    assert bool(list_warnings(report)) == is_warned
+
+
+def test_a_skipped_claim_hides_no_other(tmp_path: Path) -> None:
+    abstract = gate(2, f"initially early: asked > 1\n{INVARIANT}model ci: skip early")
+    report = check(write_chain(tmp_path, abstract, gate(1)))
+    assert [message.split()[0] for message in list_warnings(report)] == ["p0.safe"]
+
+
+def test_the_refinement_of_the_abstract_protocol_is_one_of_its_claims(tmp_path: Path) -> None:
+    middle = gate(2, "refines p0 with NEED = 2, asked = 2")
+    report = check(write_chain(tmp_path, gate(2), middle, gate(1)))
+    assert [message.split()[0] for message in list_warnings(report)] == ["refines_p1.p0"]
+
+
+def test_a_claim_above_a_departure_is_evaluated(tmp_path: Path) -> None:
+    middle = GATE.replace("const NEED: int = 2", "const ONE: int = 1\nconst NEED: int = ONE + 1")
+    report = check(write_chain(tmp_path, gate(2, INVARIANT), middle, gate(1)))
+    assert len(list_warnings(report)) == 1
+
+
+def test_a_claim_that_the_abstract_file_imports_is_evaluated(tmp_path: Path) -> None:
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{gate(2, INVARIANT)}")
+    assert len(list_warnings(check(write_chain(tmp_path, "import base", gate(1))))) == 1
+
+
+def test_a_constant_from_the_command_line_counts(tmp_path: Path) -> None:
+    path = write_chain(tmp_path, gate(2, INVARIANT), gate(2))
+    assert len(list_warnings(check(path, consts={"NEED": 1}))) == 1
+
+
+@pytest.mark.parametrize(("nodes", "warnings"), [(3, 0), (4, 1)])
+def test_a_size_can_break_a_claim(tmp_path: Path, nodes: int, warnings: int) -> None:
+    abstract = f"{VOTES}{CHOSEN}{AGREED}model ci: Node = 3, Value = 2"
+    report = check(write_chain(tmp_path, abstract, f"{VOTES}model ci: Node = {nodes}, Value = 2"))
+    assert len(list_warnings(report)) == warnings
+
+
+def test_a_claim_that_breaks_symmetry_changes_no_count(tmp_path: Path) -> None:
+    concrete = f"{VOTES}model ci: Node = 3, Value = 2"
+    without = check(write_chain(tmp_path, VOTES, concrete))
+    report = check(write_chain(tmp_path, f"{VOTES}invariant idle: voted[choose n in Node] == none", concrete))
+    assert report["distinct"] == without["distinct"]
+    assert len(list_warnings(report)) == 1
+
+
+def test_a_broken_refinement_is_still_violated(tmp_path: Path) -> None:
+    concrete = gate(1, "action slam:\n    when knocks == 4\n    is_open = false")
+    report = check(write_chain(tmp_path, gate(2, INVARIANT), concrete))
+    assert report["exit_code"] == 1
+    assert report["properties"][0]["trace"]["steps"][-1]["action"] == "slam"
+
+
+def test_a_refinement_that_is_not_asked_for_gives_no_warning(tmp_path: Path) -> None:
+    path = write_chain(tmp_path, gate(2, INVARIANT), gate(1, "invariant few: knocks < 4 or asked > 0"))
+    assert list_warnings(check(path, only="few")) == []
+
+
+def test_costly_claims_are_left_out_only_with_the_usual_constants(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(watched_claims, "CHEAP_CLAIMS", 0)
+    abstract = gate(2, f"invariant few: knocks < 5\nlemma safe: {SAFE}")
+    assert list_claims(check(write_chain(tmp_path, abstract, gate(2))), "skipped") == ["1 further claim of p0"]
+    assert len(list_warnings(check(write_chain(tmp_path, abstract, gate(1))))) == 1
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("option", ["checkpoint", "partial_order", "recheck", "flaws"])
+def test_the_native_engine_warns_too(tmp_path: Path, option: str) -> None:
+    concrete = gate(
+        1,
+        "invariant few: knocks < 4 or asked > 0\nflaw wide violates refines_p0\n    in admit: drop when knocks >= NEED",
+    )
+    path = write_chain(tmp_path, gate(2, INVARIANT), concrete)
+    given = {"checkpoint": {"checkpoint": str(tmp_path / "saved")}, "flaws": {"with_flaws": True}}.get(
+        option, {option: True}
+    )
+    report = check(path, engine="native", **given)
+    assert report["exit_code"] == 0
+    assert len(list_warnings(report.get("results", [report])[0])) == 1
+
+
+@pytest.mark.solver
+def test_a_proof_warns_of_a_false_claim(tmp_path: Path) -> None:
+    path = write_chain(tmp_path, gate(2, INVARIANT), gate(1, "model ci: NEED = 1"))
+    report = run.prove(path, cache=False).to_json()
+    assert report["exit_code"] == 0
+    assert len(list_warnings(report)) == 1
+    unsearched = run.prove(path, cache=False, search=False).to_json()
+    assert "the search for a false claim of p0" in list_claims(unsearched, "skipped")

@@ -1,0 +1,202 @@
+"""`prove` searches its small model for the imported claims that it does not cite."""
+
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from pyspec import run
+from pyspec.run.verbs.prove import proving, uncited
+from pyspec.run.verbs.prove.request import Asked
+from pyspec.run.verbs.prove.uncited import UncitedFindings, search_uncited
+
+pytestmark = pytest.mark.compiler
+
+COUNTER = """const LIMIT: int = 2
+const SLACK: int = 1
+var used: int = 0
+action take:
+    when used < LIMIT + SLACK
+    used += 1
+invariant not_negative: used >= 0
+"""
+WITHIN = "invariant within: used <= LIMIT\n"
+PROOF = "import counter\ninvariant counter.not_negative\n"
+MODEL = "model ci: LIMIT = 2\n"
+#: Each holds only without slack.
+CLAIMS = {
+    "invariant": WITHIN,
+    "lemma": "lemma within from not_negative: used <= LIMIT",
+    "step": "step within: used' <= LIMIT",
+    "initially": "initially within: used + SLACK == 0",
+    "error": "invariant within: 6 // (LIMIT + 1 - used) > 0",
+    "error in a step": "step within: 6 // (LIMIT + 1 - used') > 0",
+}
+#: The models of the imported file, and what becomes of `within` with LIMIT = 2 and SLACK = 1.
+MODELS = {
+    "none": ("", "false"),
+    "skipped": ("model ci: skip within", "skipped"),
+    "not chosen": ("model ci: check not_negative", "skipped"),
+    "expected": ("model ci: SLACK = 0\nmodel loose: expect violated within", "skipped"),
+    "skipped by default": ("model ci: skip within\nmodel tight: SLACK = 0", "skipped"),
+    "skipped to save time": ("model ci: skip within\nmodel whole: LIMIT = 2", "false"),
+    "expected with another limit": ("model ci: LIMIT = 2\nmodel zero: LIMIT = 0, expect violated within", "false"),
+    "like neither model": ("model ci: SLACK = 0\nmodel loose: SLACK = 2, expect violated within", "warned"),
+}
+NODES = """role Node:
+    stable rounds: 0..2 = 0
+    has_worked: bool = false
+    action work:
+        when not has_worked and rounds < 2
+        has_worked = true
+        rounds += 1
+"""
+
+
+def write(folder: Path, proof: str = PROOF + MODEL, **imported: str) -> str:
+    for name, text in {**imported, "proof": proof}.items():
+        header = "" if text.startswith("module") else f"protocol {name}\n"
+        (folder / f"{name}.pspec").write_text(f"{header}{text}\n")
+    return str(folder / "proof.pspec")
+
+
+def search(path: str, **options: object) -> UncitedFindings:
+    return search_uncited(path, Asked(threads=1, **options), 120)
+
+
+def list_false(findings: UncitedFindings) -> list[str]:
+    return [prop.name for prop, _ in findings.false]
+
+
+def name_outcome(findings: UncitedFindings) -> str:
+    outcomes = {"false": findings.false, "warned": findings.warnings, "skipped": findings.skipped}
+    return " and ".join(name for name, found in outcomes.items() if found) or "checked"
+
+
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+def test_a_false_claim_fails_the_proof(tmp_path: Path, claim: str) -> None:
+    done = run.prove(write(tmp_path, counter=COUNTER + claim), cache=False)
+    assert done.exit_code == 1
+    assert done.text.rstrip().endswith("refuted: counter.within")
+    assert {prop["name"]: prop["verdict"] for prop in done.to_json()["properties"]}["counter.within"] == "false"
+
+
+@pytest.mark.solver
+def test_a_true_claim_is_checked_and_not_called_proved(tmp_path: Path) -> None:
+    done = run.prove(write(tmp_path, PROOF + "model ci: SLACK = 0", counter=COUNTER + WITHIN), cache=False)
+    assert done.exit_code == 0
+    assert {claim["claim"]: claim["evidence"] for claim in done.to_json()["checked"]}["counter.within"] == "exhaustive"
+    assert "within of counter" not in done.text
+    assert done.text.rstrip().endswith("only the properties listed as inductive")
+
+
+@pytest.mark.parametrize(("models", "outcome"), MODELS.values(), ids=MODELS)
+def test_the_models_of_the_imported_file_are_heeded(tmp_path: Path, models: str, outcome: str) -> None:
+    assert name_outcome(search(write(tmp_path, counter=COUNTER + WITHIN + models))) == outcome
+
+
+@pytest.mark.parametrize(
+    ("settings", "outcome"),
+    [("Node = 1", "checked"), ("Node = 1, Node.crashes <= 2", "skipped"), ("Node = 3", "false")],
+)
+def test_an_expected_violation_excuses_only_its_faults(tmp_path: Path, settings: str, outcome: str) -> None:
+    claim = "invariant once: len(Node) < 3 and all n in Node: n.rounds < 2\n"
+    models = "model ci: Node = 2\nmodel crashing: Node = 1, crashes <= 1, expect violated once"
+    path = write(tmp_path, f"import nodes\nmodel ci: {settings}", nodes=NODES + claim + models)
+    assert name_outcome(search(path)) == outcome
+
+
+def test_a_claim_of_a_nested_import_is_searched(tmp_path: Path) -> None:
+    path = write(tmp_path, "import middle\n" + MODEL, middle=PROOF + MODEL, counter=COUNTER + WITHIN)
+    assert list_false(search(path)) == ["counter.within"]
+
+
+def test_a_file_that_cites_a_claim_may_expect_its_violation(tmp_path: Path) -> None:
+    middle = "import counter\ninvariant counter.within\nmodel ci: expect violated within"
+    path = write(tmp_path, "import middle\n" + MODEL, middle=middle, counter=COUNTER + WITHIN + "model ci: SLACK = 0")
+    assert name_outcome(search(path)) == "skipped"
+
+
+def test_a_claim_of_a_module_with_arguments_is_searched(tmp_path: Path) -> None:
+    module = "module gauge(TOP: int)\nvar level: 0..3 = 0\naction fill: level = 2\ninvariant low: level <= TOP"
+    protocol = "import gauge(TOP = 2) as wide\nimport gauge(TOP = 1) as narrow"
+    path = write(tmp_path, "import tanks", tanks=protocol, gauge=module)
+    assert list_false(search(path)) == ["tanks.narrow.low"]
+
+
+def test_claims_of_the_same_name_stay_apart(tmp_path: Path) -> None:
+    other = "var flag: bool = false\naction flip: flag = true\ninvariant within: flag\nmodel ci: skip within"
+    proof = f"import other\n{PROOF}invariant within: used >= 0\n{MODEL}"
+    assert list_false(search(write(tmp_path, proof, counter=COUNTER + WITHIN, other=other))) == ["counter.within"]
+
+
+def test_a_shadowed_constant_keeps_its_meaning(tmp_path: Path) -> None:
+    counter = COUNTER + WITHIN + "model ci: skip within\nmodel tight: SLACK = 0"
+    assert name_outcome(search(write(tmp_path, PROOF + "const SLACK: int = 0\n" + MODEL, counter=counter))) == "skipped"
+
+
+def test_an_uncited_refinement_is_searched(tmp_path: Path) -> None:
+    bounded = "var used: int = 0\naction take:\n    when used < 2\n    used += 1"
+    path = write(tmp_path, counter=COUNTER + "refines bounded", bounded=bounded)
+    assert list_false(search(path)) == ["refines_bounded"]
+    assert list_false(search(path, no_refinement=True)) == []
+
+
+def test_a_file_without_a_model_takes_that_of_its_import(tmp_path: Path) -> None:
+    nodes = NODES + "invariant once: all n in Node: n.rounds < 2\nmodel ci: Node = 1, crashes <= 1"
+    assert list_false(search(write(tmp_path, "import nodes", nodes=nodes))) == ["nodes.once"]
+
+
+def test_the_limit_of_that_model_applies(tmp_path: Path) -> None:
+    counter = COUNTER + WITHIN + "model ci: SLACK = 1 limit used < 2"
+    assert [claim.evidence for claim in search(write(tmp_path, PROOF, counter=counter)).checked] == ["bounded"]
+
+
+def test_without_any_model_the_claims_are_skipped(tmp_path: Path) -> None:
+    findings = search(write(tmp_path, "import nodes", nodes=NODES + "invariant idle: all n in Node: n.rounds == 0"))
+    assert [omission.claim for omission in findings.skipped] == ["nodes.idle"]
+
+
+@pytest.mark.parametrize(("slack", "outcome"), [(0, "warned"), (1, "false and warned")])
+def test_an_added_action_is_no_fault_of_the_import(tmp_path: Path, slack: int, outcome: str) -> None:
+    proof = f"{PROOF}action grab: used = 7\nmodel ci: SLACK = {slack}"
+    assert name_outcome(search(write(tmp_path, proof, counter=COUNTER + WITHIN))) == outcome
+
+
+def test_a_flaw_is_off_unless_it_is_asked_for(tmp_path: Path) -> None:
+    flaw = "flaw greedy violates within\n    in take: used += 1 becomes used += 3\n"
+    proof = f"{PROOF}flaw greedy violates not_negative\nmodel ci: SLACK = 0"
+    path = write(tmp_path, proof, counter=COUNTER + WITHIN + flaw)
+    assert list_false(search(path)) == []
+    assert list_false(search(path, flaws=("greedy",))) == ["counter.within"]
+
+
+def test_a_constant_from_the_command_line_counts(tmp_path: Path) -> None:
+    path = write(tmp_path, counter=COUNTER + WITHIN)
+    assert name_outcome(search(path, consts=(("SLACK", "0"),))) == "checked"
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("options", [{"search": False}, {"only": "not_negative"}])
+def test_an_option_can_leave_the_claims_out(tmp_path: Path, options: dict) -> None:
+    done = run.prove(write(tmp_path, counter=COUNTER + WITHIN), cache=False, **options)
+    assert done.exit_code == 0
+    assert "within of counter" in [omission["claim"] for omission in done.to_json()["skipped"]]
+
+
+@pytest.mark.solver
+def test_a_search_that_is_cut_short_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(uncited, "Request", partial(uncited.Request, max_states=1, engine="python"))
+    report = proving.prove_file(write(tmp_path, counter=COUNTER + WITHIN), Asked(no_cache=True, threads=1), None)
+    assert report["exit_code"] == 0
+    reasons = {omission["claim"]: omission["reason"] for omission in report["skipped"]}
+    assert reasons["counter.within"] == "the search of model ci did not finish"
+
+
+@pytest.mark.solver
+def test_a_cached_pass_does_not_outlive_an_edit_of_the_import(tmp_path: Path) -> None:
+    path = write(tmp_path, counter=COUNTER + "invariant within: used <= LIMIT + 1")
+    assert run.prove(path).exit_code == 0
+    write(tmp_path, counter=COUNTER + WITHIN)
+    assert run.prove(path).exit_code == 1
+    assert run.prove(path).text.rstrip().endswith("refuted: counter.within (cached)")
