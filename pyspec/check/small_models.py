@@ -87,7 +87,9 @@ def _may_be_small(instance: Instance, options: SearchOptions) -> bool:
         for expect in instance.model.expects
     ):
         return False
-    return sum(map(_count_nodes, bodies(instance.spec))) <= MOST_NODES
+    # The claims of a refined protocol are no sign of a large model.
+    watched = [(claim.body, claim.second) for refines in instance.spec.refines for claim in refines.claims]
+    return sum(map(_count_nodes, bodies(instance.spec))) - sum(map(_count_nodes, watched)) <= MOST_NODES
 
 
 def _count_nodes(root: object) -> int:

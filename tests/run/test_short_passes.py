@@ -94,7 +94,7 @@ def test_many_lemmas_are_counted():
 def test_a_proof_names_the_imported_invariants_that_it_leaves_out(dial, tmp_path):
     (tmp_path / dial).write_text(DIAL + "".join(f"invariant untrue_{name}: x == 0\n" for name in "abcde"))
     (tmp_path / "proof.pspec").write_text("protocol proof\nimport dial\ninvariant dial.stays_low\n")
-    result = run.prove("proof.pspec", threads=1)
+    result = run.prove("proof.pspec", search=False, threads=1)
     assert "untrue_e" in result.text and "untrue_e" in str(result.skipped)
     assert result.text.splitlines()[-1] == "PROVED for any size: only the properties listed as checked"
     assert run.prove("proof.pspec", suggest=True, threads=1).text.rstrip().endswith("except for what is skipped")
