@@ -88,7 +88,8 @@ def _may_be_small(instance: Instance, options: SearchOptions) -> bool:
     ):
         return False
     # The claims of a refined protocol are no sign of a large model.
-    watched = [(claim.body, claim.second) for refines in instance.spec.refines for claim in refines.claims]
+    refinements = instance.spec.refines if instance.watched else ()
+    watched = [(claim.body, claim.second) for refines in refinements for claim in refines.claims]
     return sum(map(_count_nodes, bodies(instance.spec))) - sum(map(_count_nodes, watched)) <= MOST_NODES
 
 
@@ -104,6 +105,8 @@ class _MeteredSearch(Search):
         self._work = 0.0
         self._predicts = not options.may_be_short
         self._allowed = SHORT_SEARCH_WORK if options.may_be_short else MOST_WORK
+        if instance.watched:  # the claims of a refined protocol take longer to compile too
+            self._allowed += MOST_WORK // 2
         self._most: float = self._allowed / 2 if self.lively else self._allowed  # liveness takes all steps again
         self._last_width = 0
         self._meter_loops(self.machine.namespace)

@@ -104,5 +104,5 @@ model ci
 def test_the_properties_that_an_import_leaves_out_are_listed(tmp_path: Path) -> None:
     (tmp_path / "lamp.pspec").write_text("protocol lamp\nvar lit: bool = false\ninvariant dark: not lit\n")
     (tmp_path / "room.pspec").write_text("protocol room\nimport lamp\ninvariant known: lit or not lit\n")
-    result = run.prove(tmp_path / "room.pspec", cache=False)
+    result = run.prove(tmp_path / "room.pspec", cache=False, search=False)
     assert result.ok and [omission.claim for omission in result.skipped] == ["dark of lamp"]
