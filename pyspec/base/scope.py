@@ -19,6 +19,8 @@ NOT_IMPORTED = "an import leaves out properties"
 ASSERTION = "the assertion in line"
 #: The reason for a check that more time or memory would have made. Such a result is not cached.
 NO_ROOM_FOR_GRAPH = "the state graph could not be built with this time and memory"
+#: Likewise, for the claims of a refined protocol that needed a further search.
+NO_BUDGET_LEFT = "a budget ended their search"
 
 
 @dataclass(frozen=True)

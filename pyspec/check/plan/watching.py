@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.scope import NO_BUDGET_LEFT
 from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.options import SearchOptions
@@ -131,7 +132,7 @@ class ClaimWatch:
         options = replace(options, max_states=options.max_states or MOST_STATES, max_seconds=ledger.seconds_left)
         searched = self._search_watched(ledger.instance, watched, options, ledger)
         if searched and searched.result.stopped_by:
-            self._obstacle = "they needed a search of their own, which did not finish"
+            self._obstacle = NO_BUDGET_LEFT
             _pass_on_interrupt(ledger, searched.result)
 
     def _record(self, ledger: SearchLedger, claims: WatchedClaims, interpret: InstanceSearch) -> None:
@@ -221,6 +222,7 @@ def _search_apart(ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec
     """Searches an abstract protocol for the claims that no mapping shows."""
     refines = next(one for one in recipe.spec.refines if f"{abstract.name}.".startswith(f"{one.other}."))
     place = f"{abstract.name} with these values"
+    reason = f"no search of {place} finished; check {abstract.name} itself"
     is_complete = not needs_ticks(abstract)
     for part in list_searches(recipe, abstract, lifts_budgets=False) if is_complete else ():
         try:
@@ -229,11 +231,12 @@ def _search_apart(ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec
             is_complete = False
             continue
         _pass_on_interrupt(ledger, result)
+        if result.stopped_by in ("time", "memory"):
+            reason = NO_BUDGET_LEFT
         is_complete &= result.verdict != "incomplete" and result.error is None
         for prop in result.properties:
             if prop.verdict == "violated":
                 message = f"{prop.name} is false in {place}, so the refinement does not give you that guarantee"
                 ledger.state(warnings=(_warn(message, refines, prop.span, prop.trace or Trace()),))
     if not is_complete:
-        reason = f"no search of {place} finished; check {abstract.name} itself"
         ledger.omit(f"the claims of {abstract.name} that the mapping does not show", reason)

@@ -17,7 +17,7 @@ from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.moved import supply_released_names
 from pyspec.base.origin import ForeignPath
-from pyspec.base.scope import NO_ROOM_FOR_GRAPH
+from pyspec.base.scope import NO_BUDGET_LEFT, NO_ROOM_FOR_GRAPH
 from pyspec.base.source import Span
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.report import expectations, is_complete, needs_symmetry, of_expectation, of_result
@@ -235,7 +235,7 @@ def load_cached(name: cache.Key) -> Report | None:
 
 def _cut_short(request: Request, report: Report) -> bool:
     """Whether a budget may have ended the search after the first violation, and so hidden others, or a hunt did."""
-    if any(omission["reason"] == NO_ROOM_FOR_GRAPH for omission in report.get("skipped", ())):
+    if any(omission["reason"] in (NO_ROOM_FOR_GRAPH, NO_BUDGET_LEFT) for omission in report.get("skipped", ())):
         return True
     budget = request.max_states or request.max_seconds or request.memory
     return (bool(budget) and _leaves_open(report)) or report.get("hunted", False)
