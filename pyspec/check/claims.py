@@ -135,9 +135,10 @@ def _add_departures(
     """Adds the abstract claims that were watched or stand in for a hypothesis, for each checked refinement."""
     failed = {prop.name for prop in result.properties if prop.verdict == "violated"}
     passed = {claim.claim: claim for claim in checked if claim.claim not in failed}
+    watched = dict(result.watched)
     for refines in instance.spec.refines:
-        if refines.other in result.watched and refines.name in passed:
-            checked.append(replace(passed[refines.name], claim=f"the claims of {refines.other}"))
+        if refines.other in watched and refines.name in passed:
+            checked.append(replace(passed[refines.name], claim=watched[refines.other]))
     checked += result.checked_apart
     decided = {claim.claim for claim in result.checked_apart}
     for departure in instance.departures:
@@ -370,7 +371,7 @@ def _unused_parts(instance: Instance, result: CheckResult) -> Iterator[SkippedCl
     for prop in instance.spec.properties:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
-    yield from list_unimported(instance.spec, result.watched)
+    yield from list_unimported(instance.spec, dict(result.watched))
     if instance.model.module is not None:
         claim = f"settings other than those of model {instance.model.name}"
         yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)

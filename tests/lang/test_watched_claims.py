@@ -186,7 +186,9 @@ def test_costly_claims_are_left_out_only_with_the_usual_constants(
 ) -> None:
     monkeypatch.setattr(watched_claims, "CHEAP_CLAIMS", 0)
     abstract = gate(2, f"invariant few: knocks < 5\nlemma safe: {SAFE}")
-    assert list_claims(check(write_chain(tmp_path, abstract, gate(2))), "skipped") == ["1 further claim of p0"]
+    usual = check(write_chain(tmp_path, abstract, gate(2)))
+    assert list_claims(usual, "skipped") == ["1 further claim of p0"]
+    assert "some claims of p0" in list_claims(usual, "checked")
     assert len(list_warnings(check(write_chain(tmp_path, abstract, gate(1))))) == 1
 
 

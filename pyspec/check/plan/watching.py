@@ -141,7 +141,8 @@ class ClaimWatch:
         if claims.mapped and self._obstacle:
             ledger.omit(f"the {'other ' if self._warnings else ''}claims of {claims.other}", self._obstacle)
         elif claims.mapped:
-            ledger.state(watched=(claims.other,))
+            is_partial = claims.unwatched or claims.problem
+            ledger.state(watched=((claims.other, f"{'some' if is_partial else 'the'} claims of {claims.other}"),))
         for name in claims.denied:
             ledger.omit(name, "its file does not claim it with these constants")
         if claims.unwatched:

@@ -31,8 +31,8 @@ from pyspec.lang.desugar.departures import (
 
 #: Claims of so many nodes in all cost a search little. A typical invariant has 60.
 CHEAP_CLAIMS = 750
-#: The nodes of the guarantees that are watched in place of more claims than that.
-FIRST_GUARANTEES = 350
+#: In place of more claims than that, guarantees are watched until they have so many nodes: two or three of them.
+FIRST_GUARANTEES = 130
 
 
 @dataclass(frozen=True)

@@ -138,8 +138,8 @@ class CheckResult:
     compared: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)  # the searches without shortcuts that agree
     #: The claims of refined protocols that a search of those has shown.
     checked_apart: tuple[CheckedClaim, ...] = field(default=(), kw_only=True)
-    #: The refined protocols whose claims were evaluated under the mapping, wherever the refinement was.
-    watched: tuple[str, ...] = field(default=(), kw_only=True)
+    #: Each refined protocol, with words for those of its claims that were evaluated wherever the refinement was.
+    watched: tuple[tuple[str, str], ...] = field(default=(), kw_only=True)
     #: Whether the verdicts stand with any number of forged messages ahead of a real one.
     covers_forgeries: bool = field(default=False, kw_only=True)
     work: int = field(default=0, kw_only=True)  # of guided searches: see `SearchOptions.max_work`
