@@ -124,7 +124,7 @@ def _warn_of_range(finding: LargerFinding) -> Diagnostic:
     assert error is not None
     message = f"with {finding.model.describe() or 'the same sizes'}, {error.message}"
     hint = f"`{write_model_line(finding)}` shows the run; if that run is correct, write the range in terms of the sizes"
-    return Diagnostic("W0805", message, error.span, hint, severity="warning")
+    return Diagnostic("W0806", message, error.span, hint, severity="warning")
 
 
 def _list_checked(record: HuntRecord) -> Iterator[CheckedClaim]:
