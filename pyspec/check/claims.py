@@ -184,6 +184,15 @@ def scope_of_cover(instance: Instance, result: CheckResult) -> VerdictScope:
     return _scope_of_runs(instance, result, "bounded", extent, "the other states")
 
 
+def list_unwatched(instance: Instance, result: CheckResult) -> Iterator[SkippedClaim]:
+    """The claims of refined protocols, for a search that did not evaluate them. A departure makes them its own."""
+    demanded = {departure.other for departure in instance.departures}
+    unrefuted = {prop.name for prop in result.properties if prop.verdict != "violated"}
+    for refines in instance.spec.refines:
+        if refines.name in unrefuted and refines.other not in demanded:
+            yield SkippedClaim(f"the claims of {refines.other}", "a sample leaves them to that file", excused=True)
+
+
 def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, extent: str, rest: str) -> VerdictScope:
     checked = []
     skipped = []
@@ -198,6 +207,7 @@ def _scope_of_runs(instance: Instance, result: CheckResult, evidence: Evidence, 
         else:
             checked.append(_checked(prop, instance, evidence, extent))
     _add_departures(instance, result, checked, skipped)
+    skipped += list_unwatched(instance, result)
     checked.append(CheckedClaim(EVALUATION, evidence, extent))
     if result.limited and not any(action.fired for action in result.actions):
         skipped.append(SkippedClaim("every step", "no run took one, since runs began beyond the limit"))

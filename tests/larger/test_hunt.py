@@ -176,3 +176,44 @@ def test_the_list_crdt_has_room_for_more_sites():
 def test_figure_8_is_found_in_raft():
     result = run.check("raft", flaws="counts_old_terms", only="leader_completeness", larger=True)
     assert result.exit_code == 1 and "TERMS" in result.to_json()["larger"]["found"]["needs"]
+
+
+TALLY = """protocol tally
+sort Node, Value
+const NEEDED: int = len(Node) // 2 + 1
+var voted: map[Node, Value?] = {n: none for n in Node}
+action cast(n: Node, v: Value):
+    when voted[n] == none
+    voted[n] = v
+def is_chosen(v: Value) -> bool: count(n in Node where voted[n] == v) >= NEEDED
+invariant agreed: all v, w in Value: is_chosen(v) and is_chosen(w) implies v == w
+model ci: Node = 3, Value = 2
+model unanimous: Node = 3, Value = 2, NEEDED = 3
+"""
+VOTERS = """protocol voters
+sort Value
+role Node:
+    vote: Value? = none
+    action cast(v: Value):
+        when vote == none
+        vote = v
+refines tally with voted = {n: n.vote for n in Node}, NEEDED = 2
+model ci: Node = 3, Value = 2
+"""
+
+
+def test_a_hunt_warns_of_an_abstract_claim_that_only_a_larger_model_breaks(check, tmp_path):
+    (tmp_path / "tally.pspec").write_text(TALLY)
+    assert check(VOTERS, larger=False, engine="python", strict=True).exit_code == 0
+    result = check(VOTERS)
+    assert result.exit_code == 0
+    (warning,) = result.to_json()["warnings"]
+    assert warning["code"] == "W0804"
+    assert "Node = 4, tally.agreed is false" in warning["message"]
+
+
+def test_a_sample_says_that_it_left_out_the_abstract_claims(check, tmp_path):
+    (tmp_path / "tally.pspec").write_text(TALLY)
+    hunted = check(VOTERS.replace(", NEEDED = 2", ""))
+    assert "the claims of tally" in [claim["claim"] for claim in hunted.to_json()["larger"]["skipped"]]
+    assert "the claims of tally" in [claim.claim for claim in run.simulate(tmp_path / "spec.pspec", runs=1).skipped]

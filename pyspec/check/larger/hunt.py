@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from pyspec.base.deadline import OutOfTime, time_limit
-from pyspec.base.diagnostics import SpecError
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.check import plan
 from pyspec.check.larger.ladder import FittedModel, fit_model, plan_ladder
@@ -24,6 +24,7 @@ from pyspec.check.larger.range_blame import Blame, assign_blame, may_blame_capac
 from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
 from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.plan.engines import Engines
+from pyspec.check.plan.watching import FALSE_CLAIM, choose_searched
 from pyspec.check.room import SearchedInstance
 from pyspec.model.data.errors import ErrorSite
 from pyspec.model.instances.instance import Instance
@@ -41,6 +42,7 @@ SUPPORTING = ("lemma", "refines")
 #: Called before each search with its model, and with the instances of that search and the next ones. It returns the
 #: work of compiling.
 OnModel = Callable[[LargerModel, Iterator[Instance]], int]
+_GUIDED = SearchOptions(guided=True)
 _Tolerated = tuple[str | ErrorSite, ...]
 
 
@@ -53,6 +55,8 @@ class HuntRecord:
     refused: dict[str, str] = field(default_factory=dict)  # why a setting could not be raised
     expected: list[tuple[LargerFinding, str]] = field(default_factory=list)  # each with the model that expects it
     doubts: list[LargerFinding] = field(default_factory=list)  # runs out of a range that may only be too small
+    #: The warnings of false claims of refined protocols, by their message, each with the first model that gave it.
+    false_claims: dict[str, tuple[LargerModel, Diagnostic]] = field(default_factory=dict)
     finding: LargerFinding | None = None
     is_interrupted: bool = False
     is_late: bool = False
@@ -124,13 +128,17 @@ class LargerHunt:
                 del self._ladder[rung]
                 return 0
             instances = (self._fit(later).instance for later in waiting)
-            self._compiled += self._on_model(fitted.model, filter(None, instances))
+            searched = (choose_searched(instance, _GUIDED) for instance in instances if instance)
+            self._compiled += self._on_model(fitted.model, searched)
         watches_capacity = may_blame_capacity(fitted.model, fitted.instance)
         kinds = [kind for kind in NO_ROOM if not (kind == "capacity" and watches_capacity)]
         result = self._search(fitted.model, fitted.instance, share, (*kinds, *self._excused.get(rung, ())))
         if result is None:
             del self._ladder[rung]
             return 0
+        for warning in result.warnings:
+            if warning.code == FALSE_CLAIM:
+                self._record.false_claims.setdefault(warning.message, (fitted.model, warning))
         earlier = self._record.sampled.get(fitted.model)
         if result.distinct > (earlier.result.distinct if earlier else 0) and not result.error:
             self._record.sampled[fitted.model] = SearchedInstance(result, fitted.instance)

@@ -15,6 +15,7 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.scope import NO_BUDGET_LEFT
 from pyspec.base.source import Span
 from pyspec.base.words import plural
+from pyspec.check.claims import list_unwatched
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan.departures import MOST_STATES, AbstractSearch, list_searches, needs_ticks
 from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
@@ -56,10 +57,12 @@ def _make_watched(instance: Instance) -> Instance | None:
 
 def choose_searched(instance: Instance, options: SearchOptions) -> Instance:
     """The watched instance, if a search of it finds all that one of `instance` would. Otherwise `instance`."""
-    # A saved search belongs to one instance, and a guided one would take other turns.
-    is_special = options.folder or options.guided or options.ranks is not None
+    is_special = options.folder or options.ranks is not None  # a saved search belongs to one instance
     watched = _make_watched(instance) if _list_asked(instance, options) and not is_special else None
     if watched is None or not any(claims.mapped for claims in watched.watched):
+        return instance
+    # With its own constants, the abstract protocol can be sampled by itself, which reaches its bugs much sooner.
+    if options.guided and all(claims.is_usual for claims in watched.watched):
         return instance
     # A claim with `choose` can tell the elements of a sort apart, and the counts would change.
     return watched if (watched.symmetric, watched.permutable) == (instance.symmetric, instance.permutable) else instance
@@ -117,6 +120,8 @@ class ClaimWatch:
             self._search_again(ledger, watched, tuple(passed))
         if unrefuted:
             ledger.state(warnings=tuple(self._warnings))
+        if ledger.options.guided and not self._has_watched:
+            ledger.state(omitted=tuple(list_unwatched(ledger.instance, ledger.result)))
         if passed and watched is None:
             ledger.omit("the claims of refined protocols", "they cannot be stated with these values")
         for claims in watched.watched if watched else ():

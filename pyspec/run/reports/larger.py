@@ -8,7 +8,7 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import duration, plural
 
 if TYPE_CHECKING:
-    from pyspec.run.reports.schema import LargerFindingReport, LargerReport, Report
+    from pyspec.run.reports.schema import DiagnosticReport, LargerFindingReport, LargerReport, Report
 
 LARGER_MODELS = "larger models"
 
@@ -34,11 +34,12 @@ def join_larger(report: Report, larger: LargerReport) -> Report:
     if larger["sampled"]:
         models = plural(len(larger["sampled"]), "larger model")
         notes.append(f"hunted in {models} for {duration(larger['seconds'])}, with seed {larger['seed']}")
+    warned = set(map(_place, report["warnings"]))
     joined: Report = {
         **report,
         "larger": larger,
         "notes": notes,
-        "warnings": [*report["warnings"], *larger["warnings"]],
+        "warnings": [*report["warnings"], *(one for one in larger["warnings"] if _place(one) not in warned)],
         "cached": report["cached"] and (larger["cached"] or not larger["seconds"]),
         "checked": [*report["checked"], *larger["checked"]],
         "skipped": [*report["skipped"], *larger["skipped"]],
@@ -46,6 +47,10 @@ def join_larger(report: Report, larger: LargerReport) -> Report:
     if larger["found"]:
         return _with_finding(joined, larger["found"])
     return {**joined, "stopped_by": "interrupt", "verdict": "incomplete"} if larger["interrupted"] else joined
+
+
+def _place(warning: DiagnosticReport) -> object:
+    return warning["code"], warning["file"], warning["line"]
 
 
 def _with_finding(report: Report, found: LargerFindingReport) -> Report:

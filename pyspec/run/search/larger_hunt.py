@@ -52,7 +52,7 @@ def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | 
             f"{finding.failure} is violated with {finding.model.describe()}, as model {name} expects"
             for finding, name in record.expected
         ],
-        "warnings": [diagnostics.to_json(_warn_of_range(finding)) for finding in record.doubts],
+        "warnings": list(map(diagnostics.to_json, _list_warnings(record))),
         "interrupted": record.is_interrupted,
         **scope.to_json(),
     }
@@ -117,6 +117,12 @@ def _of_finding(finding: LargerFinding) -> LargerFindingReport:
         "error": diagnostics.to_json(error) if error else None,
         "error_trace": of_trace(finding.result.error_trace) if error else None,
     }
+
+
+def _list_warnings(record: HuntRecord) -> Iterator[Diagnostic]:
+    yield from map(_warn_of_range, record.doubts)
+    for model, warning in record.false_claims.values():
+        yield replace(warning, message=f"with {model.describe()}, {warning.message}")
 
 
 def _warn_of_range(finding: LargerFinding) -> Diagnostic:
