@@ -80,7 +80,7 @@ def test_room_for_the_small_model_is_listed_as_skipped(check, text):
     result = check(text)
     assert result.exit_code == 0, result.text
     assert "runs past spec.pspec" in result.text
-    assert "W0805" not in list_codes(result)
+    assert "W0806" not in list_codes(result)
 
 
 @pytest.mark.parametrize(
@@ -98,12 +98,12 @@ def test_room_for_the_small_model_is_listed_as_skipped(check, text):
 def test_a_range_that_may_be_a_claim_gives_a_warning(check, text):
     result = check(text)
     assert result.exit_code == 0, result.text
-    assert list_codes(result).count("W0805") == 1
+    assert list_codes(result).count("W0806") == 1
 
 
 def test_the_warning_has_a_model_that_shows_the_run(check):
     text = shop(SOLD, "sold += 1")
-    (warning,) = (one for one in check(text).to_json()["warnings"] if one["code"] == "W0805")
+    (warning,) = (one for one in check(text).to_json()["warnings"] if one["code"] == "W0806")
     line = warning["hint"].partition("`")[2].partition("`")[0]
     assert "3 is outside 0..2" in check(f"{text}{line}\n", model="found", larger=False, engine="python").text
 
