@@ -103,3 +103,11 @@ def test_a_comment_declares_no_guarantee(tmp_path):
     text = COUNTER.format(most=2).replace("guarantee ", "# --- guarantees\n")
     path.write_text(text)
     assert "invariant early" in copy_specification("mine", str(path), bare=True)[0]["mine.pspec"]
+
+
+@pytest.mark.solver
+def test_a_proof_looks_beyond_a_broken_helper(counter):
+    path = counter(3)
+    path.write_text(path.read_text() + "model ci: N = 3\n")
+    refuted = run.prove(path, cache=False)
+    assert "the guarantee small is false" in " ".join(refuted.text.split())

@@ -50,7 +50,7 @@ class WatchedClaims:
     denied: tuple[str, ...] = ()
     #: Why some claims cannot be stated with these values.
     problem: str = ""
-    #: The claims that serve a proof: lemmas, and the premises of other claims.
+    #: The claims that serve a proof: lemmas, helpers, and the premises of other claims.
     supporting: frozenset[str] = frozenset()
     #: Whether each protocol of the chain has constants with which its own file is checked.
     is_usual: bool = True
@@ -100,7 +100,7 @@ def _keep_affordable(claims: list[c.Property], supporting: Collection[str]) -> l
 
 def _name_supporting(abstract: AbstractSpec) -> frozenset[str]:
     premises = {f"{abstract.name}.{name}" for prop in abstract.properties for name in prop.premises or ()}
-    return frozenset(premises | {prop.name for prop in abstract.properties if prop.kind == "lemma"})
+    return frozenset(premises | {prop.name for prop in abstract.properties if prop.kind == "lemma" or prop.is_helper})
 
 
 def _map_chain(

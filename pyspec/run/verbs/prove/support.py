@@ -23,7 +23,7 @@ _MOST_EXPLAINED = 3
 
 
 def name_supporting(source: Source, spec: core.Spec) -> set[str]:
-    """The claims of a file that serve others: its lemmas, and all of its own if it cites the claims to prove."""
+    """The claims of a file that serve others: lemmas, helpers, and all its own if it cites the claims to prove."""
     from pyspec.lang import syntax as s
     from pyspec.lang.text.parser import parse
 
@@ -32,6 +32,7 @@ def name_supporting(source: Source, spec: core.Spec) -> set[str]:
     decls = parse(source).decls
     kinds = ("lemma", "invariant", "step") if any(isinstance(decl, s.Citation) for decl in decls) else ("lemma",)
     names = {decl.name for decl in decls if isinstance(decl, s.PropertyDecl) and decl.kind in kinds}
+    names |= {prop.name for prop in spec.properties if prop.is_helper}
     return names if any(prop.name not in names for prop in provable(spec)) else set()
 
 
