@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from pyspec.base.library import list_systems
 from pyspec.draw.machines import MachineDrawer, choose_machines
 from pyspec.model.instances.instance import instantiate
 from pyspec.refine.loading import find, protocols
@@ -21,6 +22,12 @@ def test_every_implemented_system_has_a_machine_and_a_normal_run():
         own, tested = (library_spec(library_path(one)) for one in (name, find(name).spec.removesuffix(".pspec")))
         assert own.machines and tested.machines, name
         assert "normal_run" in [scenario.name for scenario in own.scenarios], name
+
+
+@pytest.mark.library
+@pytest.mark.parametrize("name", [name for system in list_systems() for name in system.for_code])
+def test_a_file_to_test_code_against_has_a_machine(name):
+    assert library_spec(library_path(name)).machines
 
 
 @pytest.mark.library
