@@ -86,6 +86,17 @@ HARMFUL = {
         "removed_stays_removed": "(r, s: Replica); r.store.entries += s.store.entries",
     },
 }
+#: (specification, guarantee) -> an action that gives an old value new metadata
+METADATA_ALONE = {
+    ("xdcr", "no_resurrection"): "(c: Cluster); when c.updates < MAX and not c.doc.deleted; c.updates += 1; "
+    "c.doc = c.doc.with(rev = c.doc.rev + 1, cas = c.doc.cas + 2); send Mutation(c.doc) from c",
+    ("xdcr_nodes", "values_follow_metadata"): "(c: Cluster, m in network.Mutation); "
+    "when m.value == none and rank(m.rev, m.cas) > rank(c.rev, c.cas); c.rev = m.rev; c.cas = m.cas",
+    ("galera", "resent_write_sets_claim_no_more"): "(w in order); when len(order) < MAX; "
+    "order += [w.with(seen = w.origin.applied)]",
+    ("crdt_register", "no_resurrection"): "(s: Site); when s.last != none and s.last!.site == s and s.clock <= MAX; "
+    "s.clock += 1; s.last = s.last!.with(stamp = s.clock); send State(s.last!) from s",
+}
 SIZES = {
     "log_matching": {"Value": 2},
     "delivered_in_order": {"Server": 2, "LENGTH": 2, "EPOCHS": 1},
@@ -108,6 +119,8 @@ HARMLESS = {
     "c.doc = Doc(c.doc.rev + 1, c.doc.cas + 1, false, c, c.updates); send Mutation(c.doc) from c",
     "vector_clock": "(c: Client, a, b: Replica); "
     "c.context = {s: max({0} | {reach(v, s) for v in a.siblings + b.siblings}) for s in Replica}",
+    "xdcr_nodes": "(c, d: Cluster); when rank(d.rev, d.cas) > rank(c.rev, c.cas); "
+    "c.rev = d.rev; c.cas = d.cas; c.value = d.value",
     "crdt_map": "(r, s: Replica); r.store = merge(r.store, s.store)",
     "crdt_set": "(r, s: Replica); r.store = merge(r.store, s.store)",
     "crdt_register": "(a, b: Site); when a.last == none; a.last = b.last; a.clock = max(a.clock, b.clock)",
@@ -138,6 +151,24 @@ def test_a_harmful_action_fails(tmp_path, name, guarantee):
     path = write_with_action(tmp_path, name, HARMFUL[name][guarantee])
     checked = run.check(path, only=[guarantee], consts=SIZES.get(guarantee, ()), engine="python")
     assert (checked.exit_code, f"violated: {guarantee}" in checked.text) == (1, True), checked.text
+
+
+@pytest.mark.parametrize(("name", "guarantee"), METADATA_ALONE)
+def test_new_metadata_hides_no_old_value(tmp_path, name, guarantee):
+    path = write_with_action(tmp_path, name, METADATA_ALONE[name, guarantee])
+    checked = run.check(path, only=[guarantee], engine="python")
+    assert checked.exit_code == 1, checked.text
+    assert f"violated: {guarantee}" in checked.text
+
+
+def test_a_tombstone_may_name_the_body_that_it_deletes(tmp_path):
+    action = (
+        "(c: Cluster); when not c.doc.deleted and c.doc.rev == 1; c.deleted_here += {c.doc}; "
+        "c.doc = c.doc.with(rev = c.doc.rev + 1, cas = c.doc.cas + 1, deleted = true)"
+    )
+    path = write_with_action(tmp_path, "xdcr", action)
+    checked = run.check(path, only=["no_resurrection"], consts={"MAX": 1}, engine="python")
+    assert checked.exit_code == 0, checked.text
 
 
 @pytest.mark.slow
