@@ -56,8 +56,8 @@ def list_names(spec: Any) -> list[str]:
 def list_module_names(text: str) -> list[str]:
     """Returns the heading of a module and its declared names, each after its keyword."""
     keywords = "def|procedure|action|var|const|type|record|enum|sort|invariant|step|lemma|law|flaw"
-    text = re.sub(r"(?m)^bound ", "const ", text)  # a bound is a constant
-    return sorted(re.findall(rf"(?m)^(?:ghost )?((?:{keywords}) \w+|module .*)", text))
+    text = re.sub(r"(?m)^(fault )?bound ", "const ", text)  # a bound is a constant
+    return sorted(re.findall(rf"(?m)^(?:ghost |fault |guarantee )?((?:{keywords}) \w+|module .*)", text))
 
 
 def write_importer(path: Path, spec: Any) -> str | None:
