@@ -37,8 +37,8 @@ def like_the_baseline(folder: Path) -> str:
     """Two-phase commit with the one invariant that the C search and SPIN check, and no flaws."""
     text = library_path("two_phase_commit").read_text()
     text = re.sub(r"^flaw (\w+) violates .*\n    .*\n", r"const \1: bool = false\n", text, flags=re.MULTILINE)
-    actions = text[: re.search(r"^(invariant|step|reachable|terminal|lemma) ", text, re.MULTILINE).start()]  # type: ignore[union-attr]
-    invariant = re.search(r"^invariant consistent:\n(?:    .*\n)+", text, re.MULTILINE)
+    actions = text[: re.search(r"^(guarantee|invariant|step|reachable|terminal|lemma) ", text, re.MULTILINE).start()]  # type: ignore[union-attr]
+    invariant = re.search(r"^guarantee invariant consistent:\n(?:    .*\n)+", text, re.MULTILINE)
     assert invariant is not None
     path = folder / "two_phase_commit.pspec"
     path.write_text(f"{actions}\n{invariant[0]}\nmodel ci: RM = 3\n")

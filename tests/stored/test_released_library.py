@@ -21,7 +21,7 @@ from pyspec.lang.modules.link import read
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import CheckResult
 from pyspec.run.verbs.diagrams import Wanted, draw
-from tests.library import library_spec
+from tests.library import library_path, library_spec
 from tests.stored.write_library import list_module_names, list_names
 
 SPECS = Path(__file__).resolve().parents[2] / "specs"
@@ -183,7 +183,7 @@ def test_an_importer_of_dynamo_has_both_meanings_of_taken(library: Path) -> None
 
 def test_a_copy_of_dynamo_still_refines_it(library: Path) -> None:
     """A refined protocol is renamed, which must keep the two meanings of `taken` apart."""
-    text = (library / "dynamo_quorums.pspec").read_text(encoding="utf-8").replace("holders(written)", "taken(written)")
+    text = library_path("dynamo_quorums").read_text(encoding="utf-8").replace("holders(written)", "taken(written)")
     (library / "dynamo_before.pspec").write_text(text.replace("dynamo_quorums", "dynamo_before"), encoding="utf-8")
     path = library / "mine.pspec"
     path.write_text(text.replace("dynamo_quorums", "mine") + "refines dynamo_before\n", encoding="utf-8")

@@ -34,6 +34,7 @@ from pyspec.lang.modules.scopes import Renaming
 from pyspec.lang.modules.shadowing import NameKey, follow_shadowing, locate_names, rename_shadowed
 from pyspec.lang.modules.timed import refuse_foreign_clocks
 from pyspec.lang.modules.uncited import UncitedClaims
+from pyspec.lang.text.guarantee_syntax import mark_helpers
 from pyspec.lang.text.messages import closest
 from pyspec.lang.text.parser import parse
 from pyspec.lang.typing.import_graph import ImportGraph
@@ -333,7 +334,7 @@ def _find_header(file: s.File) -> tuple[s.Header | None, str | None]:
 def _expand(file: s.File, path: Path, files: Files, above: tuple[Path, ...]) -> tuple[s.Decl, ...]:
     """The declarations of a file and of what it imports, each name with the meaning that it has in its own file."""
     unedited = tuple(d for d in file.decls if not isinstance(d, s.Header))
-    file = dataclasses.replace(file, decls=apply_edits(file.decls, files.selection))
+    file = dataclasses.replace(file, decls=mark_helpers(apply_edits(file.decls, files.selection)))
     files.edits.update((edit.span, edit) for d in file.decls if isinstance(d, s.FlawDecl) for edit in d.applied)
     own = tuple(d for d in file.decls if not isinstance(d, s.Import | s.Header | s.DocDecl))
     _refuse_repeated(file)

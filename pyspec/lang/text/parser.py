@@ -11,7 +11,6 @@ from pyspec.base.origin import Origin, Translated
 from pyspec.base.source import Source, Span
 from pyspec.lang import syntax
 from pyspec.lang.text.edit_syntax import join_tokens
-from pyspec.lang.text.guarantee_syntax import mark_helpers
 from pyspec.lang.text.lalr import chunks, declaration, expression, role_item
 from pyspec.lang.text.lexer import Line, lex
 from pyspec.lang.text.process_syntax import begins_sequence
@@ -36,7 +35,7 @@ def _parsed(source: Source) -> syntax.File:
         raise SpecError(lexed.diagnostics)
     try:
         if not lexed.diagnostics:
-            decls = mark_helpers(tuple(declaration(chunk, source.file) for chunk in chunks(lexed.lines)))
+            decls = tuple(declaration(chunk, source.file) for chunk in chunks(lexed.lines))
             return syntax.File(source.file, decls, _quote_statements(lexed.lines), text=source.text)
     except (SpecError, RecursionError):
         pass

@@ -140,7 +140,7 @@ class Reader:
 
 
 def _beginning(text: str) -> str:
-    return " ".join(re.findall(r"\w+", text[:200])[:2])
+    return " ".join(re.findall(r"\w+", text.removeprefix("guarantee ").removeprefix("fault ")[:200])[:2])
 
 
 def _first(line: Line) -> int:
