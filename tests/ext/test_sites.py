@@ -212,7 +212,7 @@ def test_wrong_blocks(site: Path, argument: str, options: dict[str, str], says: 
 
 def test_the_source_of_a_property_of_the_library(tmp_path: Path) -> None:
     source = Block("two_phase_commit", {"property": "consistent"}, tmp_path, tmp_path).source()
-    assert source.startswith("invariant consistent")
+    assert source.startswith("guarantee invariant consistent")
 
 
 def test_the_source_of_a_shared_name_has_every_action(tmp_path: Path) -> None:

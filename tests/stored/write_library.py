@@ -63,7 +63,7 @@ def list_module_names(text: str) -> list[str]:
 
 def write_importer(path: Path, spec: Any) -> str | None:
     """Returns a protocol that imports `path` and repeats its invariants and models; None if the release refuses it."""
-    declarations = re.split(r"(?m)^(?=[a-z])", path.read_text(encoding="utf-8"))
+    declarations = re.split(r"(?m)^(?=[a-z])", path.read_text(encoding="utf-8").replace("\nguarantee ", "\n"))
     flaws = {flaw.name for flaw in spec.flaws}
     kept = [
         re.sub(r'(?s)""".*?"""|"[^"\n]*"|#[^\n]*|\bexpect [^\n]*', "", text)
