@@ -52,7 +52,7 @@ def hunt_and_report(request: Request, spec: core.Spec, progress: ProgressLine | 
             f"{finding.failure} is violated with {finding.model.describe()}, as model {name} expects"
             for finding, name in record.expected
         ],
-        "warnings": [diagnostics.to_json(_warn_of_range(finding)) for finding in record.doubts],
+        "warnings": list(map(diagnostics.to_json, _list_warnings(record))),
         "interrupted": record.is_interrupted,
         **scope.to_json(),
     }
@@ -119,12 +119,18 @@ def _of_finding(finding: LargerFinding) -> LargerFindingReport:
     }
 
 
+def _list_warnings(record: HuntRecord) -> Iterator[Diagnostic]:
+    yield from map(_warn_of_range, record.doubts)
+    for model, warning in record.false_claims.values():
+        yield replace(warning, message=f"with {model.describe()}, {warning.message}")
+
+
 def _warn_of_range(finding: LargerFinding) -> Diagnostic:
     error = finding.result.error
     assert error is not None
     message = f"with {finding.model.describe() or 'the same sizes'}, {error.message}"
     hint = f"`{write_model_line(finding)}` shows the run; if that run is correct, write the range in terms of the sizes"
-    return Diagnostic("W0805", message, error.span, hint, severity="warning")
+    return Diagnostic("W0806", message, error.span, hint, severity="warning")
 
 
 def _list_checked(record: HuntRecord) -> Iterator[CheckedClaim]:
