@@ -27,7 +27,8 @@ QUICK_ONES = ("two_phase_commit", "voting", "fenced_lock", "ticket_lock", "toy_c
 SELECTIONS = list(dict.fromkeys(attempt.uses for attempt in (*GUIDED, *QUICK, *LIKELY, *SELECTIVE)))
 #: Declarations that can stand anywhere. Indented lines belong to the declaration above them.
 MOVABLE = re.compile(
-    r"^(?:(?:strongly |fair |ghost |guarantee )*(?:action|invariant|lemma|step|def|var|assume|law)) .*\n(?:[ )\]}].*\n|\n(?= ))*",
+    r"^(?:(?:strongly |fair |ghost |guarantee )*(?:action|invariant|lemma|step|def|var|assume|law)) .*\n"
+    r"(?:[ )\]}].*\n|\n(?= ))*",
     re.MULTILINE,
 )
 #: Most of them may also be names, as in `action add`.
