@@ -37,6 +37,19 @@ BUGS = {
     "tested in a function": shop(f"{TALLY}\ndef has_room() -> bool: tally < 2", "if has_room(): tally += 1"),
     "in a map": shop("var sold: map[bool, 0..STOCK] = {b: 0 for b in bool}", "if sold[true] < STOCK: sold[true] += 1"),
     "in a record": shop("record Box(n: 0..STOCK)\nvar box: Box = Box(0)", "if box.n < STOCK: box = Box(box.n + 1)"),
+    "tested one below the end": shop(TALLY, "if tally <= 1: tally += 1"),
+    "tested by a constant of the same value": shop(TALLY, "if STOCK - tally > 0: tally += 1"),
+    "tested with an amount": shop(TALLY, "any k in 1..1", "if tally + k <= STOCK: tally += k"),
+    "tested one too far": shop(TALLY, "if tally <= STOCK: tally += 1"),
+    "tested in a parameter": shop(f"{TALLY}\ndef fits(n: int) -> bool: n < 2", "if fits(tally): tally += 1"),
+    "tested on a kept copy": shop(
+        TALLY, "let seen = tally", "await len(Buyer) > 0 and tally >= 0", "if seen < 2: tally += 1"
+    ),
+    "below a negative end": shop("var debt: -2..0 = 0", "if debt >= -1: debt -= 1"),
+    "claimed under a premise": shop(f"{TALLY}\ninvariant few: tally > 0 implies tally < 3", "tally += 1"),
+    "the capacity of a set": shop(
+        "var seated: set[Buyer, STOCK] = {}", "let n = len(seated)", "if n < 2: seated += {self}"
+    ),
     "claimed": shop(f"{TALLY}\ninvariant few: tally <= 2", "tally += 1"),
     "a capacity": shop("var line: seq[bool, STOCK] = []", "if len(line) < STOCK: line += [true]"),
     "after another range was too small": shop(f"{TALLY}\n{SOLD}", "either: tally += 1", "or:").replace(
@@ -73,8 +86,9 @@ def test_a_value_that_the_protocol_should_keep_inside_is_a_violation(check, kind
         shop("var tally: int = 0", "tally += 1").replace("Buyer = 2", "Buyer = 2, int in 0..2"),
         shop("var line: seq[bool, 2] = []", "line += [true]"),
         shop(f"{SOLD}\naction more: sold += 1", "pass").replace("Buyer = 2", "Buyer = 2 limit sold < STOCK"),
+        shop(f"{TALLY}\ninvariant some: 2 * tally > len(Buyer) + 1 implies tally > 0", "tally += 1"),
     ],
-    ids=["a number", "the model's integers", "a capacity", "a limit"],
+    ids=["a number", "the model's integers", "a capacity", "a limit", "a majority that moves to the end"],
 )
 def test_room_for_the_small_model_is_listed_as_skipped(check, text):
     result = check(text)
