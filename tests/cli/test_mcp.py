@@ -95,7 +95,7 @@ def test_questions(folder: Path) -> None:
         assert "    4  variable inside: set[Client]" in await call("outline", file="gate.pspec")
         found = await call("find", name="inside", text=GATE)
         assert "declared at text.pspec:4" in found and "used in lines 7, 8, 9" in found
-        assert "declared at raft.pspec:" in await call("find", name="Server", file="raft")
+        assert "declared at raft/raft.pspec:" in await call("find", name="Server", file="raft")
         assert "len: set[T] -> int" in await call("find", name="len", text=GATE)
         assert "similar names: inside" in await call("find", wrong=True, name="insde", text=GATE)
         assert "wrong:" in await call("explain", code="E0203")
