@@ -275,7 +275,8 @@ def test_an_expected_violation_excuses_only_its_own_settings(tmp_path, setting, 
     claim = "invariant once: F == 1 and MOST > F and all l in Lamp: l.uses < 2\n"
     high = f"{LAMP.format(most='F + 1')}{claim}{other_model}model bad: Lamp = 1, {setting}, expect violated once"
     harmless = LAMP.format(most="F + 2") + f"model ci: Lamp = 1, {setting}"
-    assert "p0.once" not in expect(0, "check", "--json", write_chain(tmp_path, high, harmless))
+    # It is not demanded. But no model denies it with this value of MOST, so it is a warning.
+    assert "W0804" in expect(0, "check", "--json", write_chain(tmp_path, high, harmless))
     expect(1, "check", write_chain(tmp_path, high, LAMP.format(most="F") + "model ci: Lamp = 1"))
 
 

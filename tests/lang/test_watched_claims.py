@@ -39,8 +39,10 @@ CLAIMS = {
 }
 #: The models of the abstract file, and whether a refinement with NEED = 1 is warned.
 MODELS = {
-    "skipped everywhere": ("model ci: skip safe", False),
-    "not chosen": ("invariant few: knocks < 9\nmodel ci: check few", False),
+    "skipped everywhere": ("model ci: NEED = 1, skip safe", False),
+    "skipped everywhere, with the default": ("model ci: skip safe", True),
+    "expected everywhere, with the default": ("model ci: expect violated safe", True),
+    "not chosen": ("invariant few: knocks < 9\nmodel ci: NEED = 1, check few", False),
     "skipped with that value": ("model ci: NEED = 2\nmodel low: NEED = 1, skip safe", False),
     "skipped by a base": ("model ci: NEED = 2\nmodel zero: NEED = 0, skip safe\nmodel low from zero: NEED = 1", False),
     "expected with that value": ("model ci: NEED = 2\nmodel low: NEED = 1, expect violated safe", False),
@@ -127,7 +129,7 @@ def test_the_models_of_the_abstract_file_are_heeded(
 
 
 def test_a_skipped_claim_hides_no_other(tmp_path: Path) -> None:
-    abstract = gate(2, f"initially early: asked > 1\n{INVARIANT}model ci: skip early")
+    abstract = gate(2, f"initially early: asked > 1\n{INVARIANT}model ci: NEED = 1, skip early")
     report = check(write_chain(tmp_path, abstract, gate(1)))
     assert [message.split()[0] for message in list_warnings(report)] == ["p0.safe"]
 
@@ -159,6 +161,39 @@ def test_a_size_can_break_a_claim(tmp_path: Path, nodes: int, warnings: int) -> 
     abstract = f"{VOTES}{CHOSEN}{AGREED}model ci: Node = 3, Value = 2"
     report = check(write_chain(tmp_path, abstract, f"{VOTES}model ci: Node = {nodes}, Value = 2"))
     assert len(list_warnings(report)) == warnings
+
+
+@pytest.mark.parametrize("denial", ["skip agreed", "expect violated agreed"])
+@pytest.mark.parametrize(("needed", "warnings", "skipped"), [(2, 0, ["p0.agreed"]), (1, 1, None)])
+def test_a_denial_at_some_size_excuses_only_its_constants(
+    tmp_path: Path, denial: str, needed: int, warnings: int, skipped: list[str] | None
+) -> None:
+    models = f"model ci: Node = 3, Value = 2\nmodel crowd: Node = 4, Value = 2, {denial}"
+    abstract = f"const NEEDED: int = 2\n{VOTES}{CHOSEN.replace('2', 'NEEDED')}{AGREED}{models}"
+    concrete = f"{VOTES}refines p0 with NEEDED = {needed}\nmodel ci: Node = 4, Value = 2"
+    report = check(write_chain(tmp_path, abstract, concrete))
+    assert len(list_warnings(report)) == warnings
+    assert skipped is None or list_claims(report, "skipped") == skipped
+
+
+@pytest.mark.parametrize("default", ["2", "len(Node) // 2 + 1"], ids=["plain", "computed"])
+@pytest.mark.parametrize(("size", "nodes", "warnings"), [(2, 3, 0), (1, 3, 1), (2, 4, 1)])
+def test_a_law_is_evaluated_with_a_mapped_literal(
+    tmp_path: Path, default: str, size: int, nodes: int, warnings: int
+) -> None:
+    law = "law overlap(a, b: set[Node]): len(a) >= SIZE and len(b) >= SIZE implies a & b != {}\n"
+    abstract = f"{VOTES}const SIZE: int = {default}\n{law}model ci: Node = 3, Value = 1"
+    concrete = f"{VOTES}refines p0 with SIZE = {size}\nmodel ci: Node = {nodes}, Value = 1"
+    report = check(write_chain(tmp_path, abstract, concrete))
+    assert report["exit_code"] == 0
+    assert len(list_warnings(report)) == warnings
+
+
+def test_a_claim_that_a_mapped_flaw_violates_is_listed_as_skipped(tmp_path: Path) -> None:
+    abstract = gate(2, f"{INVARIANT}flaw low violates safe\n    in admit: NEED becomes 1")
+    report = check(write_chain(tmp_path, abstract, gate(1, "refines p0 with NEED = 2, asked = 2, low = true")))
+    assert list_warnings(report) == []
+    assert list_claims(report, "skipped") == ["p0.safe"]
 
 
 def test_a_claim_that_breaks_symmetry_changes_no_count(tmp_path: Path) -> None:

@@ -53,6 +53,9 @@ class AbstractSpec(c.Spec):
     doubtful: frozenset[str] = frozenset()
     #: The constants that a hypothesis fixes.
     fixed: frozenset[str] = frozenset()
+    #: The claims that no departure demands, so that a false one is only a warning: laws without constants, and the
+    #: properties with a waiver that applies.
+    undemanded: tuple[c.Property, ...] = ()
 
     def name_in_report(self, claim: str) -> str:
         """One name stands for all `evaluations`."""
@@ -67,7 +70,9 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
     """The abstract protocol alone. `whole` also describes the roles and messages of the protocol that refines it."""
     of_actions = ActionClaims(below.vars, below.functions)
     # These come first, since they add functions.
-    claims = tuple(_list_inherited(abstract, below, of_actions))
+    inherited = tuple(_list_inherited(abstract, below, of_actions))
+    plain_laws = tuple(prop for prop in inherited if prop.kind == "law" and not _reads_constant(prop, below))
+    claims = tuple(prop for prop in inherited if prop not in plain_laws)
     evaluations = tuple(_claim_evaluation(abstract, below, of_actions))
     bounds = tuple(_type_bounds(abstract, below))
     doubtful = abstract.doubtful
@@ -104,6 +109,7 @@ def assemble_abstract(abstract: Abstract, below: Lowered, whole: c.Spec) -> c.Sp
         imported_models=(faults,),
         scenarios=scenarios,
         evaluations=evaluations,
+        undemanded=tuple(map(spell_binders, plain_laws)),
         bounds=bounds,
         doubtful=frozenset() if abstract.is_redefined else doubtful,
         fixed=frozenset(f"{abstract.alias}.{name}" for name in list_fixed(abstract)),
@@ -199,15 +205,16 @@ def _type_waivers(abstract: Abstract, below: Lowered) -> Iterator[tuple[str, c.E
             yield waiver.claim, spell_binders(conj(tests))
 
 
+def _reads_constant(law: c.Property, below: Lowered) -> bool:
+    """A law that reads none may still depend on a size, or on a literal that the mapping has put in."""
+    functions = {function.name: function for function in below.functions}
+    return any(isinstance(part, c.Const) for part in descendants_through_calls((law, parameter_bounds(law)), functions))
+
+
 def _list_inherited(abstract: Abstract, below: Lowered, of_actions: ActionClaims) -> Iterator[c.Property]:
     """Yields the safety claims, with an invariant for the assertions of each action."""
-    functions = {function.name: function for function in below.functions}
     stated = {d.name for d in abstract.claims if isinstance(d, s.LivenessDecl)}
     for prop in below.properties:
-        if prop.kind == "law":
-            parts = descendants_through_calls((prop, parameter_bounds(prop)), functions)
-            if not any(isinstance(part, c.Const) for part in parts):
-                continue  # other values change nothing about it
         if prop.kind in (*INHERITED, "refines") or (prop.kind in c.LIVENESS and prop.name in stated):
             yield prop
     for action in below.actions:

@@ -132,8 +132,12 @@ def restate_abstract(spec: c.Spec, refines: c.Refines, holds: HypothesisTest) ->
         refines=tuple(replace(above, excused=refines.excused) for above in abstract.refines),
     )
     waived = {name for name, condition in abstract.waivers if condition == TRUE or holds(abstract, condition)}
-    waived |= refines.excused
-    return replace(abstract, properties=tuple(prop for prop in abstract.properties if prop.name not in waived))
+    claims = [prop for prop in abstract.properties if prop.name not in refines.excused]
+    return replace(
+        abstract,
+        properties=tuple(prop for prop in claims if prop.name not in waived),
+        undemanded=(*abstract.undemanded, *(prop for prop in claims if prop.name in waived)),
+    )
 
 
 def keep_values(settings: Iterable[c.Setting]) -> tuple[c.Setting, ...]:

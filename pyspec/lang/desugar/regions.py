@@ -8,7 +8,7 @@ from pyspec.lang import core as c
 from pyspec.lang import syntax as s
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.typeops import BOOL, INT
-from pyspec.lang.desugar.completes import FALSE
+from pyspec.lang.desugar.completes import FALSE, TRUE
 from pyspec.lang.desugar.conformance import conj
 from pyspec.lang.desugar.lower import op
 from pyspec.lang.modules.claimed_settings import UNLIMITED_FAULTS, Region
@@ -20,17 +20,18 @@ from pyspec.lang.typing.written_types import constant_env
 def type_region(region: Region, names: Names) -> c.Expr:
     """Whether the constants of an instance are in the region."""
     required = [_type_test(test, names) for test in region.tests]
+    required += (_type_test(test, names, TRUE) for test in region.where_typed)
     required += (_allows(fault, least, names) for fault, least in region.at_least)
     excluded = [_type_test(test, names) for test in region.unless]
     excluded += (_allows(fault, most + 1, names) for fault, most in region.at_most)
     return spell_binders(conj([*required, *(op("not", BOOL, NOWHERE, test) for test in excluded)]))
 
 
-def _type_test(test: s.Expr, names: Names) -> c.Expr:
+def _type_test(test: s.Expr, names: Names, otherwise: c.Expr = FALSE) -> c.Expr:
     try:
         return boolean(test, constant_env(names, "a setting"))
     except SpecError:  # it names an element of its own model
-        return FALSE
+        return otherwise
 
 
 def _allows(fault: str, number: int, names: Names) -> c.Expr:

@@ -115,7 +115,7 @@ def _map_chain(
     denied = {name for name, region in abstract.denials if region == TRUE or holds(abstract, region)}
     # An abstract step that would raise an error matches no step of the refinement, so it cannot harm that.
     unwanted = denied | {prop.name for prop in abstract.evaluations}
-    kept = tuple(prop for prop in abstract.properties if prop.name not in unwanted)
+    kept = tuple(prop for prop in (*abstract.properties, *abstract.undemanded) if prop.name not in unwanted)
     scenarios = tuple(scenario for scenario in abstract.scenarios if scenario.name not in denied)
     whole: c.Spec = replace(abstract, properties=kept, scenarios=scenarios)
     outcome = replace(outcome, denied=tuple(sorted(denied)), supporting=_name_supporting(abstract))
@@ -128,9 +128,10 @@ def _map_chain(
         outcome = outcome.include(higher)
     assert isinstance(whole, AbstractSpec)
     if refines.other in demanded:
-        assumptions = tuple(prop for prop in whole.properties if prop.kind == "assume")
-        whole = replace(whole, properties=assumptions, scenarios=())
-        outcome = replace(outcome, denied=tuple(name for name in outcome.denied if name not in denied))
+        undemanded = {prop.name for prop in abstract.undemanded}
+        rest = tuple(prop for prop in whole.properties if prop.kind == "assume" or prop.name in undemanded)
+        whole = replace(whole, properties=rest, scenarios=())
+        outcome = replace(outcome, denied=tuple(name for name in outcome.denied if name not in denied - undemanded))
     whole = replace(whole, properties=(*whole.properties, *from_above))
 
     spec, claims, unmapped = split_claims(spec, refines, whole)

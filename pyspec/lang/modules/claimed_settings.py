@@ -5,7 +5,8 @@
 
 The model `hasty` *denies* `agreed`, as it would with `skip agreed`. What tells it from `ci` is `NEEDED`, so the file
 denies the claim where `NEEDED` is 1, and makes it where `NEEDED` has its default. Of other values it says nothing.
-Sizes and bounds count only if two models differ in nothing else.
+Sizes and bounds count only if two models differ in nothing else. A denial never extends to other constants than
+those of its model, not even if all models agree on them.
 """
 
 from __future__ import annotations
@@ -33,16 +34,20 @@ class Region:
     unless: tuple[s.Expr, ...] = ()
     at_least: tuple[tuple[str, int], ...] = ()
     at_most: tuple[tuple[str, int], ...] = ()
+    #: Further tests, of which one is ignored if it names an element of its own model.
+    where_typed: tuple[s.Expr, ...] = ()
 
     def intersect(self, other: Region) -> Region:
         """The settings that are in both."""
         conditions = (self.tests + other.tests, self.unless + other.unless)
-        return Region(*conditions, self.at_least + other.at_least, self.at_most + other.at_most)
+        budgets = (self.at_least + other.at_least, self.at_most + other.at_most)
+        return Region(*conditions, *budgets, self.where_typed + other.where_typed)
 
     def rename(self, change: Renaming) -> Region:
         """The region in other names. The elements of a model keep theirs, and typing then drops the test."""
         change = replace(change, unknown=None)
-        return replace(self, tests=tuple(map(change.expr, self.tests)), unless=tuple(map(change.expr, self.unless)))
+        tests, unless, typed = (tuple(map(change.expr, part)) for part in (self.tests, self.unless, self.where_typed))
+        return replace(self, tests=tests, unless=unless, where_typed=typed)
 
 
 @dataclass(frozen=True)
@@ -67,7 +72,7 @@ def list_denials(name: str, files: Container[str], decls: Decls) -> Iterator[Den
         sides = [kinds.tell_apart(collect_settings(model, decls), other) for other in checking]
         # With the settings of a model that checks the claim, a `skip` only saves time.
         if all(denied != Region() for denied, _ in sides):
-            everywhere = Region()
+            everywhere = kinds.pin_constants(collect_settings(model, decls))
             for denied, _ in sides:
                 everywhere = everywhere.intersect(denied)
             yield Denial(name, everywhere, tuple(claimed for _, claimed in sides))
@@ -144,12 +149,19 @@ class _SettingKinds:
         self._sorts = list_sorts(decls)
         self._bounds = {d.name for d in decls if isinstance(d, s.ConstDeclaration) and d.is_bound}
         self._defaults = {d.name: d.default for d in decls if isinstance(d, s.ConstDeclaration | s.QuorumDecl)}
+        self._constants = [name for name in self._defaults if name not in self._bounds]
         self._defaults |= {d.name: s.Literal(False) for d in decls if isinstance(d, s.FlawDecl)}
 
     def needs_absent_flaw(self, settings: Settings) -> bool:
         """Whether a model turns on a flaw that an import has removed, so that it is about another protocol."""
         values = (line.value for name, line in settings.items() if name not in self._defaults)
         return any(isinstance(value, s.Literal) and value.value is True for value in values)
+
+    def pin_constants(self, settings: Settings) -> Region:
+        """The settings with the constants of a model."""
+        values = ((name, self._find_value(name, settings)) for name in self._constants)
+        tests = (s.Compare((s.Name(name), value), ("==",)) for name, value in values if value is not None)
+        return Region(where_typed=tuple(tests))
 
     def tell_apart(self, denying: Settings, checking: Settings) -> tuple[Region, Region]:
         """The settings that are like the first model, and those that are like the second."""

@@ -14,6 +14,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core.quorums import list_quorum_hypotheses
 from pyspec.lang.modules.claimed_settings import (
     Denial,
+    Region,
     Settings,
     collect_settings,
     find_usual,
@@ -121,8 +122,16 @@ def list_parameters(a: Abstract) -> frozenset[str]:
 
 def _list_denials(name: str, claim: s.Decl, a: Abstract) -> Iterator[Denial]:
     """The models of the file that declares a claim have a say, and those of the abstract file if that cites it."""
+    if _is_violated_by_flaw(name, a):
+        yield Denial(name, Region(), ())
     own = (d for d in a.written if isinstance(d, s.ModelDecl) and " " not in d.name and claim.span in a.stated)
-    return list_denials(name, {model.span.file for model in (*list_models(claim, a.written), *own)}, a.written)
+    yield from list_denials(name, {model.span.file for model in (*list_models(claim, a.written), *own)}, a.written)
+
+
+def _is_violated_by_flaw(name: str, a: Abstract) -> bool:
+    """Whether the mapping turns on a flaw that is declared to violate the claim."""
+    on = (d for d in a.written if isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True))
+    return any(name in _list_names(flaw.violates) for flaw in on)
 
 
 def _is_doubtful(claim: s.PropertyDecl | s.LivenessDecl, a: Abstract) -> bool:
@@ -152,9 +161,8 @@ def _list_bounds(a: Abstract) -> tuple[s.SettingDecl, ...]:
 
 def _list_waivers(name: str, claim: s.Decl, a: Abstract) -> Iterator[Waiver]:
     """Yields a waiver for each model that expects a violation, and for a flaw that the mapping turns on."""
-    for d in a.written:
-        if isinstance(d, s.FlawDecl) and a.given.get(d.name) == s.Literal(True) and name in _list_names(d.violates):
-            yield Waiver(name)
+    if _is_violated_by_flaw(name, a):
+        yield Waiver(name)
     models = list_models(claim, a.written)
     failing = [model for model in models if name in list_expected(model, a.written)]
     passing = [collect_settings(model, a.written) for model in models if model not in failing]
