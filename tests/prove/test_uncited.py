@@ -106,6 +106,44 @@ def test_an_expected_violation_excuses_only_its_faults(tmp_path: Path, settings:
     assert name_outcome(search(path)) == outcome
 
 
+ONCE = NODES + "invariant once: all n in Node: n.rounds < 2\n"
+#: The faults in the models of the protocol, those in the model of the proof, and what becomes of `once`.
+FAULTS = {
+    "omitted": (", crashes <= 1", "", "false"),
+    "turned off": (", Node.crashes <= 1", ", crashes <= 0", "false"),
+    "turned off for the role": (", crashes <= 1", ", crashes <= 1, Node.crashes <= 0", "false"),
+    "added": ("", ", crashes <= 1", "warned"),
+    "added for the role": (", crashes <= 0", ", Node.crashes <= 1", "warned"),
+    "from another model": ("\nmodel crashing: Node = 1, crashes <= 1", ", Node.crashes <= 1", "false"),
+    "more than needed": (", crashes <= 1", ", crashes <= 2", "false"),
+}
+
+
+@pytest.mark.parametrize(("claimed", "searched", "outcome"), FAULTS.values(), ids=FAULTS)
+def test_a_claim_must_hold_under_the_faults_of_its_protocol(
+    tmp_path: Path, claimed: str, searched: str, outcome: str
+) -> None:
+    path = write(tmp_path, f"import nodes\nmodel ci: Node = 1{searched}", nodes=f"{ONCE}model ci: Node = 1{claimed}")
+    assert name_outcome(search(path)) == outcome
+
+
+@pytest.mark.parametrize(
+    "restriction", ["init where not is_open", "model ci: limit used < 2", "model ci: view used > 0"]
+)
+def test_the_importer_cannot_hide_a_violation(tmp_path: Path, restriction: str) -> None:
+    counter = f"{COUNTER}var is_open: bool in {{true, false}}\ninvariant within: is_open implies used <= LIMIT\n{MODEL}"
+    assert list_false(search(write(tmp_path, PROOF + restriction, counter=counter))) == ["counter.within"]
+
+
+def test_a_search_that_needs_the_limit_of_the_importer_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(uncited, "UNRESTRICTED_STATES", 5)
+    endless = "var used: int = 0\naction take: used += 1\ninvariant not_negative: used >= 0"
+    findings = search(write(tmp_path, "import endless\nmodel ci: limit used < 2", endless=endless))
+    assert [claim.evidence for claim in findings.checked] == ["bounded"]
+    (omission,) = findings.skipped
+    assert omission.claim == "endless.not_negative without this file's restrictions"
+
+
 def test_a_claim_of_a_nested_import_is_searched(tmp_path: Path) -> None:
     path = write(tmp_path, "import middle\n" + MODEL, middle=PROOF + MODEL, counter=COUNTER + WITHIN)
     assert list_false(search(path)) == ["counter.within"]

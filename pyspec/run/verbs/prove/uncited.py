@@ -1,7 +1,8 @@
 """Searches the small model of a proof for the imported claims that it does not cite.
 
 A false one fails the proof file, as it fails `check` of its own file. It is only a warning if that file may not mean
-it for these settings (`lang/modules/claimed_settings.py`), or if it takes an action that the importer has added.
+it for these settings (`lang/modules/claimed_settings.py`), or if it takes an action or a fault that the importer has
+added. If the importer rules out runs of the protocol, a second search does without that (`restrictions.py`).
 """
 
 from __future__ import annotations
@@ -28,12 +29,13 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
-from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.instance import Instance, InstanceRecipe, instantiate
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.text import label
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.run.search.runner import Request
 from pyspec.run.verbs.prove.falsifying import GRACE, instantiate_searched
+from pyspec.run.verbs.prove.restrictions import drop_added_faults, lift_restrictions
 from pyspec.run.verbs.prove.searching import ONE_VIOLATION, search_for
 
 if TYPE_CHECKING:
@@ -43,6 +45,8 @@ if TYPE_CHECKING:
 
 MAY_NOT_BE_MEANT = "W0805"
 DENIED = "its file does not claim it with these constants"
+#: The search without the importer's restrictions ends here, since they may be what keeps the model small.
+UNRESTRICTED_STATES = 100_000
 
 
 @dataclass
@@ -97,6 +101,7 @@ class _UncitedSearch:
         self._open = {claim.name: claim for claim in self._uncited.claims}
         #: Those that a model denies, and whose file does not clearly make them with these settings either.
         self._doubtful: set[str] = set()
+        self._most_states: int | None = None
         if self._open:
             self._spec, self._names = elaborated(self._linked)
 
@@ -107,8 +112,55 @@ class _UncitedSearch:
             instance = self._instantiate()
             self._heed_models(instance)
             self._search(instance, list(self._open))
+            self._search_as_written(instance)
         except SpecError as wrong:
             self.skip_open(f"no small model could be searched: {wrong.diagnostics[0].message}")
+
+    def _search_as_written(self, instance: Instance) -> None:
+        """Searches again for the claims that have held, if the importer has ruled out runs of their protocol."""
+        recipe = instance.recipe
+        assert recipe is not None
+        held = {checked.claim for checked in self.findings.checked}
+        groups: list[tuple[InstanceRecipe, list[UncitedClaim]]] = []
+        for claim in (claim for claim in self.findings.claims if claim.name in held):
+            lifted = lift_restrictions(recipe, self._list_own_models(claim), self._list_foreign(claim))
+            if lifted not in (known for known, _ in groups):
+                groups.append((lifted, []))
+            next(claims for known, claims in groups if known == lifted).append(claim)
+        self._most_states = UNRESTRICTED_STATES
+        for lifted, claims in groups:
+            if lifted != recipe and not self.findings.false:
+                self._search_again(lifted, claims)
+
+    def _search_again(self, recipe: InstanceRecipe, claims: list[UncitedClaim]) -> None:
+        """A claim that this search leaves open keeps the result of the first one, and is also listed as skipped."""
+        findings = self.findings
+        self._open = {claim.name: claim for claim in claims}
+        names = list(self._open)
+        first = [checked for checked in findings.checked if checked.claim in names]
+        findings.checked = [checked for checked in findings.checked if checked not in first]
+        try:
+            instance = recipe.make()
+            self._heed_models(instance)
+            self._search(instance, names)
+        except SpecError as wrong:
+            self.skip_open(wrong.diagnostics[0].message)
+        for at, omission in enumerate(findings.skipped):
+            if omission.claim in names:
+                findings.checked += (checked for checked in first if checked.claim == omission.claim)
+                findings.skipped[at] = replace(omission, claim=f"{omission.claim} without this file's restrictions")
+
+    def _list_foreign(self, claim: UncitedClaim) -> set[str]:
+        """The files that only add to the protocol of a claim."""
+        return set(self._spec.files) - self._uncited.scopes[claim.span]
+
+    def _list_own_models(self, claim: UncitedClaim) -> list[core.Model]:
+        """The models of the files that state a claim, with the default one of its own protocol first."""
+        files = self._uncited.stated_in[claim.span]
+        models = (model for model in self._spec.imported_models if model.span.file in files and _is_valid(model))
+        # See `link._imported_models` for these names.
+        named = (model for model in models if not model.name.startswith("flaw "))
+        return sorted(named, key=lambda model: (-model.name.count(" of "), model.name.split()[0] != "ci"))
 
     def skip_open(self, reason: str, names: Collection[str] | None = None) -> None:
         """Like the rest of the search before a proof, this one is not needed for the proof to stand."""
@@ -141,11 +193,13 @@ class _UncitedSearch:
         """Decides these claims, unless one is false."""
         while (names := [name for name in names if name in self._open]) and not self.findings.false:
             request = Request("", only=tuple(names), threads=self._asked.threads, use_cache=False)
+            request = replace(request, max_states=self._most_states or request.max_states)
             result = search_for(self._until - cpu_time(), request, instance, ONE_VIOLATION)
             if result.stopped_by == "interrupt":
                 raise KeyboardInterrupt
             self.findings.result = result
-            self.findings.warnings += (warning for warning in result.warnings if warning.code == FALSE_CLAIM)
+            known = {warning.message for warning in self.findings.warnings}
+            self.findings.warnings += (w for w in result.warnings if w.code == FALSE_CLAIM and w.message not in known)
             failures = _list_failures(result, names)
             if not failures:
                 self._record_pass(instance, result, names)
@@ -157,7 +211,7 @@ class _UncitedSearch:
         if result.error is not None:
             self.skip_open(f"the search of {place} ended at an error: {result.error.message}", names)
         elif result.stopped_by:
-            self.findings.is_out_of_time = True
+            self.findings.is_out_of_time |= result.stopped_by != "states"
             self.skip_open(f"the search of {place} did not finish", names)
         scope = scope_of_search(instance, result)
         for checked in scope.checked:
@@ -171,13 +225,19 @@ class _UncitedSearch:
     def _judge(self, instance: Instance, name: str, trace: Trace | None) -> None:
         claim = self._open[name]
         place = f"model {instance.model.name}"
-        scope = self._uncited.scopes[claim.span]
-        foreign = set(self._spec.files) - scope
+        foreign = self._list_foreign(claim)
         added = {action.name for action in instance.spec.actions if action.span.file in foreign}
         taken = [step.action for step in trace.steps if step.action in added] if trace else []
         if taken:
             self._warn(claim, f"is false in {place} after {taken[-1]}, which {claim.protocol} does not have", trace)
             self._search(instance.derive(partial(_drop_actions, added)), [name])
+            return
+        assert instance.recipe is not None
+        claimed = drop_added_faults(instance.recipe, self._list_own_models(claim))
+        if claimed != instance.recipe and name not in self._doubtful:
+            self._search(claimed.make(), [name])
+            if not self.findings.false:
+                self._warn(claim, f"is false in {place}, which has more faults than those of {claim.protocol}", trace)
             return
         del self._open[name]
         if name in self._doubtful:
@@ -203,9 +263,13 @@ def _join_defaults(spec: core.Spec) -> core.Model | None:
     nearest = min((model.name.count(" of ") for model in defaults), default=0)
     defaults = [model for model in defaults if model.name.count(" of ") == nearest]
     settings = tuple(setting for model in defaults for setting in model.settings)
-    # A model that is invalid in this file has only the names of its settings.
-    is_valid = all(setting.value is not None or setting.kind not in ("const", "budget") for setting in settings)
-    return core.Model(" and ".join(model.name for model in defaults), settings) if defaults and is_valid else None
+    joined = core.Model(" and ".join(model.name for model in defaults), settings)
+    return joined if defaults and _is_valid(joined) else None
+
+
+def _is_valid(model: core.Model) -> bool:
+    """An imported model that is invalid in this file has only the names of its settings."""
+    return all(setting.value is not None or setting.kind not in ("const", "budget") for setting in model.settings)
 
 
 def _drop_actions(names: Collection[str], instance: Instance) -> Instance:
