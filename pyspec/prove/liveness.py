@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.lang import core
-from pyspec.lang.core.ranks import ClaimingProtocol
+from pyspec.lang.core.ranks import ClaimingProtocol, RankArgument
 from pyspec.lang.core.safety import is_fairness
 from pyspec.lang.core.typeops import BOOL, INT
+from pyspec.lang.desugar.completes import TRUE
+from pyspec.lang.desugar.conformance import conj, has_value
 from pyspec.model.instances.instance import NO_MODEL
 from pyspec.prove import capacities
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, not_covered
+from pyspec.prove.encoding.completion import Condition, find_unmet
 from pyspec.prove.encoding.greatest import has_infinite_sets
 from pyspec.prove.models import find_broken_ranges
 from pyspec.prove.result import ProofResult, PropertyProof
@@ -99,16 +102,38 @@ def _find_uncovered_model(spec: core.Spec, prop: core.Property, flaws: tuple[str
     for budget in rank.budgets:  # a negative one is none
         is_given = core.Op(BOOL, "ge", (core.Const(INT, f"budget.{budget}"), core.Lit(INT, 0)))
         conditions[f"there are finitely many {budget}"] = is_given
-    added = {f"`{other.name}` holds": other.body for other in spec.properties if other.name in rank.added_on_constants}
-    checks = [(model, conditions) for model in spec.models if _is_claimed(prop.name, model)]
-    if rank.protocol is not None:
-        imported = [model for model in spec.imported_models if model.span in rank.protocol.models]
-        checks += ((model, conditions | added) for model in imported or [core.Model(NO_MODEL, ())])
-    for model, needed in checks:
-        for reason in find_broken_ranges(spec, model, flaws, needed):
-            hint = "if the property is not meant to hold there, let that model `skip` it"
+    hint = "if the property is not meant to hold there, let that model `skip` it"
+    for model in (model for model in spec.models if _is_claimed(prop.name, model)):
+        for reason in find_broken_ranges(spec, model, flaws, conditions):
+            return Diagnostic("E0435", f"the rank does not cover model {model.name}: {reason}", prop.span, hint)
+    needed = [*(Condition(*entry) for entry in conditions.items()), *_list_added_conditions(spec, rank)]
+    if rank.protocol is None or not needed:
+        return None
+    imported = [model for model in spec.imported_models if model.span in rank.protocol.models]
+    # The proof is for all values of what is added, so it covers a model if there are any.
+    for model in imported or [core.Model(NO_MODEL, ())]:
+        if unmet := find_unmet(spec, model, needed, rank.added_names, flaws):
+            reason = f"the proof assumes that {unmet.text}, which is false there, or could not be confirmed"
             return Diagnostic("E0435", f"the rank does not cover model {model.name}: {reason}", prop.span, hint)
     return None
+
+
+def _list_added_conditions(spec: core.Spec, rank: RankArgument) -> Iterator[Condition]:
+    """All that the additions of a proof file demand of the constants."""
+    assumptions = (prop for prop in spec.properties if prop.name in rank.added_on_constants)
+    yield from (Condition(f"`{prop.name}` holds", prop.body) for prop in assumptions)
+    declarations: tuple[core.ConstDecl | core.Var, ...] = (*spec.consts, *spec.vars)
+    for decl in (decl for decl in declarations if decl.name in rank.added_names):
+        demands = [has_value(decl.type, decl.span)]
+        choices = decl.choices if isinstance(decl, core.Var) else None
+        if isinstance(choices, core.Domain):
+            demands.append(has_value(choices.of, decl.span))
+        elif choices is not None and not (isinstance(choices, core.SetLit) and choices.items):
+            demands.append(core.Quant(BOOL, "exists", core.Binder("value"), choices, TRUE, span=decl.span))
+        if (formula := conj(demands, decl.span)) != TRUE:
+            yield Condition(f"`{decl.name}` has a value", formula)
+    if initial := [spec.init_where[at] for at in rank.added_initial]:
+        yield Condition("the added `init where` can be met", conj(initial, initial[0].span))
 
 
 def _is_claimed(name: str, model: core.Model) -> bool:

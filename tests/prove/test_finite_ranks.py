@@ -16,6 +16,7 @@ liveness live: eventually left == {} by falling left
 """
 GIVEN = READER + "const BACKLOG: set[int]\nvar left: set[int] = BACKLOG\n"
 ENDLESS = "assume endless: all i in Offset: i >= 0 implies i in BACKLOG\n"
+GAPLESS = "assume gapless: all i in BACKLOG: i == 0 or (i > 0 and i - 1 in BACKLOG)\n"
 CUT_SHORT = "model ci: int in 0..1, BACKLOG = {0, 1}\n"
 
 INFINITE = {
@@ -24,6 +25,10 @@ INFINITE = {
     "a function": GIVEN + "def has(s: set[int], i: int): i in s\nassume endless: all i in Offset: has(BACKLOG, i)\n",
     "ever greater members": GIVEN + "assume endless: all n in Offset: exists i in BACKLOG: i > n\n",
     "a closure": GIVEN + "assume endless: 0 in BACKLOG and all i in BACKLOG: i + 1 in BACKLOG\n",
+    "a closure that only the empty set has": GIVEN + "assume endless: all i in BACKLOG: i + 1 in BACKLOG\n",
+    "a closure that ends with a model": GIVEN
+    + "assume endless: all i in BACKLOG: i + 1 in BACKLOG or all j in Offset: j <= i\n"
+    + CUT_SHORT,
     "an image": GIVEN + "assume endless: 0 in BACKLOG and {i + 1 for i in BACKLOG} <= BACKLOG\n",
     "a default": GIVEN.replace("BACKLOG: set[int]", "BACKLOG: set[int] = {i in Offset where i >= 0}"),
     "an initial condition": READER + "var left: set[int] in Offsets\ninit where all i in Offset: i in left\n",
@@ -40,6 +45,10 @@ FINITE = {
     "the same over the type": GIVEN + "assume positive: all i in Offset: i in BACKLOG implies i > 0\n",
     "some members": GIVEN + "assume some: (all i in 1..9: i in BACKLOG) and exists i in BACKLOG: i > 20\n",
     "a subset": GIVEN + "const ALL: set[int]\nassume within: all i in BACKLOG: i in ALL\n",
+    "no gaps": GIVEN + GAPLESS,
+    "a closure that a model has": GIVEN
+    + "assume run: 40 in BACKLOG and all i in BACKLOG: i == 43 or i + 1 in BACKLOG\n"
+    + "model ci: BACKLOG = {40, 41, 42, 43}\n",
     "a guard": GIVEN + "action refill:\n    when all i in left: i in BACKLOG\n    left = left\n",
 }
 
@@ -97,6 +106,7 @@ NEEDS = {
     "a range": (DUEL.replace("BALLOTS", "const LAST: int = 2\ntype Ballot = 0..LAST"), "constant LAST of any value"),
     "a bound": (DUEL.replace("BALLOTS", "bound LAST: int = 2\ntype Ballot = 0..LAST"), "bound LAST of any value"),
     "a constant set": (GIVEN, "constant BACKLOG is finite"),
+    "a set without gaps": (GIVEN + GAPLESS, "constant BACKLOG is finite"),
     "a chosen set": (READER + "var left: set[int] in Offsets\n", "each set or bag that is chosen freely is finite"),
 }
 

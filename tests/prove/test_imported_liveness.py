@@ -39,6 +39,25 @@ IN_ROLE = """role Node:
 liveness live(n: Node): eventually n.x
 model ci: Node = 1
 """
+IDLE = FAIR + "model idle: N = 0\n"
+BUSY = FAIR + "model busy: N = 20\n"
+ALONE = FAIR.replace("go:", "go(a, b: Node):").replace("N > 0", "a != b").replace("ci: N = 1", "ci: Node = 1")
+ALONE += "sort Node\n"
+PAIR = "const A: Node\nconst B: Node\nassume two: A != B\n"
+PAIR += "liveness base.live by fairness\nmodel ci: Node = {a, b}, A = a, B = b\n"
+SOME = "assume some: N > 0\n"
+MODULES = {
+    "helper": "module helper\nfair go\n",
+    "assuming": "module assuming(K: int)\nassume positive: K > 0\n",
+    "typed": "module typed(K: int)\nconst FIRST: 1..K = 1\nlemma fits: FIRST <= K\n",
+    "starting": "module starting(K: int)\nvar v: int in {0, K}\ninit where v > 0\n",
+    "hoping": "module hoping(K: int)\nvar v: int = K\nassume positive: eventually always (v > 0 and K > 0)\n",
+}
+
+
+def import_twice(module, protocol):
+    return f"import {module}(1) as one\n{protocol}", f"import {module}(N) as two\n{RANK}"
+
 
 #: The protocol, in which `live` is false, and its proof file.
 FALSE = {
@@ -68,6 +87,25 @@ FALSE = {
         STUCK,
         "var pick: bool in {b in bool where ready}\nlemma is_ready: ready\n" + RANK,
     ),
+    "the type of a constant": (IDLE, "const K: 1..N = 1\nlemma k: K <= N\n" + RANK),
+    "a constant without a value": (IDLE, "const K: int\nassume some: K > 0 and N >= K\n" + RANK),
+    "two assumptions about one constant": (IDLE, "const K: int\nassume low: K > 0\nassume high: K <= N\n" + RANK),
+    "a defined constant": (IDLE, "const K: int = N + 0\nassume some: K > 0\n" + RANK),
+    "the size of a sort": (IDLE, "sort S\nassume some: N >= len(S)\n" + RANK.replace("N = 1", "N = 1, S = 1")),
+    "two elements": (ALONE, PAIR),
+    "an assumption that fails": (IDLE, "assume some: 1 // N >= 0 and N > 0\n" + RANK),
+    "an assumption about the integers beyond a model": (
+        FAIR + "type Id = int\nmodel idle: N = 0, int in 0..1\n",
+        "assume some: all i in Id: i < 2 or N > 0\n" + RANK,
+    ),
+    "the type of a variable": (IDLE, "ghost var g: 1..N = 1\n" + RANK),
+    "a ghost that starts with a constant": (IDLE, "ghost var g: int = N\ninit where g > 0\nlemma k: N > 0\n" + RANK),
+    "a ghost that copies a variable": (STUCK, "ghost var g: bool = ready\ninit where g\nlemma k: ready\n" + RANK),
+    "a choice from an empty type": (IDLE, "type R = 1..N\nghost var g: int in R\nlemma k: N > 0\n" + RANK),
+    "the assumption of a second instance": import_twice("assuming", IDLE),
+    "a type in a second instance": import_twice("typed", IDLE),
+    "the initial condition of a second instance": import_twice("starting", IDLE),
+    "the temporal assumption of a second instance": import_twice("hoping", IDLE),
     "a budget": (RESEND + "model ci: symmetry off\n", RESEND_RANK),
     "a budget that a second model lacks": (RESEND + FEW + "model endless: symmetry off\n", RESEND_RANK),
     "a budget without any model": (RESEND, RESEND_RANK),
@@ -86,6 +124,13 @@ TRUE = {
     ),
     "an invariant that is true in its models": (FAIR, "assume room: always (N > 0 or x)\n" + RANK),
     "a model that skips it": (FAIR + "model idle: N = 0, skip live\n", "assume some: N > 0\n" + RANK),
+    "a constant that restricts nothing": (BUSY, "const K: map[bool, int]\nconst L: 1..N = 1\n" + RANK + SOME),
+    "a constant that needs another value": (BUSY, "const K: int = 8\nassume more: K > 2 * N + 5\n" + RANK + SOME),
+    "a sort that restricts nothing": (BUSY, "sort S\nassume some: N >= len(S)\n" + RANK.replace("= 1", "= 1, S = 1")),
+    "two elements that it has": (ALONE.replace("Node = 1", "Node = 2"), PAIR),
+    "the initial condition of a ghost": (FAIR, "ghost var g: bool in {true, false}\ninit where not g\n" + RANK + SOME),
+    "a second instance that restricts nothing": import_twice("assuming", BUSY),
+    "a second instance that can start": import_twice("starting", BUSY + SOME),
     "its own budget": (RESEND + FEW + "model more from ci: symmetry off\n", RESEND_RANK),
     "a model that expects it to fail": (RESEND + FEW + "model endless: expect violated live\n", RESEND_RANK),
 }
@@ -93,7 +138,8 @@ TRUE = {
 
 def prove(folder, protocol, proof):
     (folder / "base.pspec").write_text("protocol base\n" + protocol, encoding="utf-8")
-    (folder / "helper.pspec").write_text("module helper\nfair go\n", encoding="utf-8")
+    for name, text in MODULES.items():
+        (folder / f"{name}.pspec").write_text(text, encoding="utf-8")
     (folder / "proof.pspec").write_text("protocol proof\nimport base\n" + proof, encoding="utf-8")
     return run.prove(folder / "proof.pspec", search=False, threads=1)
 

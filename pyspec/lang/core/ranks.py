@@ -17,6 +17,8 @@ class ClaimingProtocol:
     models: frozenset[Span]
     #: The names that each of these models sets. It is empty if there is no such model.
     always_set: frozenset[str]
+    #: The names that it declares or imports. They tell its instance of a module from another.
+    declared: frozenset[str] = field(default=frozenset(), kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -34,5 +36,8 @@ class RankArgument:
     #: The names of its assumptions about constants, and of the temporal ones that the claims use.
     added_on_constants: tuple[str, ...] = field(default=(), kw_only=True)
     added_on_runs: tuple[str, ...] = field(default=(), kw_only=True)
+    #: The names of its constants and variables, and the positions in `init_where` of its initial conditions.
+    added_names: frozenset[str] = field(default=frozenset(), kw_only=True)
+    added_initial: tuple[int, ...] = field(default=(), kw_only=True)
     #: Why the claims say nothing of the imported protocol.
     obstacle: Diagnostic | None = field(default=None, kw_only=True)

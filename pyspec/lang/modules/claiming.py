@@ -9,7 +9,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core.ranks import ClaimingProtocol
 
 
-def note_protocol(claim: s.Decl, file: str, models: Sequence[s.ModelDecl]) -> s.Decl:
+def note_protocol(claim: s.Decl, file: str, models: Sequence[s.ModelDecl], decls: Sequence[s.Decl] = ()) -> s.Decl:
     """A cited claim with the protocol in `file`, which has these models. One that was cited before keeps its own."""
     if not isinstance(claim, s.LivenessDecl) or claim.protocol is not None:
         return claim
@@ -18,7 +18,8 @@ def note_protocol(claim: s.Decl, file: str, models: Sequence[s.ModelDecl]) -> s.
     settings = [{line.name for block in chain for line in block.settings} for chain in claiming]
     places = frozenset(chain[0].span for chain in claiming)
     common = frozenset(set.intersection(*settings) if settings else ())
-    return replace(claim, protocol=ClaimingProtocol(file, places, common))
+    declared = frozenset(name for decl in decls if isinstance(name := getattr(decl, "name", None), str))
+    return replace(claim, protocol=ClaimingProtocol(file, places, common, declared=declared))
 
 
 def _list_bases(model: s.ModelDecl | None, models: Sequence[s.ModelDecl]) -> Iterator[s.ModelDecl]:

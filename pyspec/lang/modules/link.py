@@ -457,7 +457,7 @@ def _import(d: s.Import, path: Path, files: Files, above: tuple[Path, ...], own:
     if header.kind != "module":
         own_models = [decl for decl in decls if isinstance(decl, s.ModelDecl) and not _is_imported_model(decl)]
         found = citations.find_cited(own, d.path[-1], decls)
-        cited = {place: note_protocol(claim, file.path, own_models) for place, claim in found.items()}
+        cited = {place: note_protocol(claim, file.path, own_models, decls) for place, claim in found.items()}
         for claim in cited.values():
             files.cited_scopes.setdefault(claim.span, {decl.span for decl in decls})
         if claims := name_claims(tuple(decl for decl in decls if decl not in cited.values())):

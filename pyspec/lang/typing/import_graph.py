@@ -20,6 +20,7 @@ class ImportGraph:
     """The files that each file imports, directly or not, and a warning for each name that was found shadowed."""
 
     below: dict[str, set[str]] = field(default_factory=dict)
+    direct: dict[str, set[str]] = field(default_factory=dict, kw_only=True)  # only those that its own lines name
     library: set[str] = field(default_factory=set)  # the imported files of the library, and copies of them
     warnings: list[Diagnostic] = field(default_factory=list)
     #: The uses of a name that is a member of the file's own enum and of an imported one, and whether the own is meant.
@@ -28,6 +29,7 @@ class ImportGraph:
 
     def add(self, importer: str, imported: str) -> None:
         """Record an import. Those of the imported file must be recorded already."""
+        self.direct.setdefault(importer, set()).add(imported)
         self.below.setdefault(importer, set()).update({imported}, self.below.get(imported, ()))
 
     def shadows(self, own: Span, other: Span) -> bool:

@@ -9,6 +9,9 @@ finite part of a set, but a rank that counts `BACKLOG` down would never end.
 A set is *open* if it is not built from finite parts: it is a constant or is chosen freely, or is computed from such a
 set. Only a universal quantifier over endless values can force it to be infinite, by demanding members of it. This test
 is conservative, and it need not be complete: a proof lists as assumed that the open sets are finite.
+
+`all i in B: i - 1 in B or i == 0` demands members of B too, but comes to an end. Such assumptions are accepted if the
+evaluator finds finite sets that satisfy them. These must not be empty, since the empty set has every closure.
 """
 
 from __future__ import annotations
@@ -20,7 +23,9 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.polarity import sign_operands
 from pyspec.lang.core.type_walk import has_unbounded_collection, is_unbounded
+from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, descendants_through_calls, variables_written
+from pyspec.prove.encoding.completion import Condition, find_unmet
 
 #: Stands for an unbounded type, as the range of a quantifier.
 _TYPE: Final = "a whole type"
@@ -42,8 +47,26 @@ def may_demand_infinite_sets(spec: core.Spec) -> bool:
     in_steps = {demand for action in spec.actions for demand in finder.list_in_action(action)}
     # That a guard compares two variables, as in `all job in sent: job in done`, makes neither grow.
     demands = standing | {(each, needed) for each, needed in in_steps if each == _TYPE or needed == _CHOSEN}
-    ranges = {each for each, _ in demands}
-    return any(each == _TYPE or needed in ranges for each, needed in demands)
+    on_constants = set(finder.list_on_constants())
+    ranges = {each for each, _ in (*demands, *on_constants)}
+    if _TYPE in ranges:
+        return True
+    needs = {needed for _, needed in on_constants}
+    if any(needed in ranges or each in needs for each, needed in demands):
+        return True
+    return bool(ranges & needs) and not _has_finite_witness(spec, ranges & needs)
+
+
+def _has_finite_witness(spec: core.Spec, names: set[str]) -> bool:
+    """Whether finite values satisfy all assumptions, with a member in each of the named sets."""
+    conditions = [Condition(prop.name, prop.body) for prop in spec.properties if prop.kind == "assume"]
+    for decl in (decl for decl in spec.consts if decl.name in names):
+        value = core.Const(decl.type, decl.name)
+        # For another type it is enough that the value can be computed.
+        test = ("ne", core.SetLit(decl.type, ())) if isinstance(decl.type, ty.Set) else ("eq", value)
+        conditions.append(Condition(decl.name, core.Op(BOOL, test[0], (value, test[1]))))
+    models = (*spec.models, *spec.imported_models, core.Model("", ()))
+    return _CHOSEN not in names and any(find_unmet(spec, model, conditions, names) is None for model in models)
 
 
 def _combine(outer: str, inner: str) -> str:
@@ -95,18 +118,21 @@ class _DemandFinder:
 
     # ------------------------------------------------------------------------------------------ what restricts runs
 
+    def list_on_constants(self) -> Iterator[_Demand]:
+        for const in self._spec.consts:
+            if const.default is not None:
+                yield from self._list(const.default, "?", _NONE, {})
+        for prop in self._spec.properties:
+            if prop.kind == "assume":
+                yield from self._list(prop.body, "+", _NONE, {})
+
     def list_standing_demands(self) -> Iterator[_Demand]:
         spec = self._spec
         for formula in (*spec.init_where, *(var.choices for var in spec.vars if var.choices)):
             yield from self._list(formula, "+", _NONE, {})
-        for const in spec.consts:
-            if const.default is not None:
-                yield from self._list(const.default, "?", _NONE, {})
         for prop in spec.properties:
             known = {name: frozenset({_CHOSEN}) for name, of in prop.params if has_unbounded_collection(of)}
-            if prop.kind == "assume":
-                yield from self._list(prop.body, "+", _NONE, known)
-            elif prop.rank is not None:
+            if prop.rank is not None:
                 # A counterexample meets the assumptions and the left side of `leads to`, and breaks the rest.
                 yield from self._list(prop.body, "+" if prop.kind == "leads_to" else "-", _NONE, known)
                 if prop.second is not None:

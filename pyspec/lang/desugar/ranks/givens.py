@@ -69,7 +69,7 @@ class BehaviourGivens:
         self.added: list[str] = []
         formulas = operands(prop.second, ASSUMING) if prop.second else ()
         for name, formula in zip(prop.premises, formulas, strict=True):
-            if additions.include(formula.span):
+            if additions.declare(name, formula.span):
                 self._read_added(name, renew_binders(formula))
             elif not additions.names_added_action(formula):
                 self.assumed.append(f"assumption {name}")

@@ -135,7 +135,9 @@ class _RankRule:
             needs_finite_sets=self._bounds.needs_finite_sets,
             budgets=tuple(self._limited),
             protocol=rank.protocol,
-            added_on_constants=tuple(prop.name for prop in assumptions if self._additions.include(prop.span)),
+            added_on_constants=tuple(one.name for one in assumptions if self._additions.declare(one.name, one.span)),
+            added_names=self._additions.names,
+            added_initial=self._additions.list_initial(),
             added_on_runs=tuple(self._givens.added),
             obstacle=self._additions.find_obstacle(self._prop),
         )
