@@ -125,7 +125,7 @@ def _list_added_conditions(spec: core.Spec, rank: RankArgument) -> Iterator[Cond
     declarations: tuple[core.ConstDecl | core.Var, ...] = (*spec.consts, *spec.vars)
     for decl in (decl for decl in declarations if decl.name in rank.added_names):
         demands = [has_value(decl.type, decl.span)]
-        choices = decl.choices if isinstance(decl, core.Var) else None
+        choices = decl.choices if isinstance(decl, core.Var) and not decl.is_dependent else None
         if isinstance(choices, core.Domain):
             demands.append(has_value(choices.of, decl.span))
         elif choices is not None and not (isinstance(choices, core.SetLit) and choices.items):

@@ -129,6 +129,7 @@ TRUE = {
     "a sort that restricts nothing": (BUSY, "sort S\nassume some: N >= len(S)\n" + RANK.replace("= 1", "= 1, S = 1")),
     "two elements that it has": (ALONE.replace("Node = 1", "Node = 2"), PAIR),
     "the initial condition of a ghost": (FAIR, "ghost var g: bool in {true, false}\ninit where not g\n" + RANK + SOME),
+    "a ghost that only copies a variable": (FAIR + "var r: bool in bool\n", "ghost var g: bool = r\n" + RANK + SOME),
     "a second instance that restricts nothing": import_twice("assuming", BUSY),
     "a second instance that can start": import_twice("starting", BUSY + SOME),
     "its own budget": (RESEND + FEW + "model more from ci: symmetry off\n", RESEND_RANK),

@@ -31,6 +31,14 @@ class ImporterAdditions:
         declarations: tuple[c.ConstDecl | c.Var, ...] = (*(one for one in spec.consts if not one.is_budget), *variables)
         #: The added constants and variables.
         self.names = frozenset(one.name for one in declarations if self.declare(one.name, one.span))
+        #: The initial conditions that stand for `var v = ...` with other variables, by the name `v`.
+        self._defining = {
+            var.name: condition
+            for var in spec.vars
+            for condition in spec.init_where
+            if var.is_dependent and var.span == condition.span and var.name in self.names
+            if isinstance(condition, c.Op) and condition.op == "eq" and _is_variable(condition.args[0], var.name)
+        }
 
     def include(self, span: Span) -> bool:
         """Whether the declaration at a place is neither in the protocol nor in a file that it imports."""
@@ -43,8 +51,10 @@ class ImporterAdditions:
         return self.include(span) or (span.file in self._shared and not is_known)
 
     def list_initial(self) -> tuple[int, ...]:
-        """The positions of the added initial conditions."""
-        return tuple(at for at, condition in enumerate(self._spec.init_where) if self._is_added(condition))
+        """The positions of the added initial conditions, except those that only give a variable its value."""
+        defining = set(map(id, self._defining.values()))  # an `init where` may be written just like one
+        conditions = enumerate(self._spec.init_where)
+        return tuple(at for at, one in conditions if self._is_added(one) and id(one) not in defining)
 
     def _is_added(self, condition: c.Expr) -> bool:
         if condition.span.file not in self._shared:
@@ -62,7 +72,8 @@ class ImporterAdditions:
         """An addition that changes the initial states, or the meaning of the property."""
         # A condition on added variables alone can rule out only constants, and the prover tests that in each model.
         conditions = (self._spec.init_where[at] for at in self.list_initial())
-        places = (one.span for one in conditions if variables_read(one, self._functions) - self.names)
+        independent = self.names - self._defining.keys()
+        places = (one.span for one in conditions if variables_read(one, self._functions) - independent)
         if place := next(places, None):
             message = f"this may rule out initial states of the protocol that states `{prop.name}`"
             return Diagnostic("E0435", message, place, "move it to that protocol, or state a property of your own")
@@ -71,3 +82,7 @@ class ImporterAdditions:
             message = f"`{prop.name}` names an action, and would also mean its namesake in the importing file"
             return Diagnostic("E0435", message, prop.span, "rename the action that you have added")
         return None
+
+
+def _is_variable(value: c.Expr, name: str) -> bool:
+    return isinstance(value, c.StateVar) and value.name == name
