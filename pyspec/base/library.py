@@ -113,8 +113,26 @@ def list_module_files(dotted: Sequence[str], importer: str | os.PathLike[str]) -
     here = Path(os.path.realpath(importer)).parent
     for folder in (here, here / "lib", *here.parents):
         yield Path(follow_move(folder / relative))
-    if bundled := find_in_library("/".join(dotted)):
+    # `import Paxos` beside paxos.pspec is a slip, and the library's Paxos would hide the user's.
+    is_slip = any(_list_spelt_alike(folder / relative) for folder in (here, here / "lib"))
+    if not is_slip and (bundled := find_in_library("/".join(dotted))):
         yield bundled
+
+
+def _list_spelt_alike(path: Path) -> list[Path]:
+    """The specifications in the folder of a path that have its name, in any letter case."""
+    try:
+        others = sorted(path.parent.glob("*.pspec"))
+    except OSError:
+        return []
+    return [other for other in others if _normalize(other.name) == _normalize(path.name) and other.is_file()]
+
+
+def describe_borrowed(files: Sequence[str]) -> list[str]:
+    """For a user's file and those that it reads: a line for each protocol that was taken from the library."""
+    names = [name_in_library(os.path.realpath(file)) for file in files]
+    borrowed = () if any(names[:1]) else (name for name in names if name and not name.startswith("lib/"))
+    return [f"{name} is the library's file" for name in borrowed]
 
 
 def follow_move(path: str | os.PathLike[str]) -> str:
@@ -171,18 +189,24 @@ def find(spec: str | os.PathLike[str], *, folders: bool = True, warns: bool = Tr
     if is_own_folder or (os.path.exists(name) and not os.path.isdir(name)):
         return name
     path = find_in_library(name)
-    # Only a file's exact name hides a namesake. For any other word, the error that names the user's file is safer.
-    if path is None or (not is_name_of_file(name) and os.path.isfile(f"{name}.pspec")):
+    if path is None:
         return follow_move(name)
     if warns:
         warn_of_namesake(name, path)
     return str(path)
 
 
+def list_namesake_files(name: str, path: str | os.PathLike[str]) -> list[Path]:
+    """The files below the current folder that are called like a word, or like the library's file that it means."""
+    names = dict.fromkeys((name, name_in_library(os.fspath(path)) or name))
+    alike = (other for word in names for other in _list_spelt_alike(Path(f"{word}.pspec")))
+    return [other for other in alike if not os.path.samefile(other, path)]
+
+
 def describe_namesake(name: str, path: str | os.PathLike[str]) -> Diagnostic | None:
     """A warning if a name that stands for a file of the library could also mean something in the current folder."""
-    own = f"{name}.pspec"
-    if os.path.isfile(own) and not os.path.samefile(own, path):
+    if namesakes := list_namesake_files(name, path):
+        own = namesakes[0].as_posix()
         hint = f"write `{own}` for that file"
     elif os.path.isdir(name) and not Path(path).is_relative_to(os.path.realpath(name)) and files_in(name):
         own, hint = f"the folder {name}", "name one of its files to use that"

@@ -86,7 +86,7 @@ def _describe_system(system: System) -> Iterator[str]:
     if system.for_code:
         yield f"  to test code against: {', '.join(system.for_code)}"
     if system.page:
-        yield f"  its page: {manual_page(f'systems/{system.page}.md')}"
+        yield f"  its page: {manual_page(f'systems/{system.page}.md')}"  # a path is not wrapped
     yield ""
     for name, path in list_files_of(system).items():
         yield from wrap(f"{name}: {about(path)}", _COLUMNS, subsequent_indent="    ")

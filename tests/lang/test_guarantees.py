@@ -86,6 +86,10 @@ def test_a_broken_guarantee_leads_the_report(counter):
     assert result.to_json()["told"] == ["small", "early"]
 
 
+def test_a_broken_guarantee_leads_the_reports_for_ci(counter):
+    assert [failure.name for failure in run.check(counter(3), engine="python").failures] == ["small", "early"]
+
+
 def test_a_broken_helper_alone_fails_and_says_so(counter):
     result = run.check(counter(2), engine="python")
     assert result.exit_code == 1

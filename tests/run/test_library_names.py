@@ -10,8 +10,9 @@ import pytest
 
 import pyspec
 from pyspec import draw, run
+from pyspec.base.diagnostics import SpecError
 from pyspec.base.implementations import protocols
-from pyspec.base.library import find, home, library, list_library_files, list_systems
+from pyspec.base.library import UnreadFileWarning, find, home, library, list_library_files, list_systems
 from pyspec.cli.main import guarded
 from pyspec.lang import load_spec
 from pyspec.refine import loading
@@ -83,9 +84,38 @@ def test_a_system_names_its_own_files(system):
     assert system.page is None or (ROOT / "docs" / "systems" / f"{system.page}.md").is_file()
 
 
-def test_a_word_does_not_hide_the_users_file():
-    Path("mongodb.pspec").write_text("protocol mongodb\n")
-    assert "did you mean `mongodb.pspec`?" in run.check("mongodb").text
+@pytest.mark.parametrize(
+    ("word", "own"),
+    [
+        ("mongodb", "mongodb"),
+        ("MongoDB", "mongodb"),
+        ("Paxos", "paxos"),
+        ("paxos", "Paxos"),
+        ("mongodb", "replica_set"),
+    ],
+)
+def test_a_word_does_not_hide_the_users_file(word, own):
+    Path(f"{own}.pspec").write_text(f"protocol {own}\n")
+    with pytest.warns(UnreadFileWarning, match=f"not {own}.pspec here"):
+        find(word)
+
+
+def test_an_import_in_another_letter_case_does_not_hide_the_users_file():
+    Path("lease.pspec").write_text("protocol lease\n")
+    Path("mine.pspec").write_text("protocol mine\nimport Lease\n")
+    with pytest.raises(SpecError, match="lease"):
+        load_spec("mine.pspec")
+
+
+def test_a_result_says_which_protocol_is_the_librarys():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    assert "consensus is the library's file" in run.check("pick_one.pspec", engine="python").text
+
+
+@pytest.mark.solver
+def test_a_proof_says_so_too():
+    Path("pick_one.pspec").write_text(PICK_ONE)
+    assert "consensus is the library's file" in run.prove("pick_one.pspec").text
 
 
 def test_a_misspelt_system_gets_its_name():
@@ -142,6 +172,11 @@ def test_a_released_path_leads_to_the_file_in_the_same_copy(copied):
     assert find("specs/proofs/raft_safety.pspec") == "specs/raft/proofs/raft_safety.pspec"
     assert load_spec("specs/lease.pspec").files[0] == "specs/leases/lease.pspec"
     assert pyspec.load("specs/two_phase_commit.pspec").instance.spec.name == "two_phase_commit"
+
+
+@pytest.mark.parametrize("path", ["specs/lease.pspec", "specs/liveness"])
+def test_the_formatter_takes_a_released_path(copied, path):
+    assert guarded(["fmt", "--check", path]) == 0
 
 
 def test_a_released_folder_is_that_of_each_system(copied):

@@ -34,8 +34,9 @@ def _write_overview(report: DiffReport) -> Iterator[str]:
     yield f"## {inline(report['new']['file'])}: {conclude(report)}"
     if (unseen := report["not_exercised"]) and unseen["command"]:
         yield f"Try larger models:\n\n{fenced('text', unseen['command'])}"
-    # A claim that was skipped without excuse decides the verdict, so it must not be folded.
-    open_claims = [f"SKIPPED: {one['claim']} ({one['reason']})" for one in report["skipped"] if not one["excused"]]
+    # What was skipped must not be folded if it decides the verdict, or may be why an edit did not show.
+    skipped = (one for one in report["skipped"] if unseen or not one["excused"])
+    open_claims = [f"Skipped: {one['claim']}" for one in skipped]
     if findings := [*describe_edits(report), *(line for line, _ in sections(report)), *open_claims]:
         yield _write_list(findings, MOST_FINDINGS)
     arrows: list[str] = []

@@ -236,7 +236,13 @@ def of_search(report: ModelReport | ErrorReport, *, strict: bool = False) -> lis
         return of_errors(report, suite)
     errors = [_of_diagnostic(report, suite, one, exits.FAILED) for one in report["errors"]]
     checks = [_with_trace(one, report.get("error_trace")) for one in errors]
-    checks += [_of_property(report, one) for one in report["properties"]]
+    # Reports for CI lead with the first failure, which should not be that of a helper.
+    helpers = {one["name"] for one in report["properties"] if one["verdict"] == "violated"} & {
+        *report.get("helpers", ())
+    }
+    checks += [
+        _of_property(report, one) for one in sorted(report["properties"], key=lambda one: one["name"] in helpers)
+    ]
     if found := get_finding(report):
         checks = [_in_larger_model(check, found) for check in checks]
     checks += [_of_expectation(report, one) for one in report["expectations"]]

@@ -8,7 +8,16 @@ from pathlib import Path
 
 from pyspec.base.diagnostics import Diagnostic, error
 from pyspec.base.folders import ENVIRONMENT, SKIPPED, distinct, files_in
-from pyspec.base.library import describe_namesake, find, follow_moves, in_folders, library, list_systems
+from pyspec.base.library import (
+    describe_namesake,
+    find,
+    find_in_library,
+    follow_moves,
+    in_folders,
+    library,
+    list_namesake_files,
+    list_systems,
+)
 from pyspec.run.search import sources, tla
 
 __all__ = ["ENVIRONMENT", "SKIPPED", "affected", "distinct", "files_in", "locate", "specifications"]
@@ -35,9 +44,10 @@ def list_namesakes(names: Sequence[str]) -> dict[str, Diagnostic]:
     """By the path of a file of the library: the warning that its name also fits a file which is not among `names`."""
     paths = {name: find(name, warns=False) for name in names}
     named = set(map(os.path.realpath, names))
-    taken = {
-        name: path for name, path in paths.items() if path != name and os.path.realpath(f"{name}.pspec") not in named
-    }
+    taken = {name: path for name, path in paths.items() if path != name and find_in_library(name)}
+    for name, path in list(taken.items()):
+        if any(os.path.realpath(file) in named for file in list_namesake_files(name, path)):
+            del taken[name]
     return {path: warning for name, path in taken.items() if (warning := describe_namesake(name, path))}
 
 

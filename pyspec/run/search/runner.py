@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import refusing_after, uninterrupted
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.library import describe_borrowed
 from pyspec.base.moved import supply_released_names
 from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import NO_BUDGET_LEFT, NO_ROOM_FOR_GRAPH
@@ -344,6 +345,7 @@ def _list_notes(
     request: Request, spec: core.Spec, instance: Instance, result: CheckResult, full_only: bool
 ) -> list[str]:
     notes = ["no reduction by symmetry: the model pins the counts of the full search"] if full_only else []
+    notes += describe_borrowed(spec.files)
     notes += result.notes
     notes += instance.notes if request.symmetry else []
     for flaw in spec.flaws:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OutOfTime, refusing_after
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import describe_borrowed
 from pyspec.base.scope import NOT_IMPORTED, ONLY_SEARCHED, SETTLED, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
@@ -121,6 +122,7 @@ def prove_file(
         report["hints"] = [] if report["exit_code"] == exits.OK else list(coverage.hints)
     elif spec.origin and not asked.consts:
         report["setting"] = "the configured constants"
+    report["axioms"] += describe_borrowed(spec.files)
     report["warnings"] = [*warnings, *report.get("warnings", ())]
     report = with_omissions(with_scope(report, _scope(report, result, whole, spec, asked, uncited)), path, unsought)
     if asked.export is not None:
