@@ -202,6 +202,11 @@ def test_the_proof_follows_a_copy_of_a_copy(pyspec_command, name, option):
     assert load_spec("second_run.pspec" if option else "second.pspec").scenarios
 
 
+def test_a_ghost_that_only_the_refinement_read_is_left_out(pyspec_command):
+    pyspec_command("new mine --from binlog_nodes --bare")
+    assert "acked" not in [var.name for var in load_spec("mine.pspec").vars]
+
+
 def test_a_proof_with_an_error_is_named_and_left_out(pyspec_command):
     Path("spec_proof.pspec").write_text("protocol spec_proof\nimport spec\nlemma stale: y\n")
     done = pyspec_command("new mine --from spec.pspec", COUNTER)

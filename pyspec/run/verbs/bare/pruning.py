@@ -18,7 +18,7 @@ def prune(files: list[ParsedText], originals: list[ParsedText]) -> list[ParsedTe
     """The files of one specification, without what only their originals use."""
     uses = count_uses(originals)
     # A variable that nothing ever read may be there for its range, which a search checks.
-    never_used = Counter(name for file in originals for decl, _ in _list_unused(file, uses) for name in declared(decl))
+    never_used = Counter(name for file in originals for name in _name_never_used(file, uses))
     while True:
         uses = count_uses(files) + never_used
         pruned = [simplify(file.apply(_remove_unused(file, uses))) for file in files]
@@ -30,6 +30,14 @@ def prune(files: list[ParsedText], originals: list[ParsedText]) -> list[ParsedTe
 def count_uses(files: list[ParsedText]) -> Counter[str]:
     """How often each name is used."""
     return Counter(name for file in files for name in _list_uses(file.decls))
+
+
+def _name_never_used(file: ParsedText, uses: Counter[str]) -> Iterator[str]:
+    """A refinement reads a ghost without naming it, if the other protocol has one of that name."""
+    refines = any(isinstance(decl, s.RefinesDecl) for decl in file.decls)
+    for decl, _ in _list_unused(file, uses):
+        if not (refines and isinstance(decl, s.VarDecl) and decl.storage == "ghost"):
+            yield from declared(decl)
 
 
 def _remove_unused(file: ParsedText, uses: Counter[str]) -> Iterator[TextSplice]:
