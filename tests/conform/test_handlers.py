@@ -13,6 +13,7 @@ from tests.conform.foreign import Record
 from tests.conform.rawnode import rawnode_log
 from tests.conform.walks import write
 from tests.library import library_path, map_to_library
+from tests.repository import ROOT
 
 pytestmark = pytest.mark.library
 
@@ -22,7 +23,7 @@ ROLES = {"StateLeader": "LEADER", "StateCandidate": "CANDIDATE"}
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(RAFT, RAFT.parent / "logs" / "raft_handlers.toml")
+    return load_mapping(RAFT, ROOT / "specs" / "logs" / "raft_handlers.toml")
 
 
 @pytest.fixture(scope="module")

@@ -11,13 +11,14 @@ from pyspec.conform import TraceMapping, load_mapping
 from tests.conform.pbft import Line, Pbft
 from tests.conform.walks import write
 from tests.library import library_path
+from tests.repository import ROOT
 
 SPEC = library_path("pbft_messages")
 
 
 @pytest.fixture(scope="module")
 def mapping() -> TraceMapping:
-    return load_mapping(SPEC, SPEC.parent / "logs" / "pbft.toml")
+    return load_mapping(SPEC, ROOT / "specs" / "logs" / "pbft.toml")
 
 
 @pytest.fixture(scope="module")
