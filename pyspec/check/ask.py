@@ -18,7 +18,7 @@ from pyspec.model.data.values import Atom, Value, show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Override
 from pyspec.model.instances.instance import Instance, InstanceRecipe, choose_model
-from pyspec.model.traces.explain import because
+from pyspec.model.traces.reasons import because
 
 
 @dataclass(frozen=True)

@@ -38,7 +38,7 @@ from pyspec.codecheck.shared_state import SharedVariables, find_real_times, noti
 from pyspec.codecheck.timer_steps import TimerSteps
 from pyspec.codecheck.tracing import Tracer
 from pyspec.codecheck.unawaited import noting_unawaited
-from pyspec.codecheck.unhandled import LOGGED, ExceptionJudge  # noqa: F401 - earlier releases had LOGGED here
+from pyspec.codecheck.unhandled import ExceptionJudge
 from pyspec.codecheck.unrun import LineWatch
 from pyspec.codecheck.views import View, copy_changes, direction
 from pyspec.codecheck.work import WorkDone

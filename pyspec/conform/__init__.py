@@ -3,7 +3,7 @@
 `pyspec.conform.verdict.session` has the entry points and an example.
 """
 
-from pyspec.conform.following.search import Limits
+from pyspec.conform.following.moments import Limits
 from pyspec.conform.verdict.diagnosis import Diagnosis, Suspect, diagnose, first_break
 from pyspec.conform.verdict.explain import Rejection
 from pyspec.conform.verdict.session import Session, TraceMapping, TraceResult, load_mapping, make_mapping

@@ -27,7 +27,7 @@ from pyspec.model.data.values import Rec
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.runs import Ran, runs, scope_of
 from pyspec.model.persistent.values import Cells, plain
-from pyspec.model.traces.explain import because
+from pyspec.model.traces.reasons import because
 
 #: The most messages that are tried, and the most actions that are reported.
 MESSAGES = 60

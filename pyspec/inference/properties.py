@@ -28,7 +28,7 @@ from pyspec.lang.core.walk import locals_in, rewritten
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.explain import because
+from pyspec.model.traces.reasons import because
 
 _PREFIX = "property."
 _NEXT = "next."

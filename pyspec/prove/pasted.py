@@ -16,6 +16,7 @@ from pyspec.lang.core.binders import name_apart
 from pyspec.lang.core.typeops import BOOL
 from pyspec.prove import engine
 from pyspec.prove.capacities import discharge_capacities
+from pyspec.prove.conditions.options import Options
 from pyspec.prove.lemmas.naming import list_declared
 from pyspec.prove.lemmas.spell import lemma_line, spelled
 from pyspec.prove.lemmas.suggestions import Suggestions
@@ -24,7 +25,7 @@ from pyspec.prove.realtime import confirm_proof
 MOST_REMEMBERED = 80
 
 
-def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: engine.Options) -> Suggestions:
+def confirmed(source: Source, spec: core.Spec, found: Suggestions, options: Options) -> Suggestions:
     """The suggestions whose text parses. They stay "inductive" only if the file with that text is proved."""
     lemmas = found.lemmas
     if (pasted := _load_with_lemmas(source, spec, lemmas)) is None:

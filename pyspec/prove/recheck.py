@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable
 
 from pyspec.prove.conditions import cvc5_solver
 from pyspec.prove.conditions.limits import cpu_time
+from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.solve import Outcome, Task, solve_all
-from pyspec.prove.engine import Options, Progress
 from pyspec.prove.result import ObligationResult
+from pyspec.prove.stages.agenda import Progress
 
 #: Eliminating a variable, as in `x == log[i]`, can turn a quantifier into one that triggers itself without end.
 _UNSPLIT = ("var-elim-quant=false", "miniscope-quant=off", "cegqi=false")

@@ -9,7 +9,7 @@ from typing import Literal
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import SETTLED, CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
-from pyspec.prove.conditions.obligations import Obligation
+from pyspec.prove.conditions.parts import Obligation
 from pyspec.prove.conditions.smtlib import GOAL
 from pyspec.prove.conditions.solve import Outcome
 from pyspec.prove.counterexamples.induction import Cti

@@ -103,10 +103,10 @@ def test_the_loop_of_a_proof(folder: Path) -> None:
 
 def test_questions(folder: Path) -> None:
     async def act(call: Call) -> None:
-        wrong = await call("mistakes", text=GATE.replace("<= 1", "<= lmit"))
+        wrong = await call("errors", text=GATE.replace("<= 1", "<= lmit"))
         assert "text.pspec:9:" in wrong and "E0203" in wrong
-        assert "hint: write `when" in await call("mistakes", text=GATE.replace("    when", "    where"))
-        assert await call("mistakes", file="gate.pspec") == "no mistakes"
+        assert "hint: write `when" in await call("errors", text=GATE.replace("    when", "    where"))
+        assert await call("errors", file="gate.pspec") == "no errors or warnings"
         assert "    4  variable inside: set[Client]" in await call("outline", file="gate.pspec")
         found = await call("find", name="inside", text=GATE)
         assert "declared at text.pspec:4" in found and "used in lines 7, 8, 9" in found
@@ -146,10 +146,10 @@ def test_nothing_outside_of_the_folder_is_read(folder: Path) -> None:
     (folder / "uses.pspec").write_text(uses.format("secret", "HIDDEN"))
 
     async def act(call: Call) -> None:
-        for tool in ("check", "prove", "mistakes", "outline"):
+        for tool in ("check", "prove", "errors", "outline"):
             for name in ("../secret.pspec", "link.pspec"):
                 assert "is outside of" in await call(tool, wrong=True, file=name)
-        for tool in ("check", "prove", "mistakes"):
+        for tool in ("check", "prove", "errors"):
             assert "is outside of" in await call(tool, wrong=True, file="uses.pspec")
             assert "is outside of" in await call(tool, wrong=True, text=uses.format("secret", "HIDDEN"))
             assert "outside" not in await call(tool, text=uses.format("part", "LIMIT"))

@@ -9,6 +9,7 @@ import pytest
 
 import pyspec.run
 from pyspec.codecheck.execution import Run
+from pyspec.codecheck.finished import measure_run
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.search import Trial, prepared
 from tests.codecheck.conftest import checked, plain
@@ -93,7 +94,7 @@ def test_a_search_finds_the_same_with_and_without_forks():
 
 def test_a_run_of_this_process_can_still_be_summarized():
     run = Run(prepared(plain({})), Schedule(0, 1, 1)).execute()
-    assert Trial.of(run).reach.judged["check"] == len(run.steps) == 1
+    assert Trial.of(measure_run(run)).reach.judged["check"] == len(run.steps) == 1
 
 
 def test_a_report_shows_values_whose_classes_only_the_run_had():

@@ -50,7 +50,7 @@ def state_picture() -> str:
     import pyspec
 
     session = pyspec.explore(str(library_path("raft")))
-    return session.take("Server1.timeout").take("Server2 receives RequestVote").picture().svg()
+    return session.take("Server1.timeout").take("Server2 receives RequestVote").diagram().svg()
 
 
 def draw_readme_counterexample() -> str:

@@ -26,7 +26,7 @@ def votes() -> Session:
 def test_stepping_forward_and_back(votes: Session) -> None:
     assert len(votes.moves) == 6
     votes.take("Node1.ask(Node2)").take(1).back()
-    assert votes.walk.at == 1 and len(votes.walk.steps) == 3
+    assert votes.path.at == 1 and len(votes.path.steps) == 3
     assert votes.forth(9).path.at == 2
     with pytest.raises(WalkError, match="no step 99"):
         votes.take(99)
@@ -34,7 +34,7 @@ def test_stepping_forward_and_back(votes: Session) -> None:
 
 def test_a_way_from_here_is_shortest_and_real(votes: Session) -> None:
     votes.take("Node1.ask(Node2)").find("Node3.mode == won")
-    assert [votes.walk.label(step) for step in votes.walk.steps[2:]] == [
+    assert [votes.path.label(step) for step in votes.path.steps[2:]] == [
         "Node3.ask(Node2)", "Node2 receives Ask(round=1) from Node3", "Node3 receives Yes from Node2",
     ]  # fmt: skip
     assert "3 steps" in votes.said
@@ -43,9 +43,9 @@ def test_a_way_from_here_is_shortest_and_real(votes: Session) -> None:
 
 def test_an_unreachable_state_is_reported_and_keeps_the_path(votes: Session) -> None:
     votes.take("Node1.ask(Node2)").take("Node3.ask(Node2)").take("Node2 receives Ask(round=1) from Node3")
-    steps = list(votes.walk.steps)
+    steps = list(votes.path.steps)
     votes.find("Node1.mode == won")  # it could before, and cannot after Node2 has voted for another
-    assert votes.said == "no such state is reachable from here" and votes.walk.steps == steps
+    assert votes.said == "no such state is reachable from here" and votes.path.steps == steps
     assert "true here" in votes.find("Node2.voted").said
 
 
@@ -55,14 +55,14 @@ def test_a_wrong_question_changes_nothing(votes: Session) -> None:
         with pytest.raises(SpecError) as wrong:
             votes.find(text)
         assert wrong.value.diagnostics[0].code.startswith(code)
-    assert len(votes.walk.steps) == 2
+    assert len(votes.path.steps) == 2
 
 
 @pytest.mark.compiler
 def test_the_native_engine_answers_what_is_far(votes: Session, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pyspec.check.small_models.SHORT_SEARCH_WORK", 0)
     votes.take("Node1.ask(Node2)").find("Node3.mode == won")
-    assert len(votes.walk.steps) == 5
+    assert len(votes.path.steps) == 5
     is_a_run(votes.forth(9).trace())
     assert votes.find("Node1.mode == won and Node3.mode == won").said == "no such state is reachable from here"
 
@@ -76,13 +76,13 @@ def test_a_place_is_found_again(votes: Session) -> None:
     for wrong, message in (("p=0.99", "cannot be taken"), ("p=x", "no valid position")):
         with pytest.raises(WalkError, match=message):
             changed.restore(wrong)
-    assert changed.walk.at == 0
+    assert changed.path.at == 0
     assert "has changed since" in changed.restore(place).said and changed.restore(changed.place).path.at == 2
 
 
 def test_a_flaw_shows_what_it_breaks(votes: Session) -> None:
     votes.show_flaw("greedy").forth(99)
-    assert votes.walk.broken() == ["one_winner"]
+    assert votes.path.broken() == ["one_winner"]
     assert "holds" in votes.choose(Choice()).go("one_winner").said
 
 
@@ -105,7 +105,7 @@ def test_a_graph_unfolds_to_the_exact_one(votes: Session) -> None:
     result = pyspec.load(text=VOTES).check(engine="python", symmetry=False, keep_going=True)
     assert graph.complete and f"all {result.distinct} states" in graph.about()
     won = next(n for n, _ in enumerate(graph.parts) if "won" in graph.lines(n)[0])
-    is_a_run(graph.way_to(won))
+    is_a_run(graph.trace_to(won))
 
 
 def test_a_loaded_model_is_explored_as_it_is() -> None:

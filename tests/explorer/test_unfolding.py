@@ -61,7 +61,7 @@ def test_both_engines_find_the_same_graph(text: str, by: str) -> None:
         *map(str, map(two.lines, two.here))
     }
     for number in range(len(two.parts)):
-        way = two.way_to(number)
+        way = two.trace_to(number)
         is_a_run(way)
         assert two.parts[number].key in two._keys(way.states()[-1])
 

@@ -9,7 +9,7 @@ import pytest
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.histories.linear import MODELS, check_history, read_history
-from pyspec.histories.linear.history import UNKNOWN
+from pyspec.histories.linear.operation import UNKNOWN
 from pyspec.histories.operations.formats import read_value
 
 #: The heading of a format, and its line for a whole operation.

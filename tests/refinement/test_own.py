@@ -102,8 +102,11 @@ def test_a_report_names_the_properties_that_were_not_evaluated(project: Path) ->
     words = ("refine", "campaign", "highest_actions.py", "--jobs", "1")
     code, said = run(project, *words, "--json")
     assert code == 1 and json.loads(said)["not_evaluated"] == []
-    edit(project / "highest_mapping.py", "    role =", '    unwatched, hears = frozenset({"never"}), False\n    role =')
+    exempt = 'exemptions = (Exemption(["never"], "it is false"),)'
+    edit(project / "highest_mapping.py", "    role =", f"    {exempt}\n    role =")
+    edit(project / "highest_mapping.py", "from pyspec.refine import ", "from pyspec.refine import Exemption, ")
     code, said = run(project, *words, "--seconds", "0.2", "--json")
     reasons = {row["name"]: row["reason"] for row in json.loads(said)["not_evaluated"]}
-    assert code == 0 and "`unwatched`" in reasons["never"] and "`hears = False`" in reasons["best_was_offered"]
+    assert code == 0
+    assert "it is false" in reasons["never"]
     assert "skipped: never (" in run(project, *words, "--seconds", "0.2")[1]

@@ -25,9 +25,9 @@ from pyspec.model.instances.evaluate import Scope, evaluate, evaluate_items
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.instances.runs import Ran, runs, scope_of
 from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.explain import because
 from pyspec.model.traces.interleaving import list_places
 from pyspec.model.traces.printing import with_values
+from pyspec.model.traces.reasons import because
 from pyspec.model.traces.trace import Trace
 
 #: What is wrong with the node of a step, by the purpose of the guard that is false.

@@ -12,9 +12,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast
 
+from pyspec.conform.following.moments import Event, Limits
 from pyspec.conform.following.plan import RulePlan, Slots, WayPlan
 from pyspec.conform.following.pools import Covering, growing
-from pyspec.conform.following.search import Event, Limits, Search
+from pyspec.conform.following.search import Search
 from pyspec.conform.log.feed import feed
 from pyspec.conform.log.lines import Line, lines_of
 from pyspec.conform.recheck.events import EventJudge, ProposedCall, ProposedWay

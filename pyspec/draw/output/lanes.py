@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final
 
-from pyspec.draw.diagrams.chart import Arrow, Chart, Row
 from pyspec.draw.diagrams.short_names import shorten_labels
 from pyspec.draw.measures.metrics import GLUE, longest_word, widest, width, wrap
 from pyspec.draw.output import figure_chart
 from pyspec.draw.output import scene as sc
 from pyspec.draw.output.compose import HEAD, MARGIN, foot, head
 from pyspec.draw.output.routes import FIRST_TRACK, Obstacle, Tracks, cross, is_clear, reads_its_own
+from pyspec.model.traces.charts.chart import Arrow, Chart, Row
 
 TEXT: Final = 12.5  # font sizes
 SMALL: Final = 11.0

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from pyspec.draw.diagrams.chart import Chart
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.measures.theme import colour
+from pyspec.model.traces.charts.chart import Chart
 from pyspec.model.traces.mermaid import escaped_lines, sequence_diagram
 
 _SHAPES: Final = {

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from pyspec.draw.diagrams.chart import Chart
 from pyspec.draw.measures.graph import Graph
 from pyspec.draw.measures.theme import colour
+from pyspec.model.traces.charts.chart import Chart
 
 _KINDS: Final = {
     "state": "state",

@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from pyspec.draw.diagrams.chart import Arrow, Chart
 from pyspec.draw.output.scene import Mark, Point, Stroke
+from pyspec.model.traces.charts.chart import Arrow, Chart
 
 FIRST_TRACK: Final = 11.0  # from the boxes: beyond the heads of the arrows that end at them
 BETWEEN_TRACKS: Final = 4.0

@@ -13,7 +13,7 @@ from collections.abc import Hashable
 from typing import Any, Final
 
 from pyspec.histories.linear.course import Course, Failure, Lost, Running
-from pyspec.histories.linear.history import UNKNOWN, Operation
+from pyspec.histories.linear.operation import UNKNOWN, Operation
 from pyspec.histories.linear.registers import cas, pair, read, write
 from pyspec.histories.linear.table import Table, Unclear, done, same, tell_apart
 

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from pyspec.histories.linear.history import UNKNOWN, Operation
+from pyspec.histories.linear.operation import UNKNOWN, Operation
 from pyspec.histories.linear.table import (
     GONE,
     OTHER,

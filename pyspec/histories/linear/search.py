@@ -21,7 +21,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from pyspec.histories.linear.course import Course, Failure, Return
-from pyspec.histories.linear.history import Operation
+from pyspec.histories.linear.operation import Operation
 from pyspec.histories.linear.table import GONE, Growth, Model, Table
 
 #: (next return, state, running updates that took effect, running reads that did, how many of each class of operations

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
 
-from pyspec.histories.linear.history import UNKNOWN, Operation
+from pyspec.histories.linear.operation import UNKNOWN, Operation
 from pyspec.histories.operations.events import whole
 
 State = Hashable

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 
-from pyspec.histories.linear.history import UNKNOWN, Operation
+from pyspec.histories.linear.operation import UNKNOWN, Operation
 from pyspec.histories.linear.registers import append, read
 from pyspec.histories.linear.table import Table, Unclear, done
 

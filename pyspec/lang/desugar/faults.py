@@ -21,8 +21,8 @@ from pyspec.lang.desugar.lower import Lowered, op, role_env
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.functions import suite_doc
 from pyspec.lang.typing.infer import boolean
-from pyspec.lang.typing.loops import block
 from pyspec.lang.typing.names import Message, Names, Role
+from pyspec.lang.typing.statements import block
 from pyspec.lang.typing.written_types import constant_env
 
 

@@ -18,11 +18,11 @@ from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.functions import function_body, property_body, suite_doc
 from pyspec.lang.typing.infer import boolean, domain, element_type
-from pyspec.lang.typing.loops import block
 from pyspec.lang.typing.messaging import channel_at, find_message, messages_in_network, pool
 from pyspec.lang.typing.names import Env, Names, Role
 from pyspec.lang.typing.patterns import Lets, bind_fields, bind_pattern, conjunction
 from pyspec.lang.typing.reading import role_field
+from pyspec.lang.typing.statements import block
 from pyspec.lang.typing.written_types import constant_env, param_types, resolve_type
 
 #: More errors than this mostly follow from the first ones.

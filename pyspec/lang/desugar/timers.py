@@ -22,9 +22,9 @@ from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.declare import Refined
 from pyspec.lang.typing.functions import suite_doc
-from pyspec.lang.typing.loops import block
 from pyspec.lang.typing.names import Env, Names, Role
 from pyspec.lang.typing.reading import role_field, self_of
+from pyspec.lang.typing.statements import block
 from pyspec.lang.typing.timer_reads import TIME, is_running, read_remaining
 from pyspec.lang.typing.timers import list_timers
 

@@ -12,9 +12,9 @@ from pyspec.lang.core.typeops import BOOL, INT, article, ordered, same, show, va
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing import lexicographic, partial_maps
 from pyspec.lang.typing.arguments import arguments_of
-from pyspec.lang.typing.binders import bind_all, condition, with_lets
+from pyspec.lang.typing.binders import bind_all, condition
 from pyspec.lang.typing.by_signature import Builtin, by_signature, collected, wrong_type
-from pyspec.lang.typing.copies import sum_of, support
+from pyspec.lang.typing.copies import sum_of, support, with_lets
 from pyspec.lang.typing.displays import bag_comprehension, items_of
 from pyspec.lang.typing.expressions import combine
 from pyspec.lang.typing.infer import (

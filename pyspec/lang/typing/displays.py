@@ -10,8 +10,8 @@ from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.core.typeops import INT, article, join, same, value_type
 from pyspec.lang.typing import partial_maps
-from pyspec.lang.typing.binders import bind, bind_all, condition, generators, with_lets
-from pyspec.lang.typing.copies import bag_of
+from pyspec.lang.typing.binders import bind, bind_all, condition, generators
+from pyspec.lang.typing.copies import bag_of, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, check, coerce, infer, no_empty, op
 from pyspec.lang.typing.maps import map_comprehension, map_literal
 from pyspec.lang.typing.names import Env

@@ -12,8 +12,8 @@ from pyspec.lang.core.map_keys import key_text, key_texts
 from pyspec.lang.core.typeops import BOOL, article, same, value_type
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.typing import partial_maps
-from pyspec.lang.typing.binders import Bound, bind_all, condition, with_lets
-from pyspec.lang.typing.copies import Lets
+from pyspec.lang.typing.binders import bind_all, condition
+from pyspec.lang.typing.copies import Bound, Lets, with_lets
 from pyspec.lang.typing.infer import NeedsContext, Want, coerce, element_type, infer, needs_context, op
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.partial_maps import has_integers, is_partial

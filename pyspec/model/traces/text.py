@@ -182,7 +182,7 @@ def _for_values(prop: core.Property, failing: Failing, instance: Instance) -> li
     functions = {function.name: function for function in instance.spec.functions}
     values = [f"    {name} = {show(value, kind)}" for (name, value), (_, kind) in zip(failing.params, prop.params)]
     try:
-        from pyspec.model.traces.explain import because
+        from pyspec.model.traces.reasons import because
 
         why = because(prop.body, Scope({}, None, functions, dict(failing.params)))
     except EvaluationError as problem:

@@ -28,7 +28,8 @@ from pyspec.native.codegen.model import Generated, generate
 from pyspec.native.data.domains import CannotEmit
 from pyspec.native.search.build import Library
 from pyspec.native.search.code import build_in_time
-from pyspec.native.search.engine import c_options, property_kinds
+from pyspec.native.search.compiled import c_options
+from pyspec.native.search.engine import property_kinds
 from pyspec.native.search.library import S_INTERRUPT, S_ROOM, S_TIME, STOPS, U64, Options, Search
 
 BATCH = 50_000  #: the most steps in a batch of walks, which shares its counts of rare actions

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from pyspec.prove.conditions import store
-from pyspec.prove.conditions.obligations import Obligation, Obligations
+from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
+from pyspec.prove.conditions.parts import Obligation
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Attempt, Outcome, Task, solve_all
 

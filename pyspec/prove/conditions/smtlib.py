@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from pyspec.prove.conditions.obligations import Obligation
+from pyspec.prove.conditions.parts import Obligation
 from pyspec.prove.encoding.logic import Truth, neg
 from pyspec.prove.encoding.symbols import numbered_symbol
 from pyspec.prove.encoding.universe import Universe

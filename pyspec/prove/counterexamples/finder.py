@@ -11,7 +11,8 @@ from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.parts import Obligation, Part
-from pyspec.prove.counterexamples.induction import Cti, Place, Places, Target, at_place, at_sizes, find, first_of
+from pyspec.prove.counterexamples.confirm import Target
+from pyspec.prove.counterexamples.induction import Cti, Place, Places, at_place, at_sizes, find, first_of
 from pyspec.prove.counterexamples.nearby import Nearby
 from pyspec.prove.counterexamples.sizes import Sizes, list_cheap, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of

@@ -12,7 +12,8 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.hypotheses import is_costly
-from pyspec.prove.conditions.obligations import Obligation, Obligations
+from pyspec.prove.conditions.obligations import Obligations
+from pyspec.prove.conditions.parts import Obligation
 from pyspec.prove.conditions.together import SwitchedSolver
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.encoding.logic import Truth, neg

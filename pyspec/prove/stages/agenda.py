@@ -13,13 +13,15 @@ from pyspec.lang import core
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.limits import cpu_time
-from pyspec.prove.conditions.obligations import Obligation, Obligations, Part
+from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
+from pyspec.prove.conditions.parts import Obligation, Part
 from pyspec.prove.conditions.replay import replay
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Outcome, Task, solve_all
 from pyspec.prove.conditions.together import TOGETHER, solve_together
-from pyspec.prove.counterexamples.induction import Cti, Target
+from pyspec.prove.counterexamples.confirm import Target
+from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.result import ObligationResult, result_of
 from pyspec.prove.stages.schedule import Attempts, plan_attempts
 from pyspec.prove.unfinished import ProofWatcher

@@ -11,7 +11,7 @@ from collections.abc import Container
 from dataclasses import replace
 
 from pyspec.prove.conditions.limits import cpu_time
-from pyspec.prove.conditions.obligations import Obligation, Part
+from pyspec.prove.conditions.parts import Obligation, Part
 from pyspec.prove.conditions.solve import Outcome
 from pyspec.prove.dependencies import CYCLE, circular, derived_from, in_one_state, resting
 from pyspec.prove.result import ObligationResult

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from pyspec.prove.conditions.limits import cpu_time
-from pyspec.prove.conditions.obligations import Obligation
-from pyspec.prove.counterexamples.induction import Target
+from pyspec.prove.conditions.parts import Obligation
+from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.premises import PremiseGap
 from pyspec.prove.edits import Edit
 from pyspec.prove.stages import deriving

@@ -26,9 +26,8 @@ from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.parts import EVALUATION, keep_claims
 from pyspec.prove.conditions.slices import list_actions_without_slices
 from pyspec.prove.conditions.solve import Outcome, solver_version
-from pyspec.prove.counterexamples.confirm import name_action
+from pyspec.prove.counterexamples.confirm import Target, name_action
 from pyspec.prove.counterexamples.finder import Finder
-from pyspec.prove.counterexamples.induction import Target
 from pyspec.prove.counterexamples.premises import PremiseGap, PremiseSearch
 from pyspec.prove.dependencies import resting, used_properties
 from pyspec.prove.edits import Edit

@@ -14,8 +14,8 @@ from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.runs import Ran, runs, scope_of
-from pyspec.model.traces.explain import because
 from pyspec.model.traces.printing import with_values
+from pyspec.model.traces.reasons import because
 
 Lines = list[str]
 

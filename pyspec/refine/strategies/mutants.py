@@ -266,12 +266,6 @@ def run_mutant(change: Change, find: Callable[[], ProtocolMapping], seconds: flo
     return replace(result, seconds=time.monotonic() - began)
 
 
-def judged(change: Change, find: Callable[[], ProtocolMapping], seconds: float) -> tuple[str | None, float]:
-    """The released form of `run_mutant`: the failed check or the crash, and the seconds taken."""
-    result = run_mutant(change, find, seconds)
-    return result.said or result.crash, result.seconds
-
-
 def _crashed(how: str) -> Caught:
     return Caught("campaign", 0.0, None, how)
 

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from pyspec.lang.core import Spec
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
-    from pyspec.native.search.engine import Compiled
+    from pyspec.native.search.compiled import Compiled
 
 _OMITTED: dict[PlanStage, str] = {
     "the search beyond a violation": "one violation kills a mutant",
@@ -244,8 +244,9 @@ def _instance(request: Request, plain: Plain, mutant: Mutant) -> Instance | Muta
 def _together(plain: Plain, instances: list[Instance]) -> dict[int, tuple[Compiled, int]]:
     """Compiles mutants together. Returns the library and the variant's number, by the id of each instance."""
     from pyspec.model.instances.variants import alike
+    from pyspec.native.data.domains import CannotEmit
     from pyspec.native.search.build import CannotBuild
-    from pyspec.native.search.engine import CannotEmit, compile_variants
+    from pyspec.native.search.engine import compile_variants
 
     variants = [one for one in instances if alike(one, instances[0])]
     try:

@@ -13,7 +13,7 @@ from pyspec.model.instances.variants import aligned, may_align
 if TYPE_CHECKING:
     from pyspec.model.instances.instance import Instance
     from pyspec.model.traces.result import CheckResult
-    from pyspec.native.search.engine import Compiled
+    from pyspec.native.search.compiled import Compiled
     from pyspec.run.search.request import Prepared, Request
 
 Shared = tuple["Compiled", int]
@@ -82,8 +82,9 @@ def _symmetry(variant: Instance, options: SearchOptions) -> bool:
 
 def _compiled(group: _Group) -> Compiled | None:
     """The library of a group. The compile time is charged to the first search."""
+    from pyspec.native.data.domains import CannotEmit
     from pyspec.native.search.build import CannotBuild
-    from pyspec.native.search.engine import CannotEmit, compile_variants
+    from pyspec.native.search.engine import compile_variants
 
     if group.compiled is None and not group.failed:
         try:

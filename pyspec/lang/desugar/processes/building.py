@@ -24,10 +24,9 @@ from pyspec.lang.typing import narrowing
 from pyspec.lang.typing.binders import bind
 from pyspec.lang.typing.functions import function_body
 from pyspec.lang.typing.infer import boolean, check, copies, element_type, infer, joined, pair
-from pyspec.lang.typing.loops import block
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.patterns import match_pattern
-from pyspec.lang.typing.statements import SEQUENTIAL, enter_procedure, find_result_type, name_statement
+from pyspec.lang.typing.statements import SEQUENTIAL, block, enter_procedure, find_result_type, name_statement
 from pyspec.lang.typing.written_types import resolve_type
 
 #: Procedures are inlined, so a few lines can stand for very many statements.

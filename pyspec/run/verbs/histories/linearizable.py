@@ -10,8 +10,9 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
 from pyspec.histories.linear import History, Verdict, check_history, read_history
 from pyspec.histories.linear.explain import explanation
-from pyspec.histories.linear.history import UNKNOWN
-from pyspec.histories.linear.models import ALIASES, MODELS, Table
+from pyspec.histories.linear.models import ALIASES, MODELS
+from pyspec.histories.linear.operation import UNKNOWN
+from pyspec.histories.linear.table import Table
 from pyspec.histories.linear.timeline import timeline
 from pyspec.histories.operations.formats import read_value
 from pyspec.histories.operations.tables import GETS

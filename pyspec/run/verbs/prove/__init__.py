@@ -55,8 +55,8 @@ from pyspec.run.verbs.prove.writing import write, write_early
 from pyspec.run.verbs.results import PropertyVerdict, Result, failing_as
 
 if TYPE_CHECKING:
+    from pyspec.prove.lemmas.suggestions import SuggestionStatus
     from pyspec.prove.result import Verdict
-    from pyspec.prove.suggest import SuggestionStatus
 
 COLUMNS = ("protocol", "setting", "result", "obligations", "proved", "time", "")
 #: No file is interrupted before these CPU seconds, which load the solver and a specification.

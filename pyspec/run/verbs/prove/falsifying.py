@@ -31,7 +31,7 @@ GRACE = 2.0
 
 def provable(spec: core.Spec) -> list[core.Property]:
     """Returns the properties that a proof covers."""
-    from pyspec.prove.conditions.obligations import INDUCTIVE, STEPS
+    from pyspec.prove.conditions.parts import INDUCTIVE, STEPS
 
     return [prop for prop in spec.properties if prop.kind in (*INDUCTIVE, *STEPS, "law")]
 

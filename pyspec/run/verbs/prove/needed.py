@@ -11,8 +11,9 @@ from pyspec.run.verbs.prove.scope import write_wrapped
 
 if TYPE_CHECKING:
     from pyspec.lang import core
-    from pyspec.prove.engine import Options, Progress
+    from pyspec.prove.conditions.options import Options
     from pyspec.prove.needed import Prover
+    from pyspec.prove.stages.agenda import Progress
 
 
 def add(

@@ -12,8 +12,8 @@ from pyspec.run.reports.schema import ClaimReport, DiagnosticReport, OutcomeFiel
 
 if TYPE_CHECKING:
     from pyspec.model.traces.result import Verdict as SearchVerdict
+    from pyspec.prove.lemmas.suggestions import SuggestionStatus
     from pyspec.prove.result import Verdict
-    from pyspec.prove.suggest import SuggestionStatus
 
 Fragment = Literal["EPR", "outside EPR"]
 

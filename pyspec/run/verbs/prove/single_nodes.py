@@ -12,7 +12,7 @@ from pyspec.base.diagnostics import SpecError
 
 if TYPE_CHECKING:
     from pyspec.lang import core
-    from pyspec.prove.engine import Options
+    from pyspec.prove.conditions.options import Options
     from pyspec.prove.result import ProofResult
 
 #: The most seconds for all further proofs.

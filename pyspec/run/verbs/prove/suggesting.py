@@ -33,8 +33,7 @@ from pyspec.run.verbs.prove.support import name_supporting
 if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.prove.counterexamples.induction import Cti
-    from pyspec.prove.lemmas.suggestions import Lemmas
-    from pyspec.prove.suggest import Suggestions
+    from pyspec.prove.lemmas.suggestions import Lemmas, Suggestions
     from pyspec.run.verbs.prove.small_sizes import Violation
 
 #: The fraction of the time for model checking the invariants before the search.
@@ -130,7 +129,7 @@ def _suggest_for(
 ) -> SuggestionReport:
     from pyspec.prove.conditions.limits import cpu_time
     from pyspec.prove.lemmas.samples import has_many_starts
-    from pyspec.prove.suggest import Suggestions
+    from pyspec.prove.lemmas.suggestions import Suggestions
     from pyspec.run.verbs.prove.small_sizes import search_small_sizes
 
     began = cpu_time()
@@ -229,12 +228,12 @@ def _search(
 ) -> Suggestions:
     """Searches for lemmas, and checks them as they will be printed."""
     from pyspec.prove.conditions.limits import cpu_time
-    from pyspec.prove.conditions.obligations import INDUCTIVE, parts_of
-    from pyspec.prove.engine import Options as ProofOptions
+    from pyspec.prove.conditions.options import Options as ProofOptions
+    from pyspec.prove.conditions.parts import INDUCTIVE, parts_of
     from pyspec.prove.lemmas.naming import name_lemmas
-    from pyspec.prove.lemmas.suggestions import add_counterexample
+    from pyspec.prove.lemmas.suggestions import Suggestions, add_counterexample
     from pyspec.prove.pasted import confirmed, keep_printable, recall, remember
-    from pyspec.prove.suggest import Options, Suggestions, suggest
+    from pyspec.prove.suggest import Options, suggest
 
     source, spec = draft.source, draft.spec
     proof = ProofOptions(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache)

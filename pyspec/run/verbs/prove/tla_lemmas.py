@@ -10,7 +10,8 @@ from pyspec.base.source import NOWHERE, Source
 from pyspec.base.system import temporary_folder
 from pyspec.lang import core, load
 from pyspec.prove import engine
-from pyspec.prove.conditions.obligations import INDUCTIVE
+from pyspec.prove.conditions.options import Options
+from pyspec.prove.conditions.parts import INDUCTIVE
 from pyspec.run.search import tla
 from pyspec.run.verbs.prove.request import Asked
 from pyspec.run.verbs.prove.schema import LemmaReport, SuggestionReport
@@ -36,7 +37,7 @@ def in_tla(report: SuggestionReport, path: str, asked: Asked) -> SuggestionRepor
     except (NoNotation, SpecError):
         return report
     if report["status"] == "inductive":
-        limits = engine.Options(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache, cti_seconds=0.0)
+        limits = Options(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache, cti_seconds=0.0)
         proof = engine.prove(extended, (), limits)
         if proof.verdict != "proved":
             return report
