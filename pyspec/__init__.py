@@ -59,7 +59,7 @@ def load(
     chosen = (flaws,) if isinstance(flaws, str) else tuple(flaws)
     native = engine.check if engine.available() else None
     if tla.is_tla(path):
-        from pyspec.run.search.tla_model import TlaStateModel
+        from pyspec.tla.verbs.state_model import TlaStateModel
 
         path = tla.model(path, overrides.pop("config", None), overrides.pop("libraries", ()))
         return TlaStateModel(path, model, overrides, chosen, native)

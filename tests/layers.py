@@ -1,6 +1,6 @@
 """The layers of pyspec, for the test of its imports and for docs/architecture.md."""
 
-#: package of pyspec -> packages of pyspec it may import besides itself. `pyspec/__init__.py` may use all but cli.
+#: A package of pyspec, and the packages that it may import besides itself. The core comes first.
 LAYERS: dict[str, set[str]] = {
     "base": set(),
     "lang": {"base"},
@@ -8,21 +8,46 @@ LAYERS: dict[str, set[str]] = {
     "check": {"base", "lang", "model"},
     "native": {"base", "lang", "model", "check"},
     "prove": {"base", "lang", "model", "check", "native"},  # native walks, for samples of states
+    "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
+    "run": {"base", "lang", "model", "check", "native", "prove", "draw"},
+    "cli": {"base", "lang", "model", "check", "native", "prove", "draw", "run"},
+    "tla": {"base", "lang", "model", "check", "native"},
+    "histories": {"base", "native"},  # native compiles its search in C
+    "observe": {"base", "histories"},
     "judge": {"base", "lang", "model"},  # never inference, whose results it checks
     "inference": {"base", "lang", "model", "judge"},
     "conform": {"base", "lang", "model", "check", "judge", "inference"},
-    "histories": {"base", "native"},  # native compiles its search in C
-    "draw": {"base", "lang", "model", "check", "native"},  # the native state graph, for diagrams of it
-    "editor": {"base", "lang", "check"},  # check has the one list of warnings
-    "observe": {"base", "histories"},
     "runtime": {"base"},
+    "refine": {"base", "lang", "model", "inference", "conform", "histories", "runtime"},
     "sim": {"base"},
     "services": {"base", "sim", "runtime"},
     "codecheck": {"base", "lang", "model", "judge", "inference", "conform", "histories", "draw", "sim", "services"},
-    "refine": {"base", "lang", "model", "inference", "conform", "histories", "runtime"},
+    "editor": {"base", "lang", "check"},  # check has the one list of warnings
     "explorer": {"base", "lang", "model", "check", "native", "conform", "draw"},
-    "tla": {"base", "lang", "model", "check", "native"},
+    "ext": {"base", "lang", "model", "draw", "run", "editor"},
 }
-LAYERS["run"] = set(LAYERS)
-LAYERS["lsp"] = LAYERS["mcp"] = LAYERS["ext"] = set(LAYERS)
-LAYERS["cli"] = set(LAYERS) - {"refine", "histories", "codecheck", "judge"}  # their verdicts come through pyspec.run
+CORE = LAYERS["cli"] | {"cli"}
+#: The folders or modules in a part's package that are built on `pyspec.run`. They may import any package but `cli`.
+ON_RUN = {"verbs", "site", "background", "lsp", "mcp"}
+
+
+def is_command_line(module: str) -> bool:
+    """Whether a module belongs to `pyspec.cli`, or to the commands of a part."""
+    names = module.split(".")
+    return names[0] == "pyspec" and (names[1:2] in (["cli"], ["__main__"]) or names[2:3] == ["commands"])
+
+
+def is_on_run(module: str) -> bool:
+    """Whether a module of a part is built on `pyspec.run`."""
+    names = module.split(".")
+    return len(names) > 2 and names[1] not in CORE and names[2] in ON_RUN
+
+
+def may_import(importer: str, module: str) -> bool:
+    """Whether the layers allow one module of pyspec to import another."""
+    home, package = importer.split(".")[1], module.split(".")[1]
+    if is_command_line(module) and not is_command_line(importer):
+        return False
+    if home not in CORE and (home not in LAYERS or is_command_line(importer) or is_on_run(importer)):
+        return True
+    return not is_on_run(module) and package in LAYERS[home] | {home}

@@ -20,12 +20,12 @@ test_what_needs_posix_says_so = core_commands.test_what_needs_posix_says_so
 test_watch = core_commands.test_watch
 
 LOAD_ALL = """
-from importlib import import_module
 from pyspec import SpecError, run
+from pyspec.base.parts import load
 from pyspec.cli.main import COMMANDS, POSIX_COMMANDS
 
 for command in COMMANDS.keys() - POSIX_COMMANDS:
-    import_module(f"pyspec.cli.commands.{COMMANDS[command][0]}")
+    load(COMMANDS[command])
 for name in filter(str.islower, run.__all__):
     try:
         getattr(run, name)

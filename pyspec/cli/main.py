@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import errno
-import importlib
 import json
 import os
 import sys
@@ -14,73 +13,68 @@ from typing import Final
 import click
 
 import pyspec
-from pyspec.base import system
+from pyspec.base import parts, system
 from pyspec.base.cache import size_limit
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
-from pyspec.cli.output.help import MANUAL, UncutGroup
+from pyspec.cli.output.help import MANUAL, LazyCommands, UncutGroup
 from pyspec.cli.output.streams import OutputLost, WatchedOutput, prepare_streams
 from pyspec.cli.output.unread_files import showing_unread_files
 from pyspec.run.reports import exits
 
-#: task -> command -> its module in pyspec.cli.commands (imported only when it runs) and its line in `--help`
-TASKS: Final[dict[str, dict[str, tuple[str, str]]]] = {
+#: task -> command -> its line in `--help`, which so loads no command
+TASKS: Final[dict[str, dict[str, str]]] = {
     "Write a specification": {
-        "new": ("new", "Create a specification from a template, or copy one to edit."),
-        "list": ("list", "List the specifications that come with pyspec."),
-        "show": ("show", "Show a specification: summary, core, or Python."),
-        "fmt": ("fmt", "Format specifications in place."),
-        "import": ("import_tla", "Translate a TLA+ module and its configuration into a specification."),
-        "export": ("export", "Write a specification as TLA+, for TLC."),
-        "explain": ("explain", "Explain the code of an error or warning."),
+        "new": "Create a specification from a template, or copy one to edit.",
+        "list": "List the specifications that come with pyspec.",
+        "show": "Show a specification: summary, core, or Python.",
+        "fmt": "Format specifications in place.",
+        "import": "Translate a TLA+ module and its configuration into a specification.",
+        "export": "Write a specification as TLA+, for TLC.",
+        "explain": "Explain the code of an error or warning.",
     },
     "Check a specification": {
-        "check": ("check", "Model-check: explore every reachable state and check the properties."),
-        "simulate": ("simulate", "Check the properties along random walks."),
-        "prove": ("prove", "Prove invariants for any number of nodes."),
-        "tlc": ("tlc", "Check a TLA+ module with the command line and exit codes of TLC."),
-        "watch": ("watch", "Check again whenever a specification is saved."),
-        "merge": ("merge", "Merge the reports of a command that ran in shards."),
+        "check": "Model-check: explore every reachable state and check the properties.",
+        "simulate": "Check the properties along random walks.",
+        "prove": "Prove invariants for any number of nodes.",
+        "tlc": "Check a TLA+ module with the command line and exit codes of TLC.",
+        "watch": "Check again whenever a specification is saved.",
+        "merge": "Merge the reports of a command that ran in shards.",
     },
     "Test the properties, and review a change": {
-        "flaws": ("flaws", "Enable each declared flaw and check that the properties catch it."),
-        "mutate": ("mutate", "Mutation testing: list small changes that no property detects."),
-        "diff": ("diff", "Show how the behaviour of a specification changed."),
+        "flaws": "Enable each declared flaw and check that the properties catch it.",
+        "mutate": "Mutation testing: list small changes that no property detects.",
+        "diff": "Show how the behaviour of a specification changed.",
     },
     "See what a protocol does": {
-        "repl": ("repl", "Step through a model in the terminal."),
-        "explore": ("explore", "Explore a model in the browser."),
-        "diagram": ("diagram", "Draw state machines, state graphs, message charts and protocol maps."),
+        "repl": "Step through a model in the terminal.",
+        "explore": "Explore a model in the browser.",
+        "diagram": "Draw state machines, state graphs, message charts and protocol maps.",
     },
     "Check and run implementations": {
-        "refine": ("refine", "Test that an implementation refines its specification."),
-        "trace": ("trace", "Validate logs against a specification, or check client histories."),
-        "observe": ("observe", "Compare the files of real servers, such as etcd or ZooKeeper."),
-        "cluster": ("cluster", "Run a cluster of an implemented protocol."),
+        "refine": "Test that an implementation refines its specification.",
+        "trace": "Validate logs against a specification, or check client histories.",
+        "observe": "Compare the files of real servers, such as etcd or ZooKeeper.",
+        "cluster": "Run a cluster of an implemented protocol.",
     },
     "Connect other tools": {
-        "lsp": ("lsp", "Run the language server for editors."),
-        "mcp": ("mcp", "Run the Model Context Protocol server for assistants."),
+        "lsp": "Run the language server for editors.",
+        "mcp": "Run the Model Context Protocol server for assistants.",
     },
 }
-COMMANDS: Final = {name: entry for commands in TASKS.values() for name, entry in commands.items()}
+_OF_PARTS: Final = parts.list_commands()
+COMMANDS: Final = {
+    name: _OF_PARTS.get(name, f"cli.commands.{name}:command") for task in TASKS.values() for name in task
+}
 POSIX_COMMANDS: Final = ("refine", "cluster")
 _DISK_FULL: Final = (errno.ENOSPC, errno.EDQUOT)
 
 
 class LazyGroup(UncutGroup):
-    """A click group that imports each command on first use."""
+    """A click group that lists its commands by task, without importing them."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(COMMANDS)
-
-    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name not in COMMANDS:
-            return None
-        module = importlib.import_module(f"pyspec.cli.commands.{COMMANDS[cmd_name][0]}")
-        command = module.command
-        assert isinstance(command, click.Command)
-        return command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -99,11 +93,14 @@ class LazyGroup(UncutGroup):
         width = max(map(len, COMMANDS))  # one column for all groups
         for task, commands in TASKS.items():
             with formatter.section(task):
-                formatter.write_dl([(name.ljust(width), text) for name, (_, text) in commands.items()])
+                formatter.write_dl([(name.ljust(width), text) for name, text in commands.items()])
 
 
 @click.group(
-    cls=LazyGroup, epilog=MANUAL, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}
+    cls=LazyGroup,
+    commands=LazyCommands(COMMANDS),
+    epilog=MANUAL,
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.version_option(pyspec.__version__, prog_name="pyspec")
 def cli() -> None:

@@ -1,4 +1,4 @@
 """Language services for specifications being edited: diagnostics, navigation, completion, renaming.
 
-This package does not depend on any editor protocol. `pyspec.lsp` and `pyspec.mcp` serve its results.
+The modules here depend on no editor protocol. The servers in `lsp` and `mcp` offer their results.
 """

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from pyspec.base.cache import cache_dir
-from pyspec.run.background.warm import Warm
+from pyspec.editor.background.warm import Warm
 from pyspec.run.search import cache, runner
 
 REQUEST: dict[str, object] = {"model": "ci"}

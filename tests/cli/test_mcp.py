@@ -16,8 +16,8 @@ pytest.importorskip("mcp", reason="needs the extra mcp: pip install 'mcp>=2'")
 from mcp import Client, StdioServerParameters
 from mcp.server.mcpserver.exceptions import ToolError
 
-from pyspec.mcp.places import Places
-from pyspec.mcp.server import Tools
+from pyspec.editor.mcp.places import Places
+from pyspec.editor.mcp.server import Tools
 from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes

@@ -234,7 +234,7 @@ def test_a_core_that_is_already_imported_is_not_mutated(agree: Any) -> None:
 def test_maelstrom(agree: Any, monkeypatch: pytest.MonkeyPatch, verdict: str, code: int) -> None:
     """tests/codecheck starts the real processes."""
     from pyspec.codecheck.processes import MaelstromResult
-    from pyspec.run.verbs.histories import maelstrom
+    from pyspec.codecheck.verbs import maelstrom
 
     monkeypatch.setattr(maelstrom, "check_maelstrom", lambda *_, **__: MaelstromResult("lin-kv", verdict, (), ()))
     agree("refine maelstrom lin-kv node", code)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.run.background.warm import Warm
+from pyspec.editor.background.warm import Warm
 
 pytestmark = pytest.mark.processes
 

@@ -16,8 +16,8 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from pyspec import run
-from pyspec.cli.commands import watch
-from pyspec.lsp.verdicts import on_model
+from pyspec.editor.commands import watch
+from pyspec.editor.lsp.verdicts import on_model
 from pyspec.run.search.runner import Request
 from tests.cli.interrupts import heed_interrupts
 from tests.waiting import WAIT_LIMIT

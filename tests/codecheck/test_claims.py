@@ -21,7 +21,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
-from pyspec.run.verbs.refine.code_findings import AdapterCheck
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from tests.codecheck.conftest import LATCH, checked, error_of, plain
 from tests.codecheck.latch import adapter
 

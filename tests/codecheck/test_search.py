@@ -15,8 +15,8 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import NODE_FAULTS
 from pyspec.codecheck.schedule import ACTIONS, SERVICE_ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import LAG, Totals, attempt, prepared, search
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from pyspec.inference import Checker, Outcome
-from pyspec.run.verbs.refine.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.gossip import explored, gossip
 from tests.codecheck.latch import adapter

@@ -3,7 +3,7 @@
 import pytest
 
 import pyspec
-from pyspec.run.verbs.refine.code_findings import AdapterCheck
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from tests.codecheck.conftest import checked
 from tests.codecheck.orders import SPEC, orders
 

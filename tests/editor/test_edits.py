@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from lsprotocol import types as lsp
 
+from pyspec.editor.lsp.current import CurrentAnswers
 from pyspec.editor.session import Session
-from pyspec.lsp.current import CurrentAnswers
 from tests.editor.client import Editor
 from tests.editor.sessions import GATE, session, spot
 from tests.editor.texts import LOCK

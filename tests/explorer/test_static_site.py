@@ -16,10 +16,10 @@ import pytest
 import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.cli.main import guarded
+from pyspec.explorer.site import folder, runtime
+from pyspec.explorer.site.browser import BrowserAnswers
+from pyspec.explorer.site.texts import gather_files
 from pyspec.lang import load_spec
-from pyspec.run.verbs.site import folder, runtime
-from pyspec.run.verbs.site.browser import BrowserAnswers
-from pyspec.run.verbs.site.texts import gather_files
 from tests.explorer.specs import SCENARIOS
 from tests.waiting import WAIT_LIMIT
 
@@ -129,7 +129,7 @@ def test_imports_work_from_the_archive_alone(tmp_path: Path) -> None:
         archive.extractall(tmp_path / "code")
         assert "licenses/lark/LICENSE" in archive.namelist()
     program = """import json, sys
-from pyspec.run.verbs.site.browser import BrowserAnswers
+from pyspec.explorer.site.browser import BrowserAnswers
 texts = json.loads(sys.argv[1])["files"]["texts"]
 texts["shared/limits.pspec"] = texts["shared/limits.pspec"].replace("2", "1")
 print(BrowserAnswers(sys.argv[1]).answer("check", {"texts": texts, "consts": "", "flaws": []})["checked"])"""

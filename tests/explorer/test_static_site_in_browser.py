@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 import pyspec
-from pyspec.run.verbs.site import editor, runtime
+from pyspec.explorer.site import editor, runtime
 from tests.explorer.specs import MARKUP, SCENARIOS
 from tests.repository import ROOT
 from tests.waiting import WAIT_LIMIT

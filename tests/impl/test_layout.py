@@ -118,7 +118,7 @@ def codecs() -> Iterator[tuple[str, Codec]]:
 
 
 def test_each_protocol_has_its_layout_recorded() -> None:
-    """If this fails, a type has changed: `python -m pyspec.cli.commands.record_layout` adds the lines to commit."""
+    """If this fails, a type has changed: `python -m pyspec.runtime.commands.record_layout` adds the lines to commit."""
     for name, codec in codecs():
         assert layout.file_of(codec.classes).read_text(encoding="utf-8") == layout.write(codec.layout), name
 

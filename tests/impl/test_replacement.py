@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from impl.raft.messages import CODEC, Hard
 from impl.shared.causal.broadcast import Packets, Snapshot
 from impl.xdcr import Purge
-from pyspec.cli.commands.cluster import main
+from pyspec.runtime.commands.cluster import main
 from pyspec.runtime.core import protocol
 from pyspec.runtime.core.effects import Persist, Request
 from pyspec.runtime.core.protocol import Setup

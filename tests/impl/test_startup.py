@@ -14,7 +14,7 @@ from click.testing import CliRunner, Result
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from pyspec.cli.commands.cluster import main
+from pyspec.runtime.commands.cluster import main
 from pyspec.runtime.core import protocol
 from pyspec.runtime.processes import cluster, plan, startup
 from tests.impl.live import Live

@@ -10,8 +10,8 @@ from rich.console import Console
 
 from pyspec import run
 from pyspec.cli import main
-from pyspec.cli.commands import watch
-from pyspec.run.background.warm import Warm
+from pyspec.editor.background.warm import Warm
+from pyspec.editor.commands import watch
 from tests.larger.examples import COUNTS
 from tests.waiting import until
 

@@ -1,6 +1,6 @@
 """Guided walks do not pass for lack of time."""
 
-from pyspec.run.verbs.cores.searches import guided
+from pyspec.refine.verbs.searches import guided
 
 
 def test_a_budget_that_ends_before_the_first_walk_is_no_pass() -> None:

@@ -12,7 +12,7 @@ from pyspec.refine import Bounds, ProtocolMapping
 from pyspec.refine.checker import scenario
 from pyspec.refine.checker.walks import CheckedCluster
 from pyspec.refine.strategies import campaign, chaos, report
-from pyspec.run.verbs.cores.conclusion import conclude
+from pyspec.refine.verbs.conclusion import conclude
 from pyspec.runtime.core.effects import Persist, Receive, Rewrite
 from tests.docs.steps import write_examples
 

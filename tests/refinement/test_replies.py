@@ -15,7 +15,7 @@ from pyspec.refine.strategies import report, screen
 from pyspec.refine.strategies.campaign import Campaign, Found
 from pyspec.refine.strategies.chaos import random_client_run
 from pyspec.refine.strategies.shrink import smaller_scenario
-from pyspec.run.verbs.cores.conclusion import conclude, ignore_progress, publish
+from pyspec.refine.verbs.conclusion import conclude, ignore_progress, publish
 from pyspec.runtime.core.packing import pack
 from refinement.raft.embedded import build_mapping
 from tests.impl.mutants import Mutant, replies

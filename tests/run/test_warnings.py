@@ -249,7 +249,7 @@ def test_warnings_that_take_too_long_are_skipped(verb, options, module, monkeypa
     def run_out(seconds):
         raise OutOfTime
 
-    monkeypatch.setattr("pyspec.run.search.tla_verdicts.limited", run_out)
+    monkeypatch.setattr("pyspec.tla.verbs.verdicts.limited", run_out)
     module.write_text(module.read_text() + "Not in the cache.")
     result = getattr(run, verb)(module, **options)
     assert result.ok and any("W0727" in omission.claim for omission in result.skipped)

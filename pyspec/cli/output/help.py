@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 import sys
+from collections import UserDict
 from collections.abc import Mapping
 from typing import Any
 
 import click
 
+from pyspec.base import parts
 from pyspec.base.library import manual_folder
 from pyspec.run.reports import exits
 
 #: The epilog of a command whose help names a page of the manual. `\b` keeps click from wrapping the path.
 MANUAL = f"\b\nThe pages of docs/ are in {manual_folder()}"
+
+
+class LazyCommands(UserDict[str, Any]):
+    """The commands of a group. Each is given as `module:name`, and imported when it runs or its help is needed."""
+
+    def __getitem__(self, name: str) -> Any:
+        return parts.load(self.data[name])
 
 
 class UncutGroup(click.Group):

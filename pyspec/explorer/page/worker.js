@@ -26,7 +26,7 @@ async function start({ pyodide, ...setup }) {
   python.unpackArchive(code, "zip", { extractDir: "/code" });
   // The specification's folder is not on Python's path, so that none of its names can hide a module.
   python.runPython("import os, sys; sys.path[0] = '/code'; os.mkdir('/spec'); os.chdir('/spec')");
-  const { BrowserAnswers } = python.pyimport("pyspec.run.verbs.site.browser");
+  const { BrowserAnswers } = python.pyimport("pyspec.explorer.site.browser");
   answers = BrowserAnswers(JSON.stringify(setup), (distinct) => postMessage({ distinct }));
   return {};
 }

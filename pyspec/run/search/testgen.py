@@ -23,7 +23,7 @@ from pyspec.model.traces.result import CheckResult
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.search.runner import load
-from pyspec.run.search.tla_general import generate_generally
+from pyspec.tla.verbs.untyped import generate_generally
 
 
 def generate_and_save(

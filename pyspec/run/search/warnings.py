@@ -39,7 +39,7 @@ def seek_warnings(
     from pyspec.model.instances.instance import choose_model
 
     if isinstance(path, ForeignPath):
-        from pyspec.run.search.tla_verdicts import report_misfits
+        from pyspec.tla.verbs.verdicts import report_misfits
 
         misfits, skipped = report_misfits(path, consts, only_claims=True)
         return [*map(to_json, path.source().origin.warnings), *misfits], skipped

@@ -18,7 +18,6 @@ from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
-from pyspec.run.search.tla_general import walk_either_way
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -30,6 +29,7 @@ from pyspec.run.verbs.arguments import (
     positive,
 )
 from pyspec.run.verbs.results import Result, Search, failing_as
+from pyspec.tla.verbs.untyped import walk_either_way
 
 if TYPE_CHECKING:
     pass

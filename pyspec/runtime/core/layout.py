@@ -2,7 +2,7 @@
 
 A layout is kept in `layout.toml` beside the protocol's messages, or in `impl/NAME.toml` for a single-file protocol
 `impl/NAME.py`. Lines are only added, never changed, so every version can read what an earlier one wrote and can talk to
-it. `python -m pyspec.cli.commands.record_layout` adds them.
+it. `python -m pyspec.runtime.commands.record_layout` adds them.
 """
 
 import dataclasses

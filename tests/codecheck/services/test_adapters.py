@@ -25,7 +25,7 @@ from pyspec.codecheck.execution import Run
 from pyspec.codecheck.schedule import SERVICE_ACTIONS, Event, Schedule, read_schedule
 from pyspec.codecheck.search import prepared
 from pyspec.codecheck.service_faults import ServiceNemesis
-from pyspec.run.verbs.refine.code_findings import AdapterCheck
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from pyspec.sim.process import EPOCH
 from tests.codecheck.conftest import checked, error_of, plain

@@ -9,7 +9,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.conform import load_mapping
 from pyspec.observe.etcd import stretches, wal
 from pyspec.observe.systems import system
-from pyspec.run.verbs.observe import observing
+from pyspec.observe.verbs import observing
 
 pytestmark = pytest.mark.library
 

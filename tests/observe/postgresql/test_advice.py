@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def servers(monkeypatch):
-    monkeypatch.setattr("pyspec.run.verbs.observe.comparing.EXPLANATION_SECONDS", 0)
+    monkeypatch.setattr("pyspec.observe.verbs.comparing.EXPLANATION_SECONDS", 0)
     if not (versions := installed("postgresql")):
         pytest.skip("PostgreSQL is not installed: apt-get install postgresql")
     # The server's user cannot enter pytest's own folder.

@@ -28,7 +28,7 @@ FIRST = f"{1:08X}{1:016X}"
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("pyspec.run.verbs.observe.comparing.EXPLANATION_SECONDS", 0)
+    monkeypatch.setattr("pyspec.observe.verbs.comparing.EXPLANATION_SECONDS", 0)
 
 
 @pytest.fixture(params=["15", "18"])
@@ -69,7 +69,7 @@ def test_a_real_split_brain_loses_exactly_the_commits_of_clients(recorded):
 
 
 def test_a_lost_commit_is_drawn(monkeypatch):
-    monkeypatch.setattr("pyspec.run.verbs.observe.comparing.EXPLANATION_SECONDS", 600)
+    monkeypatch.setattr("pyspec.observe.verbs.comparing.EXPLANATION_SECONDS", 600)
     sources = [common().commit(4).save(Path("a")), common().promoted().save(Path("b"))]
     assert run.observe("postgresql", sources, chart="chart.svg").exit_code == 1
     assert "fail_over" in Path("chart.svg").read_text()

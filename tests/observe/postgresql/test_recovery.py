@@ -61,7 +61,7 @@ def stories(tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def _without_illustration(monkeypatch):
-    monkeypatch.setattr("pyspec.run.verbs.observe.comparing.EXPLANATION_SECONDS", 0)
+    monkeypatch.setattr("pyspec.observe.verbs.comparing.EXPLANATION_SECONDS", 0)
 
 
 def sources(folder: Path) -> list[Path]:

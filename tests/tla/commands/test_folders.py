@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from pyspec.run.background.warm import Warm
+from pyspec.editor.background.warm import Warm
 from tests.tla.commands.conftest import write
 from tests.waiting import WAIT_LIMIT
 

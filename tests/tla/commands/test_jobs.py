@@ -6,7 +6,7 @@ import pytest
 
 from pyspec import run
 from pyspec.base.deadline import OutOfTime
-from pyspec.run.verbs.tlc import searches
+from pyspec.tla.verbs.tlc import searches
 from tests.tla.tlc_record import ask_tlc
 
 LIFT = """---- MODULE Lift ----

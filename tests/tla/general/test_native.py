@@ -12,13 +12,14 @@ import pytest
 
 from pyspec import run
 from pyspec.check.options import SearchOptions
-from pyspec.run.search import runner, tla_handover
+from pyspec.run.search import runner
 from pyspec.tla.files import UNTYPED_CHECKPOINT
 from pyspec.tla.general import checking, liveness
 from pyspec.tla.general.native import library, walks
 from pyspec.tla.general.native.graph import NativeGraph
 from pyspec.tla.general.walks import WalkPlan
 from pyspec.tla.model import TlaModel
+from pyspec.tla.verbs import handover
 from tests import sweeps
 from tests.tla.general.cases import CASES, COUNT, PLAIN, TREE
 from tests.tla.general.random_modules import EXTENDS, ModuleWriter
@@ -180,8 +181,8 @@ def test_every_random_set_of_subsets_is_searched(tmp_path: Path, count: int, sta
 def test_a_long_search_is_translated_if_that_is_enough(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, formula: str, is_typed: bool
 ) -> None:
-    monkeypatch.setattr(tla_handover, "WIDEST_SECONDS", 0)
-    monkeypatch.setattr(tla_handover, "PATIENCE", 1e12)
+    monkeypatch.setattr(handover, "WIDEST_SECONDS", 0)
+    monkeypatch.setattr(handover, "PATIENCE", 1e12)
     body = GRID.replace("99", "399").replace("ToString({x})", "name") + f"Inv == {formula}"
     report = run.tlc([str(write(tmp_path, body, PLAIN))]).to_json()
     assert (report["exit_code"], report["distinct"], "inputs" not in report) == (0, 160_000, is_typed)
@@ -191,8 +192,8 @@ def test_a_long_search_is_translated_if_that_is_enough(
 def test_a_long_search_loses_no_warning(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, last: int, codes: list[str]
 ) -> None:
-    monkeypatch.setattr(tla_handover, "WIDEST_SECONDS", 0)
-    monkeypatch.setattr(tla_handover, "PATIENCE", 1e12)
+    monkeypatch.setattr(handover, "WIDEST_SECONDS", 0)
+    monkeypatch.setattr(handover, "PATIENCE", 1e12)
     update = f"[name EXCEPT ![1 + ((x + y) \\div {last})] = 0]"
     body = GRID.replace("99", "399").replace('"0"', "<<0>>").replace("ToString({x})", update)
     body += "Inv == (x + y = 798 => x = y) /\\ (x + y = 799 => x > y)"
@@ -237,7 +238,7 @@ Inv == Cardinality(x) < 4"""
 def test_a_translation_that_is_slower_is_given_up(tmp_path: Path) -> None:
     body = "VARIABLES x, y\nInit == x \\in 0..9999 /\\ y = 0\nNext == y < 9999 /\\ y' = y + 1 /\\ x' = x\nInv == TRUE"
     request = runner.Request(TlaModel(write(tmp_path, body, PLAIN)).fitted("tight"), threads=1)
-    unbeatable = tla_handover.HandOver(generated=10**12, seconds=0)
+    unbeatable = handover.HandOver(generated=10**12, seconds=0)
     assert unbeatable.try_translation(functools.partial(runner.search_and_report, request, None), None) is None
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from pyspec.run.search.tla_verdicts import TwoSearches
+from pyspec.tla.verbs.verdicts import TwoSearches
 
 
 @pytest.fixture(autouse=True)

@@ -325,7 +325,7 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
     report["warnings"] = warnings
     if not tla.is_tla(path):
         return report
-    from pyspec.run.verbs.prove.tla_lemmas import in_tla
+    from pyspec.tla.verbs.lemmas import in_tla
 
     return with_omissions(in_tla(report, path, request), path, unsought)
 

@@ -1,0 +1,1 @@
+"""The functions of `pyspec.run` that validate logs."""

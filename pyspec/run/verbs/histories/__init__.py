@@ -1,1 +1,0 @@
-"""The commands that check what clients saw: `linearizable`, `transactions` and `maelstrom`."""
