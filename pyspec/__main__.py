@@ -18,12 +18,9 @@ def main() -> None:
     gc.set_threshold(400_000, 20, 20)  # syntax trees and states are many objects, and hardly any is in a cycle
     sys.unraisablehook = repeat_interrupt
     try:
-        from pyspec.base.class_code import keeping_class_code
+        from pyspec.cli.main import main as run
 
-        with keeping_class_code():
-            from pyspec.cli.main import main as run
-
-            run()
+        run()
     except KeyboardInterrupt:
         leave(interrupted("--json" in sys.argv))
     except RuntimeError as wrong:  # Python 3.11 wraps an interrupt that arrives while a class is created

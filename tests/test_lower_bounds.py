@@ -21,16 +21,16 @@ NEEDED = [*SETTINGS["build-system"]["requires"], *SETTINGS["project"]["dependenc
 #: The extras that users install, except `mpi`, which needs an MPI library.
 TRIED_EXTRAS = sorted(EXTRAS.keys() - {"dev", "docs", "mpi"})
 TRIED = [requirement for name in TRIED_EXTRAS for requirement in EXTRAS[name]]
-#: An application that pinned its dependencies on this day keeps them all, but for these two.
+#: An application that pinned its dependencies on this day keeps them all, but for these.
 PINNED_ON = "2025-12-31"
-MUST_BE_NEWER = ("fakeredis", "graphviz-pure")
+MUST_BE_NEWER = ("fakeredis", "graphviz-pure", "mcp")
 #: The tests of the code that depends most on the version of a package, by that package.
 SENSITIVE = {
     "click": "tests/cli/test_main.py",
+    "cramjam": "tests/observe/zookeeper/test_recordings.py",
     "cvc5": "tests/prove/test_second.py",
     "greenlet": "tests/sim/test_threads.py",
     "lupa": "tests/codecheck/services/test_redis.py",
-    "msgspec": "tests/conform/test_fetching.py",
     "pygls": "tests/editor/test_server.py",
     "python-sat": "tests/prove/test_relational.py::test_circuits_find_lemmas_that_the_prover_confirms",
     "sphinx, mkdocs, reportlab": "tests/ext/test_sites.py",
@@ -83,8 +83,7 @@ def run_uv(*words: str, text: str = "") -> str:
 
 
 def pin_lower_bounds() -> str:
-    # The oldest mcp imports a private function that pydantic has since removed.
-    return "\n".join((*map(lowest, (*NEEDED, *TRIED)), "pydantic<2.12"))
+    return "\n".join(map(lowest, (*NEEDED, *TRIED)))
 
 
 def pin_like_an_application() -> str:

@@ -14,8 +14,6 @@ from multiprocessing import Pipe
 from multiprocessing.connection import Connection
 from typing import Any, TypeVar
 
-from pyspec.base.class_code import keeping_class_code
-
 T = TypeVar("T")
 Progress = Callable[[str], object]
 #: The caller's import path comes first, since pyspec itself may be found only there.
@@ -71,8 +69,7 @@ def serve(descriptor: int) -> None:
     os.register_at_fork(after_in_child=caller.close)  # or the caller would not notice the death of this process
     message: tuple[str, Any]
     try:
-        with keeping_class_code():  # unpickling imports most of pyspec
-            work = caller.recv()
+        work = caller.recv()
         threading.Thread(target=_end_with_caller, args=(caller,), daemon=True).start()
         message = ("returned", work(lambda text: caller.send(("progress", text))))
     except BaseException as wrong:  # noqa: BLE001 - the caller raises it again

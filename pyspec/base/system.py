@@ -41,7 +41,7 @@ def is_browser() -> bool:
 def require_posix(what: str) -> None:
     """Raises SpecError (E0913) on a system without POSIX."""
     if not is_posix():
-        from pyspec.base.diagnostics import error  # late: this module loads before `keeping_class_code` applies
+        from pyspec.base.diagnostics import error  # late: every start loads this module, and few need that one
 
         raise error("E0913", f"{what} needs a POSIX system, such as Linux or macOS; on Windows, run it in WSL")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import io
+import json
 import os
 import re
 import zlib
@@ -15,19 +16,8 @@ MOST_CHARACTERS = 16_000_000
 MOST_BYTES = 1 << 30
 """The most bytes in a file that is read whole."""
 
-#: Byte-order marks. UTF-32 comes before UTF-16, because its mark starts with that of UTF-16.
-_MARKS = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF32_LE, "utf-32-le"),
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
 _LINE_END = re.compile("\r\n|\r|\n")
 _STRAY = re.compile("[\udc80-\udcff]")
-#: The magic numbers of common binary formats, and their descriptions.
-_OTHERS = ((b"\x1f\x8b", "compressed (gzip)"), (b"PK\x03\x04", "a spreadsheet or another zip archive"),
-           (b"\x28\xb5\x2f\xfd", "compressed (zstd)"), (b"%PDF", "a PDF"))  # fmt: skip
 
 
 class Undecodable(ValueError):
@@ -43,21 +33,10 @@ class TooLarge(Undecodable):
     """Input above a limit on its size or nesting; `why` names the limit. `line` is 0 for a whole file."""
 
 
-def encoding_of(start: bytes) -> tuple[str, int]:
-    """Detect the encoding from a file's first bytes.
-
-    Returns it with the length of the byte-order mark; default UTF-8.
-    """
-    for mark, name in _MARKS:
-        if start.startswith(mark):
-            return name, len(mark)
-    head = start[:64]
-    pairs = len(head) // 2
-    if pairs > 1 and head[1::2].count(0) >= 0.7 * pairs and head[0::2].count(0) == 0:
-        return "utf-16-le", 0
-    if pairs > 1 and head[0::2].count(0) >= 0.7 * pairs and head[1::2].count(0) == 0:
-        return "utf-16-be", 0
-    return "utf-8", 0
+def encoding_of(start: bytes) -> str:
+    """UTF-8, UTF-16 or UTF-32, as the standard library tells them apart by a file's first four bytes."""
+    has_hole = start.startswith(bytes(4))  # as in a log that was truncated while its writer had it open
+    return "utf-8" if has_hole else json.detect_encoding(start)
 
 
 def is_encoding(name: str) -> bool:
@@ -68,32 +47,20 @@ def is_encoding(name: str) -> bool:
         return False
 
 
-def decode(data: bytes, encoding: str | None = None) -> str:
+def decode(data: bytes, errors: str = "strict") -> str:
     """Decode a whole file and remove its byte-order mark. Line ends are unchanged.
 
-    Without `encoding`, UTF-16 and UTF-32 are detected from the first bytes, and everything else is UTF-8. Raises
-    Undecodable rather than guess a code page, since a wrong guess would silently change the text.
+    Raises Undecodable rather than guess a code page, since a wrong guess would silently change the text.
     """
-    _must_be_text(data)
-    detected, mark = encoding_of(data)
-    name = encoding or detected
-    rest = data[mark:] if codecs.lookup(name).name.startswith(("utf", codecs.lookup(detected).name)) else data
     try:
-        return rest.decode(name)
+        return data.decode(encoding_of(data), errors)
     except UnicodeDecodeError as wrong:
-        before = rest[: wrong.start].decode(name, "replace")
-        line = len(_LINE_END.findall(before)) + 1
-        shown = f"byte 0x{rest[wrong.start]:02x}" if wrong.start < len(rest) else "its end"
-        raise Undecodable(line, f"it is not text in {name.upper()} ({shown})") from None
+        before = wrong.object[: wrong.start].decode(wrong.encoding, "replace")
+        why = f"it is not text in {wrong.encoding.upper()} (byte 0x{wrong.object[wrong.start]:02x})"
+        raise Undecodable(len(_LINE_END.findall(before)) + 1, why) from None
 
 
-def _must_be_text(start: bytes) -> None:
-    for mark, what in _OTHERS:
-        if start.startswith(mark):
-            raise Undecodable(1, f"it is not text, but {what}")
-
-
-def read_text(path: str | Path, encoding: str | None = None, most_bytes: int = MOST_BYTES) -> str:
+def read_text(path: str | Path, most_bytes: int = MOST_BYTES, errors: str = "strict") -> str:
     """The text of a file, each line ended by a line feed; raises OSError or Undecodable."""
     parts: list[bytes] = []
     with open(path, "rb") as file:
@@ -103,7 +70,7 @@ def read_text(path: str | Path, encoding: str | None = None, most_bytes: int = M
             size += len(part)
     if max(stated, size) > most_bytes:
         raise TooLarge(0, f"the file has more than {most_bytes >> 20:,} MiB, which is the limit")
-    return with_line_feeds(decode(b"".join(parts), encoding))
+    return with_line_feeds(decode(b"".join(parts), errors))
 
 
 def with_line_feeds(text: str) -> str:
@@ -123,9 +90,7 @@ def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = Fa
 
         try:
             file = gzip.GzipFile(fileobj=raw) if gunzip and raw.peek(2).startswith(b"\x1f\x8b") else raw
-            start = file.peek(64)
-            _must_be_text(start)
-            name = encoding or encoding_of(start)[0]
+            name = encoding or encoding_of(file.peek(4))
             with io.TextIOWrapper(file, name, "surrogateescape") as lines:
                 while line := lines.readline(MOST_CHARACTERS + 1):
                     if len(line) > MOST_CHARACTERS and not line.endswith("\n"):
@@ -133,7 +98,7 @@ def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = Fa
                         raise TooLarge(number, why)
                     yield line.removeprefix("\ufeff")
                     number += 1
-        except UnicodeDecodeError:
+        except UnicodeError:
             raise Undecodable(number, f"it is not text in {name.upper()}") from None
         except (EOFError, zlib.error, gzip.BadGzipFile):
             raise Undecodable(number, "its gzip data is damaged or cut off") from None

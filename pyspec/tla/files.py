@@ -175,10 +175,7 @@ def _with_suffix(stem: str, suffix: str) -> str:
 
 
 def _read(file: Path) -> str:
-    try:
-        return read_text(file, most_bytes=MOST_BYTES)
-    except Undecodable:
-        return read_text(file, "latin-1", MOST_BYTES)
+    return read_text(file, MOST_BYTES, "backslashreplace")
 
 
 def _text(file: Path) -> str:

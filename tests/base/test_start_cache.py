@@ -1,11 +1,10 @@
 """What is kept between starts of the command never changes a result."""
 
-import dataclasses
 import os
 
 import pytest
 
-from pyspec.base import class_code, program
+from pyspec.base import program
 from pyspec.base.cache import load_record, read, store_record, write
 from pyspec.base.library import library
 from pyspec.run.catalogue import about
@@ -37,19 +36,6 @@ def test_a_record_in_the_place_of_another_is_a_miss(cache, kind):
     assert [read(kind, digit * 64) for digit in "abc"] == [b"holds", b"violated", None]
     next(cache.rglob("*aaaa*")).replace(next(cache.rglob("*bbbb*")))
     assert read(kind, "b" * 64) is None
-
-
-def test_classes_of_one_shape_share_code_but_not_defaults(monkeypatch):
-    def make_point(default):
-        with class_code.keeping_class_code():
-            body = {"__annotations__": {"x": int}, "x": default, "__module__": class_code.__name__}
-            return dataclasses.dataclass(frozen=True)(type("Point", (), body))()
-
-    assert make_point(1).x == 1
-    assert load_record("classes base")
-    monkeypatch.setattr(class_code, "compile", None, raising=False)
-    assert make_point(2).x == 2
-    assert "exec" not in vars(dataclasses)
 
 
 def test_the_identity_is_kept_until_a_file_is_replaced(tmp_path, monkeypatch):

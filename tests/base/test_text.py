@@ -15,17 +15,17 @@ def test_the_encoding_is_detected_from_the_first_bytes(encoding: str) -> None:
     assert decode(TEXT.encode(encoding)) == TEXT
 
 
-def test_a_code_page_is_read_when_it_is_named_and_never_guessed() -> None:
+def test_a_code_page_is_never_guessed() -> None:
     data = "one\ntwo\nAnna Müller\n".encode("cp1252")
     with pytest.raises(Undecodable) as wrong:
         decode(data)
     assert wrong.value.line == 3 and "0xfc" in wrong.value.why
-    assert decode(data, "cp1252") == "one\ntwo\nAnna Müller\n"
 
 
-def test_a_named_encoding_with_a_mark() -> None:
-    assert decode(TEXT.encode("utf-8-sig"), "utf-8") == TEXT
-    assert decode(TEXT.encode("utf-16"), "utf-16-le") == TEXT
+@pytest.mark.parametrize(("written", "named"), [("utf-8-sig", "utf-8"), ("utf-16", "utf-16-le")])
+def test_a_named_encoding_with_a_mark(written: str, named: str, tmp_path: Path) -> None:
+    (tmp_path / "log").write_text("größe\n", written)
+    assert list(lines_in(tmp_path / "log", named)) == ["größe\n"]
 
 
 def test_an_empty_file_is_an_empty_text() -> None:
@@ -56,8 +56,12 @@ def test_half_a_character_at_the_end(tmp_path: Path) -> None:
     assert wrong.value.line > 1
 
 
-def test_binary_formats_are_named_in_the_error(tmp_path: Path) -> None:
+def test_a_binary_file_is_refused(tmp_path: Path) -> None:
     (tmp_path / "log").write_bytes(gzip.compress(b"one\n"))
-    for read in (lambda path: list(lines_in(path)), read_text):
-        with pytest.raises(Undecodable, match="gzip"):
-            read(tmp_path / "log")
+    with pytest.raises(Undecodable, match="not text in UTF-8"):
+        read_text(tmp_path / "log")
+
+
+def test_a_log_may_begin_with_a_hole(tmp_path: Path) -> None:
+    (tmp_path / "log").write_bytes(bytes(8) + b"one\ntwo\n")
+    assert list(lines_in(tmp_path / "log"))[1] == "two\n"

@@ -38,7 +38,7 @@ MODULES = [
     "pyspec.cli.main",
     "click",
     "pyspec.cli.commands.check",
-    "pyspec.lang.text.tables",
+    "pyspec.lang.text.grammar",
     "pyspec.native.search.engine",
 ]
 
@@ -55,7 +55,7 @@ def test_ctrl_c_while_the_program_is_loaded(module: str) -> None:
     assert done.stderr.strip() == "pyspec: interrupted before there was an answer"
 
 
-@pytest.mark.parametrize("module", ["pyspec.cli.main", "pyspec.lang.text.tables"])
+@pytest.mark.parametrize("module", ["pyspec.cli.main", "pyspec.lang.text.grammar"])
 def test_ctrl_c_while_the_program_is_loaded_with_json(module: str) -> None:
     done = loading(module, "--json")
     assert (done.returncode, done.stderr.strip()) == (exits.BUDGET, "")

@@ -7,7 +7,6 @@ from random import Random
 
 import pytest
 
-from pyspec.base.fast_json import LEAST_BYTES
 from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import ABSENT, getter, reader
 from pyspec.conform.log.mapping import LogForm
@@ -49,25 +48,3 @@ def test_a_line_is_one_whole_object(line):
             return None
 
     assert parsed(reader(LogForm())) == parsed(json.loads)
-
-
-def test_long_files_are_decoded_like_short_ones():
-    def parse(read, line):
-        try:
-            return repr(read(line))
-        except ValueError as wrong:
-            return repr(wrong)
-
-    random = Random(0)
-    values = ["NaN", "1e999", "-0", "-0.0", "01", "1.", '"\\ud800"', '"\udc80"', '"\\u0000é\\ud83d\\ude00"', '"\t"']
-    values += ['1, "a": 2', "1,", "1}{", "1" * 4000, "1" * 4001, "19933688932870350000", str(2**64), str(-(2**63) - 1)]
-    for depth in (98, 99, 100, 5000):
-        values += ["[" * depth + "]" * depth, '{"":' * depth + "{}" + "}" * depth]
-    for _ in range(1000):
-        digits = random.randrange(10 ** random.randrange(1, 30))
-        values += [str(digits), f"-0.{digits}e{random.randrange(-330, 330)}"]
-        values.append("".join(random.choices('[]{}",:1.e- \\u', k=random.randrange(6))))
-    plain = reader(LogForm())
-    fast = reader(LogForm(), LEAST_BYTES)
-    for line in ["[]\n", "3\n", *(f'{{"{key}":{text}}}\n' for text in values for key in ("", "a"))]:
-        assert parse(fast, line) == parse(plain, line)

@@ -3,8 +3,6 @@
 import json
 import random
 
-import pytest
-
 from pyspec.base.diagnostics import SpecError
 from pyspec.histories.linear.history import make_history, read_history
 from pyspec.histories.linear.in_order import UnusualHistory, read_in_order
@@ -56,18 +54,3 @@ def test_both_readers_agree(tmp_path):
             continue
         quick += 1
     assert 200 < quick < 1300
-
-
-@pytest.mark.parametrize(
-    "odd",
-    ["", "{},", "{} {}", "{}, 1", '{"a": [{}\n{}]}\n{},{}', '{"a": [1\n{}]}, 2', '{"a": "\n{"}', "{", '{"a": 1e3}']
-    + ['{"a": ' + value + "}" for value in ("[" * 100 + "]" * 100, "[" * 99 + "]" * 99, "1" * 4001)]
-    + ['{"a": ' + value + "}" for value in ("NaN", "1e999", "9007199254740993.0", "1" * 30, '{"b": [0.10]}')],
-    ids=lambda text: text[:20],
-)
-def test_blocks_are_read_like_single_lines(odd, monkeypatch):
-    text = '{"n": 1}\n' * 9 + odd + '\n{"n": 2}' * 9
-    single = attempt(lambda: list(formats.records(text, "h")))
-    monkeypatch.setattr(formats, "_BLOCK", 60)
-    monkeypatch.setattr("pyspec.base.fast_json.LEAST_BYTES", 0)
-    assert attempt(lambda: list(formats.records(text, "h"))) == single

@@ -16,7 +16,6 @@ from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.walk import descendants
 from pyspec.lang.text import grammar, lalr
 from pyspec.lang.text.lexer import lex
-from pyspec.lang.text.tables import load_tables
 from tests.metamorphic import rewrites
 from tests.metamorphic.generate import generate
 from tests.metamorphic.questions import NotCompared
@@ -38,7 +37,7 @@ def list_constructs() -> set[str]:
         for rule in grammar.load_lark().rules
         if rule.alias or not (rule.origin.name.startswith("_") or rule.options.expand1)
     }
-    words = {*grammar.export_tables()["terminals"].keys() - {"int", "string"}, *NAMED_KEYWORDS}
+    words = {*grammar.list_terminals().keys() - {"int", "string", "_NL", "_INDENT", "_DEDENT"}, *NAMED_KEYWORDS}
     return {*(f"rule {x}" for x in rules), *(f"word {x}" for x in words), *(f"operator {x}" for x in OPERATORS)}
 
 
@@ -77,9 +76,9 @@ def _add_refinement(subject: Subject) -> Subject:
 def _list_syntax(text: str) -> Iterator[str]:
     for chunk in lalr.chunks(lex(Source("generated", text)).lines):
         tokens = lalr._stream(chunk)
-        kinds = tuple(load_tables().classify(tokens))
+        kinds = tuple(token.kind for token in tokens)
         if kinds not in _RULES:
-            tree: Any = lalr._parse_with_lark(tokens, "decl", "generated")
+            tree: Any = grammar.parse_tree(tokens, "decl", "generated")
             _RULES[kinds] = {f"rule {node.data}" for node in tree.iter_subtrees()}
         yield from _RULES[kinds]
         yield from (f"word {token.text}" for token in tokens if token.kind != "name" or token.text in NAMED_KEYWORDS)

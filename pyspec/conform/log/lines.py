@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -12,8 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from pyspec.base.diagnostics import error
-from pyspec.base.fast_json import make_object_decoder
-from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, check_json, load_json
+from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS, load_json
 from pyspec.base.source import Span
 from pyspec.base.text import TooLarge, Undecodable, lines_in, stray_byte
 from pyspec.conform.log.logfmt import pairs
@@ -206,23 +204,6 @@ def _json_line(text: str) -> Record | None:
     return found if type(found) is dict else None
 
 
-def _make_json_reader(size: int) -> Callable[[str], Record | None]:
-    decode = make_object_decoder(size)
-    if decode is None:
-        return _json_line
-    shallow = len('{"":}') * MOST_DEPTH  # objects alone cannot nest too deeply in a line of this length
-
-    def read(text: str) -> Record | None:
-        try:
-            if len(text) > shallow or "[" in text:
-                check_json(text)
-            return decode(text)
-        except ValueError:
-            return _json_line(text)
-
-    return read
-
-
 def _logfmt_line(text: str) -> Record | None:
     return pairs(text) or None
 
@@ -233,13 +214,10 @@ def _rest(text: str) -> Record:
     return found or {}
 
 
-def reader(form: LogForm, size: int = 0) -> Callable[[str], Record | None]:
-    """Returns the line parser for a format. It returns None, or raises ValueError, for a line in another format.
-
-    `size` is that of the file.
-    """
+def reader(form: LogForm) -> Callable[[str], Record | None]:
+    """Returns the line parser for a format. It returns None, or raises ValueError, for a line in another format."""
     if form.format == "json":
-        return _make_json_reader(size)
+        return _json_line
     if form.format == "logfmt":
         return _logfmt_line
     patterns = [re.compile(pattern) for pattern in form.patterns]
@@ -298,7 +276,7 @@ def lines_of(path: str, form: LogForm, tally: LineTally | None = None) -> Iterat
     folder and ending), `@line`, and, if the mapping looks at it, `@previous`.
     """
     stem = Path(path).stem
-    parse = reader(form, os.path.getsize(path) if os.path.isfile(path) else 0)
+    parse = reader(form)
     wanted = tester(form.only)
     memory = Memory(form)
     skip = form.unmatched == "skip"

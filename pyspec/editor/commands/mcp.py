@@ -21,6 +21,6 @@ def command() -> int:
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("anyio", "mcp", "mcp_types", "pydantic"):
             raise
-        raise error("E0910", "the server needs the package mcp", hint="pip install 'mcp>=1.13'") from None
+        raise error("E0910", "the server needs the package mcp", hint="pip install 'mcp>=2'") from None
     start()
     return exits.OK

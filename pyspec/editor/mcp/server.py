@@ -14,6 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final, TypeVar
 
+from mcp.server.mcpserver import MCPServer
+from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import ToolAnnotations
 from pydantic import Field, ValidationError
 
@@ -23,7 +25,6 @@ from pyspec.editor.answers import Answers
 from pyspec.editor.background.warm import Job, Warm
 from pyspec.editor.mcp import answers
 from pyspec.editor.mcp.places import Places, Refused, written
-from pyspec.editor.mcp.sdk import MCPServer, ToolError
 from pyspec.editor.session import Session, Superseded
 from pyspec.run.catalogue import list_library
 from pyspec.run.reference import explain_code

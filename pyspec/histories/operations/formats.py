@@ -9,8 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.fast_json import ObjectDecoder, make_object_decoder
-from pyspec.base.limits import MOST_DEPTH, check_json, load_json, too_long
+from pyspec.base.limits import check_json, load_json, too_long
 from pyspec.base.source import Span
 from pyspec.base.text import MOST_CHARACTERS, TooLarge, with_line_feeds
 from pyspec.histories.operations import edn
@@ -25,7 +24,6 @@ _LOGGED = re.compile(
 )
 _EDN_OPERATION = re.compile(r"[\[(\s]*(?:\{|:?\w+\s+:(?:invoke|ok|fail|info)\b.*\])")
 _PREFIX = 100_000  # characters of a line that determine its format
-_BLOCK = 50_000  # characters that are decoded at once; their records still fit the processor's cache
 _KINDS = ("invoke", "ok", "fail", "info")
 
 
@@ -114,12 +112,6 @@ def _json(text: str, name: str) -> Iterator[Record]:
         skip(at + 1)
         listed = True
     letter = past_space()
-    decode = make_object_decoder(len(text), read_decimal)
-    while decode and not listed and (end := text.find("\n{", at + _BLOCK)) > 0:
-        if not (block := _decode_lines(text[at:end], decode)):
-            break
-        yield from enumerate(block, line)
-        skip(end + 1)
     while letter and not (listed and letter == "]"):
         try:
             value, end = decoder.raw_decode(text, at)
@@ -144,21 +136,6 @@ def _json(text: str, name: str) -> Iterator[Record]:
         letter = past_space()
     if listed and (letter != "]" or text[at + 1 :].strip()):
         raise bad(name, line, "the list is not closed" if not letter else "there is text after the end of the list")
-
-
-def _decode_lines(text: str, decode: ObjectDecoder) -> list[dict[str, Any]] | None:
-    """Decodes lines at once, if each has one object and is within the limits."""
-    lines = text.split("\n")
-    longest = max(map(len, lines))
-    if longest > MOST_CHARACTERS:
-        return None
-    try:
-        if longest > len("[]") * MOST_DEPTH:
-            for line in lines:
-                check_json(line)
-        return list(map(decode, lines))
-    except ValueError:
-        return None
 
 
 def _no_json(text: str, name: str, line: int, wrong: json.JSONDecodeError) -> SpecError:

@@ -1,11 +1,7 @@
-"""What lark does with `grammar.lark`: it computes the tables, and parses a text again to explain its syntax error.
-
-Loading lark takes longer than checking a small specification, so a text without errors does not need this module.
-"""
+"""Parses tokens with lark and `grammar.lark`, and builds the syntax tree."""
 
 from __future__ import annotations
 
-import marshal
 import sys
 from collections.abc import Sequence
 from functools import cache
@@ -15,11 +11,13 @@ from typing import Any
 import lark
 from lark.exceptions import UnexpectedToken
 from lark.lexer import PatternStr
-from lark.parsers.lalr_analysis import Shift
 
 from pyspec import __version__
 from pyspec.base.cache import folder_for_module
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.source import Span
+from pyspec.lang import syntax
+from pyspec.lang.text.build import RULES
 from pyspec.lang.text.lexer import Token
 from pyspec.lang.text.messages import unexpected
 
@@ -36,51 +34,18 @@ def load_lark() -> lark.Lark:
     return lark.Lark(text, propagate_positions=True, cache=stored, **options)
 
 
-def export_tables() -> dict[str, Any]:
-    """The arguments of `tables.Tables`, as plain data."""
-    parser = load_lark()
-    table: Any = parser.parse_interactive(None, "decl").parser_state.parse_conf.parse_table
-    numbers = {rule: number for number, rule in enumerate(parser.rules)}
-    rows = {
-        state: {
-            str(symbol): target if action is Shift else ~numbers[target] for symbol, (action, target) in row.items()
-        }
-        for state, row in table.states.items()
-    }
-    literals = {t.pattern.value: str(t.name) for t in parser.terminals if isinstance(t.pattern, PatternStr)}
-    return {
-        "terminals": {**literals, "int": "INT", "string": "STRING", "label": "LABEL"},
-        "ends": {start: (table.start_states[start], table.end_states[start]) for start in _START},
-        "rows": {state: marshal.dumps(row) for state, row in rows.items()},
-        "rules": [_export_rule(rule) for rule in parser.rules],
-    }
+@cache
+def list_terminals() -> dict[str, str]:
+    """The terminal for each kind of token. Any other kind is a name."""
+    words = {one.pattern.value: str(one.name) for one in load_lark().terminals if isinstance(one.pattern, PatternStr)}
+    layout = {kind: kind for kind in ("_NL", "_INDENT", "_DEDENT")}
+    return {**words, **layout, "int": "INT", "string": "STRING", "label": "LABEL"}
 
 
-def _export_rule(rule: Any) -> tuple[object, ...]:
-    """The fields of a `tables.Production`."""
-    assert rule.expansion, "a node gets its span from its first and last token"
-    symbols = enumerate(rule.expansion)
-    children = []
-    for is_absent in rule.options.empty_indices or [False] * len(rule.expansion):
-        if is_absent:
-            children.append(("absent", 0))
-            continue
-        place, symbol = next(symbols)
-        if not symbol.is_term:
-            children.append(("list" if symbol.name.startswith("_") else "node", place))
-        elif rule.options.keep_all_tokens or not symbol.filter_out:
-            children.append(("token", place))
-    name = str(rule.origin.name)
-    builder = None if name.startswith("_") else str(rule.alias or name)
-    return name, len(rule.expansion), tuple(children), builder, bool(rule.options.expand1 and not rule.alias)
-
-
-def parse_tree(terminals: Sequence[str], tokens: Sequence[Token], start: str, file: str) -> Any:
+def parse_tree(tokens: Sequence[Token], start: str, file: str) -> Any:
     """Lark's parse tree. Raises SpecError with the tokens that were expected."""
-    stream = [
-        lark.Token(terminal, t.text, None, t.span.line, t.span.column, t.span.end_line, t.span.end_column)
-        for terminal, t in zip(terminals, tokens, strict=True)
-    ]
+    terminals = list_terminals()
+    stream = [_convert(token, terminals.get(token.kind, "NAME")) for token in tokens]
     parser = load_lark().parse_interactive(None, start)
     fed = 0
     try:
@@ -91,3 +56,26 @@ def parse_tree(terminals: Sequence[str], tokens: Sequence[Token], start: str, fi
     except UnexpectedToken as wrong:
         accepts = set(wrong.accepts or wrong.expected)
         raise SpecError([unexpected(stream, min(fed, len(stream) - 1), wrong.token, accepts, file)]) from None
+
+
+def _convert(token: Token, terminal: str) -> lark.Token:
+    span = token.span
+    return lark.Token(terminal, token.text, None, span.line, span.column, span.end_line, span.end_column)
+
+
+def build_syntax(tree: Any, file: str, depth: int = 0) -> Any:
+    """The syntax tree for a parse tree. Raises the SpecError of a rule's builder, or RecursionError."""
+    if tree is None:  # an optional part that is absent
+        return None
+    if isinstance(tree, lark.Token):
+        return syntax.Name(str(tree), span=_span_of(tree, file))
+    if depth >= sys.getrecursionlimit() // 2:  # the later passes are recursive, and need more frames for each level
+        raise RecursionError
+    children = []
+    for child in tree.children:  # a comprehension would take a second frame
+        children.append(build_syntax(child, file, depth + 1))
+    return RULES[tree.data](_span_of(tree.meta, file), children)
+
+
+def _span_of(place: Any, file: str) -> Span:
+    return Span(file, place.line, place.column, place.end_line, place.end_column)

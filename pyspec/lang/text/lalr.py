@@ -6,10 +6,10 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import syntax
 from pyspec.lang.text.edit_syntax import attach_differences
+from pyspec.lang.text.grammar import build_syntax, parse_tree
 from pyspec.lang.text.guarantee_syntax import HINT
 from pyspec.lang.text.lexer import SOFT, Line, Token
 from pyspec.lang.text.messages import closest
-from pyspec.lang.text.tables import load_tables
 
 
 def _after(span: Span) -> Span:
@@ -53,20 +53,7 @@ def _parse(lines: list[Line], start: str, file: str) -> object:
     tokens = _stream(lines)
     if start == "expr":  # a standalone expression has no line terminators
         tokens = [token for token in tokens if token.kind != "_NL"]
-    try:
-        node = load_tables().parse(tokens, start)
-    except (SpecError, RecursionError):
-        _parse_with_lark(tokens, start, file)  # an error against the grammar goes first, wherever it stands
-        raise
-    if node is None:
-        _parse_with_lark(tokens, start, file)
-    return node
-
-
-def _parse_with_lark(tokens: list[Token], start: str, file: str) -> object:
-    from pyspec.lang.text.grammar import parse_tree
-
-    return parse_tree(load_tables().classify(tokens), tokens, start, file)
+    return build_syntax(parse_tree(tokens, start, file), file)
 
 
 def chunks(lines: list[Line]) -> list[list[Line]]:

@@ -74,7 +74,8 @@ def _reader(file: io.BufferedReader) -> Iterator[list[Raw]]:
     start = file.peek(4096)
     if start.startswith(ARCHIVE):
         return _archived_oplog(file)
-    encoding = encoding_of(start[:64])[0]
+    # The length of a BSON document has zero bytes, so only a byte-order mark shows that this is not UTF-8.
+    encoding = "utf-16" if encoding_of(start) == "utf-16" else "utf-8"
     # The length of a BSON document may begin with the byte of `{` or `[`, but it ends with a byte that text lacks.
     if re.match(r"(?s)(?!.{0,3}[\0\1])\ufeff?\s*([\[{]|$)", start.decode(encoding, "replace")):
         return _json(file, encoding)

@@ -18,6 +18,7 @@ _SETS = {"boolean_set": "BOOLEAN", "string_set": "STRING"}
 _SETS |= {"nat_number_set": "Nat", "int_number_set": "Int", "real_number_set": "Real"}
 _BASES = {"binary_number": 2, "octal_number": 8, "hex_number": 16}
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}
+_ESCAPES |= {f"x{byte:x}": chr(byte) for byte in range(128, 256)}  # how `read_text` gives a byte that is not UTF-8
 #: tree-sitter's name -> ours, for constructs that have only subexpressions
 _PLAIN = {"finite_set_literal": "set", "tuple_literal": "tuple"}
 _PLAIN |= {"set_of_functions": "functions", "step_expr_or_stutter": "box", "step_expr_no_stutter": "angle"}
@@ -151,7 +152,7 @@ class Builder:
         text = text_of(raw)
         value: bool | int | str
         if raw.type == "string":
-            value = re.sub(r"\\(.)", lambda found: _ESCAPES.get(found[1], found[1]), text[1:-1])
+            value = re.sub(r"\\(x[89a-f][0-9a-f]|.)", lambda found: _ESCAPES.get(found[1], found[1]), text[1:-1])
         elif raw.type == "boolean":
             value = text == "TRUE"
         elif len(text) > 64:

@@ -77,10 +77,7 @@ class Modules:
 
     def _read(self, path: Path, span: Span) -> Module:
         try:
-            try:
-                text = read_text(path)
-            except Undecodable:
-                text = read_text(path, "latin-1")  # older files have such letters in their comments
+            text = read_text(path, errors="backslashreplace")  # older files have Latin-1 in their comments
         except (OSError, Undecodable) as wrong:
             why = wrong.strerror if isinstance(wrong, OSError) else wrong
             raise error("E0026", f"cannot read {path}: {why}", span) from None
