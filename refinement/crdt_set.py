@@ -51,7 +51,7 @@ class SetMapping(ProtocolMapping):
     free = frozenset({"Replica.store", "Replica.added", "Replica.removed"})
     exemptions = (
         Exemption(
-            ["strong_convergence", "same_updates_converge", "adds_win", "inflationary"],
+            ["same_updates_converge", "adds_win", "inflationary"],
             "they scan a replica for each dot",
             every=10,
             runs=(*RANDOM, "live"),

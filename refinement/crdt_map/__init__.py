@@ -33,8 +33,8 @@ class MapMapping(HashesMapping):
     small_sizes = {"Replica": 2, "Key": 1, "MAX": 1, "Packet": 1}
     exemptions = (
         Exemption(
-            ["strong_convergence", "increments_are_kept"],
-            "they compare all pairs of 48 replicas",
+            ["increments_are_kept"],
+            "it compares all pairs of 48 replicas",
             every=5,
             runs=(*RANDOM, "live"),
         ),

@@ -47,8 +47,8 @@ class GaleraMapping(ListClients, OrderedMapping):
     rare_options = (*OrderedMapping.rare_options, {"sync_wait": True})
     exemptions = (
         Exemption(
-            ["no_lost_update", "no_concurrent_writes", "first_committer_wins"],
-            "they compare all pairs of write sets",
+            ["first_committer_wins"],
+            "it compares all pairs of write sets",
             every=20,
             runs=(*RANDOM, "live"),
         ),

@@ -18,13 +18,6 @@ from refinement.shared.redis_client import RedisClient
 from refinement.vector_clock.dynamo import Quorums
 from refinement.vector_clock.quorums import QuorumMapping
 
-OVER_WRITES = (
-    "no_lost_update",
-    "no_false_concurrency",
-    "clock_soundness",
-    "writes_are_kept",
-)
-
 
 class VersionMapping(QuorumMapping):
     """Maps the store with version vectors and siblings."""
@@ -39,8 +32,8 @@ class VersionMapping(QuorumMapping):
     small_sizes = {"Replica": 2, "Client": 1, "Packet": 1, "MAX": 1}
     free = frozenset({"Session.context", "Session.known", "Packet.siblings", "Packet.seen", "Replica.seen"})
     exemptions = (
-        Exemption(OVER_WRITES, "they compare all writes with each other", every=20, runs=RANDOM),
-        Exemption(OVER_WRITES, "too slow for the number of writes in a live run", runs=["live"]),
+        Exemption(["writes_are_kept"], "it compares all writes with each other", every=20, runs=RANDOM),
+        Exemption(["writes_are_kept"], "too slow for the number of writes in a live run", runs=["live"]),
     )
     unimplemented = {**QuorumMapping.unimplemented, **dict.fromkeys(("sync", "send_state", "forget"), "see `free`")}
     options = {**QuorumMapping.options, "patience_ms": 600}

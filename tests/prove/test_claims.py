@@ -30,10 +30,10 @@ FIRST = replace(OPTIONS, first_only=True)
 QUICK = {
     "fenced_lock": {"tokens_are_unique", "fenced_order", "tokens_grow"},
     "pbft_certificates": {"one_certificate"},
-    "redis_lock": {"mutual_exclusion", "token_uniqueness", "fenced_order", "owner_only_release"},
+    "redis_lock": {"mutual_exclusion", "token_uniqueness", "writes_are_fenced", "locks_are_not_stolen"},
     "redlock": {"mutual_exclusion"},
     "crdt_counter": {"value_is_what_was_seen", "own_updates_are_kept", "strong_convergence"},
-    "crdt_map": {"reset_remove", "strong_convergence"},
+    "crdt_map": {"increments_are_kept", "reset_stays_reset"},
 }
 SLOW = {
     "proofs/crdt_op_refinement": {"refines_crdt_op"},  # a set of records that hold sets
@@ -50,19 +50,14 @@ SLOW = {
     "proofs/pbft_safety": {"agreement", "validity", "reply_validity", "decisions_are_final"},
     "raft_membership_core": {"agreement", "election_safety", "leader_completeness"},
     "zab_core": {"primary_uniqueness", "primary_integrity", "agreement", "primary_order", "integrity"},
-    "galera": {"same_verdicts", "equal_at_equal_seqno", "no_lost_update", "durability"},
-    "crdt_set": {"observed_remove", "strong_convergence"},
-    "crdt_register": {"strong_convergence", "no_causal_loss", "inflationary"},
+    "galera": {"same_verdicts", "equal_at_equal_seqno", "first_committer_wins", "durability"},
+    "crdt_set": {"adds_win", "same_updates_converge"},
+    "crdt_register": {"same_writes_converge", "no_causal_loss", "inflationary"},
     "causal_crdt_core": {"causal_reads", "read_your_writes", "monotonic_reads", "same_changes"},
     "proofs/crdt_op_convergence": {"strong_convergence", "counter_value"},
-    "proofs/vector_clock_causality": {
-        "no_lost_update",
-        "no_false_concurrency",
-        "clock_soundness",
-        "strong_convergence",
-    },
+    "proofs/vector_clock_causality": {"writes_are_kept", "siblings_have_concurrent_clocks", "same_writes_converge"},
     "proofs/xdcr_convergence": {
-        "strong_convergence",
+        "same_versions_converge",
         "most_updates_win",
         "last_writer_wins",
         "no_lost_causal_update",
@@ -213,11 +208,11 @@ BROKEN = {
     "proofs/xdcr_convergence": {
         "no_tie_break": ("same_versions_converge", "on_Mutation"),
         "metadata_tie": ("same_versions_converge", "on_Mutation"),
-        "wall_clock": ("mutations_are_updates", "update"),
+        "wall_clock": ("clocks_and_revisions_increase", "update"),
         "source_wins": ("only_winners_replace", "on_Mutation"),
         "purges_tombstones": ("only_winners_replace", "purge"),
         "restarts_revisions": ("clocks_and_revisions_increase", "update"),
-        "write_not_synced": ("document_was_seen", "crash"),
+        "write_not_synced": ("only_winners_replace", "crash"),
     },
     "proofs/multi_paxos_safety": {
         "forgets_promise": ("voters_joined", "on_Accept"),

@@ -61,7 +61,9 @@ def test_what_is_inductive_has_none() -> None:
     assert Nearby(instance).find(names, cpu_time() + 1.5) == {}
 
 
-@pytest.mark.parametrize(("name", "broken"), [("raft_snapshots", "election_safety"), ("xdcr", "strong_convergence")])
+@pytest.mark.parametrize(
+    ("name", "broken"), [("raft_snapshots", "election_safety"), ("xdcr", "same_versions_converge")]
+)
 def test_large_states(name: str, broken: str) -> None:
     instance = instantiate(load_spec(library_path(name)), "ci")
     found = Nearby(instance).find([broken], cpu_time() + 60)

@@ -178,22 +178,3 @@ def test_a_harmless_action_passes(tmp_path, name):
     sizes = {"Client": 1} if name == "vector_clock" else {}  # a stale `known` multiplies the states
     checked = run.check(write_with_action(tmp_path, name, HARMLESS[name]), consts=sizes, threads=1)
     assert checked.exit_code == 0, checked.text
-
-
-@pytest.mark.parametrize(
-    ("name", "edit"),
-    [
-        ("xdcr", "on_Mutation: d.origin != self becomes wins(d, doc)"),
-        ("crdt_register", "on_State: seen += {w} becomes seen += {last!}"),
-    ],
-)
-def test_converges_keeps_its_released_meaning(tmp_path, name, edit):
-    """It also says that every site learns of the writes that lose."""
-    path = tmp_path / "mine.pspec"
-    files = copy_specification("mine", str(library_path(name)))[0]
-    files["mine.pspec"] += f"const LAZY: bool = true\n    in {edit}\n"
-    write_all((tmp_path / file, text) for file, text in files.items())
-    checks = (
-        run.check(path, only=[claim], consts={"MAX": 1}, engine="python") for claim in ("converges", "reads_converge")
-    )
-    assert [checked.exit_code for checked in checks] == [1, 0]

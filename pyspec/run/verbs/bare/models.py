@@ -14,7 +14,6 @@ from dataclasses import replace
 
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.folding import get_truth
-from pyspec.run.verbs.bare.sections import name_superseded
 from pyspec.run.verbs.bare.splices import ParsedText
 
 #: A model that pins no more states than this is searched in seconds.
@@ -103,8 +102,7 @@ def _add_faults(default: s.ModelDecl, others: list[s.ModelDecl]) -> s.ModelDecl:
 
 
 def _list_needed(file: ParsedText, models: Mapping[str, s.ModelDecl], gone: Collection[str]) -> Iterator[s.ModelDecl]:
-    """Yield the model in which each flaw violates a guarantee, or an earlier form of one."""
-    gone = set(gone) - name_superseded(file)
+    """Yield the model in which each flaw violates a guarantee."""
     for flaw in file.decls:
         if isinstance(flaw, s.FlawDecl) and any(claim.name not in gone for claim in flaw.violates):
             base = flaw.model or s.Name(_get_default(models).name)

@@ -15,7 +15,7 @@ from pyspec.run.verbs.bare.drawings import mentions
 from pyspec.run.verbs.bare.folding import fix_switches
 from pyspec.run.verbs.bare.models import write_importer_model
 from pyspec.run.verbs.bare.pruning import count_uses
-from pyspec.run.verbs.bare.sections import list_guarantees, list_within, locate_sections, name_superseded
+from pyspec.run.verbs.bare.sections import list_guarantees, list_within, locate_sections
 from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 
 
@@ -70,7 +70,7 @@ def strip_proof(
     text = f"{proof.apply(splices).text}\n{write_importer_model(proof, switches)}"
     proof = fix_switches(ParsedText(proof.path, text), switches)
     idle = {decl.name for decl in proof.decls if isinstance(decl, s.PropertyDecl) and mentions(decl, gone)}
-    return remove_claims(proof, idle | name_superseded(main) | name_superseded(proof))
+    return remove_claims(proof, idle)
 
 
 def move_definitions(copy: ParsedText, proof: ParsedText, others: list[ParsedText]) -> tuple[ParsedText, ParsedText]:

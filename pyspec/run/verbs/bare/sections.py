@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import pairwise
 
 from pyspec.lang import syntax as s
 from pyspec.run.verbs.bare.splices import HEADING, ParsedText
 
 
-def locate_sections(file: ParsedText, title: str = "") -> list[range]:
-    """The offsets from each heading that begins with `title` to the next heading."""
-    sections = []
-    for heading in HEADING.finditer(file.text):
-        if heading[1].lower().startswith(title):
-            following = HEADING.search(file.text, heading.end())
-            sections.append(range(heading.start(), following.start() if following else len(file.text)))
-    return sections
+def locate_sections(file: ParsedText) -> list[range]:
+    """The offsets from each heading to the next."""
+    starts = [heading.start() for heading in HEADING.finditer(file.text)]
+    return [range(start, end) for start, end in pairwise([*starts, len(file.text)])]
 
 
 def list_guarantees(file: ParsedText) -> list[s.Claim]:
@@ -33,9 +30,3 @@ def locate_guarantees(file: ParsedText) -> range:
 def list_within(file: ParsedText, sections: Iterable[range]) -> list[s.Decl]:
     """The declarations of these sections."""
     return [decl for section in sections for decl in file.decls if file.locate(decl)[0] in section]
-
-
-def name_superseded(file: ParsedText) -> set[str]:
-    """The earlier forms of guarantees, which a file has only so that their names keep their meaning."""
-    decls = list_within(file, locate_sections(file, "superseded"))
-    return {decl.name for decl in decls if isinstance(decl, s.PropertyDecl | s.LivenessDecl)}
