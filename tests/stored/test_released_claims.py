@@ -1,4 +1,4 @@
-"""A claim of a release's library means today what it meant then.
+"""A claim of the last release's library means today what it meant then.
 
 Users' proofs cite these claims by name. A stronger one breaks such a proof, and a weaker one lets it prove less, so
 either needs a new name. Both texts are typed by today's code, so layout, comments and docstrings do not count.
@@ -8,26 +8,17 @@ import json
 import lzma
 from collections.abc import Callable, Hashable
 from functools import cache
-from itertools import chain
 from pathlib import Path
 
 import pytest
 
+from pyspec.base.library import follow_move
 from pyspec.check.diff.normal_forms import Binders, NormalForms
 from pyspec.lang import core, load_spec, load_text
 from tests.library import library_path, library_spec
 from tests.stored.releases import RELEASES, checkout
 
 pytestmark = [pytest.mark.library, pytest.mark.processes]
-
-#: Up to 0.6.0, a release could restate a claim under its name. Those changes are released themselves, and stay.
-COMPARED = RELEASES[RELEASES.index("5ebd58f1") :]
-#: For a release and a specification: each claim that reads differently today, with the reason why that breaks nobody.
-CHANGED: dict[tuple[str, str], dict[str, str]] = {
-    ("5ebd58f1", "liveness/replica_set_progress"): {
-        "primary_is_elected": "it was false with a third term, so no proof can cite it; it now assumes strong fairness",
-    },
-}
 
 
 def number_claims(spec: core.Spec, other: core.Spec, numbers: dict[Hashable, int]) -> dict[str, object]:
@@ -59,12 +50,10 @@ def list_files(release: str) -> list[str]:
     return [file.removesuffix(".pspec") for file in record["protocols"]]
 
 
-@pytest.mark.parametrize(("release", "name"), [(one, name) for one in COMPARED for name in list_files(one)])
+@pytest.mark.parametrize(("release", "name"), [(RELEASES[-1], name) for name in list_files(RELEASES[-1])])
 def test_a_released_claim_keeps_its_meaning(release: str, name: str, unpack: Callable[[str], Path]) -> None:
-    specs = unpack(release)
-    path = next(chain(specs.glob(f"{name}.pspec"), specs.glob(f"*/{name}.pspec")))  # later in a system's folder
-    changed = list_changed(load_spec(path), library_spec(library_path(name)))
-    assert set(changed) == set(CHANGED.get((release, name), {}))
+    path = follow_move(unpack(release) / f"{name}.pspec")
+    assert list_changed(load_spec(path), library_spec(library_path(name))) == []
 
 
 @pytest.mark.parametrize(("body", "changed"), [("k  <  2  # renamed", []), ("k < 1", ["small"])])

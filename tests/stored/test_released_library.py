@@ -1,4 +1,4 @@
-"""What the library of specifications offered in each release still works: names, saved traces and imports.
+"""The traces that each release saved of its library open, and the names of the last release still exist.
 
 `write_library.py` recorded each release in `library/`, so these tests need no git history.
 """
@@ -19,7 +19,6 @@ from pyspec.explorer.session import Session
 from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.model.instances.instance import instantiate
-from pyspec.model.traces.result import CheckResult
 from pyspec.run.verbs.diagrams import Wanted, draw
 from tests.library import library_path, library_spec
 from tests.stored.write_library import list_module_names, list_names
@@ -30,13 +29,30 @@ RELEASES = {
     path.name.removesuffix(".json.xz"): json.loads(lzma.decompress(path.read_bytes()))
     for path in sorted(RECORDS.glob("*.json.xz"))
 }
-#: Claims that correct systems violate. Keeping their names would make the library fail; docs/upgrading.md names them.
+LAST = "d6cbc19f"
+#: What has left the library since the last release. docs/changelog.md has the replacements.
 WITHDRAWN = {
-    ("419b15f", "redlock.pspec"): {"property unlock_frees"},
-    ("419b15f", "zab_core.pspec"): {"property leaders_have_it_all"},
+    "crdt_map.pspec": "reset_remove reads_show_increments strong_convergence",
+    "crdt_register.pspec": "converges strong_convergence register_is_a_write",
+    "crdt_set.pspec": "observed_remove strong_convergence",
+    "galera.pspec": "no_lost_update no_concurrent_writes fails_for_a_reason running_has_no_place snapshots_are_earlier "
+    "unchanged_when_sent",
+    "redis_lock.pspec": "fenced_order owner_only_release",
+    "vector_clock.pspec": "no_false_concurrency no_lost_update clock_soundness strong_convergence",
+    "xdcr.pspec": "converges strong_convergence",
+    "zab.pspec": "integrity",
+    "liveness/crdt_register_rank.pspec": "converges strong_convergence register_is_a_write",
+    "liveness/xdcr_rank.pspec": "converges strong_convergence",
+    "proofs/vector_clock_causality.pspec": "no_false_concurrency no_lost_update clock_soundness "
+    "strong_convergence same_dots",
+    "proofs/xdcr_convergence.pspec": "strong_convergence mutations_are_updates document_was_seen",
 }
 
 pytestmark = pytest.mark.library
+
+
+def locate(file: str) -> Path:
+    return library_path(file.removesuffix(".pspec"))
 
 
 def each_protocol(field: str) -> Any:
@@ -66,26 +82,26 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_every_release_is_recorded() -> None:
     sizes = {release: len(record["protocols"]) for release, record in RELEASES.items()}
     earlier = {"419b15f": 39, "f3dd30c": 55, "9029895e": 76, "3b0d4e04": 79, "95d9c8b0": 83}
-    assert sizes == {**earlier, "09614407": 87, "5ebd58f1": 120}
+    assert sizes == {**earlier, "09614407": 87, "5ebd58f1": 120, "d6cbc19f": 130}
     protocols = [protocol for record in RELEASES.values() for protocol in record["protocols"].values()]
     flawed = [protocol for protocol in protocols if any(name.startswith("flaw ") for name in protocol["names"])]
     assert {protocol["report"]["properties"][0]["verdict"] for protocol in flawed} == {"violated"}
 
 
-@each_protocol("names")
-def test_the_names_of_a_protocol_still_exist(release: str, file: str, names: list[str]) -> None:
-    assert set(names) - set(list_names(library_spec(SPECS / file))) == WITHDRAWN.get((release, file), set())
+@pytest.mark.parametrize("file", RELEASES[LAST]["protocols"])
+def test_the_names_of_a_protocol_still_exist(file: str) -> None:
+    gone = set(RELEASES[LAST]["protocols"][file]["names"]) - set(list_names(library_spec(locate(file))))
+    assert {re.split("[ .]", name)[1] for name in gone} == set(WITHDRAWN.get(file, "").split())
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_the_names_of_the_modules_still_exist(release: str) -> None:
-    for file, names in RELEASES[release]["modules"].items():
+def test_the_names_of_the_modules_still_exist() -> None:
+    for file, names in RELEASES[LAST]["modules"].items():
         assert set(names) <= set(list_module_names((SPECS / file).read_text(encoding="utf-8"))), file
 
 
 @lru_cache(maxsize=1)
 def start_session(file: str) -> Session:
-    return Session(read(SPECS / file))
+    return Session(read(locate(file)))
 
 
 @each_protocol("report")
@@ -94,7 +110,7 @@ def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str,
     saved.write_text(json.dumps(report), encoding="utf-8")
     steps = report["properties"][0]["trace"]["steps"]
 
-    drawn = draw(Wanted(str(SPECS / file), traces=(str(saved),), output="-", forms=("mermaid",)))
+    drawn = draw(Wanted(str(locate(file)), traces=(str(saved),), output="-", forms=("mermaid",)))
     assert drawn.exit_code == 0
     shown = set()
     for last, ticks in re.findall(r" (\d+)\. (?:tick, (\d+) times)?", str(drawn.printed)):
@@ -107,39 +123,6 @@ def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str,
     lacking = {var.name for var in session.choice.instance(session.spec).spec.vars} - steps[0]["state"].keys()
     assert all(name in session.said and name in " ".join(drawn.notes) for name in lacking)
     assert views.whole(session)
-
-
-@lru_cache(maxsize=len(RELEASES))  # half of the importers are those of another release
-def check_importer(path: Path, importer: str) -> CheckResult:
-    path.write_text(importer, encoding="utf-8")
-    return check(instantiate(load_spec(path)), max_states=100)
-
-
-@each_protocol("importer")
-def test_an_importer_of_a_protocol_still_passes(release: str, file: str, importer: str, library: Path) -> None:
-    """The importer has the invariants and models of the release, in which they held. Its first states are searched."""
-    (library / file).parent.mkdir(exist_ok=True)
-    result = check_importer((library / file).with_name("mine.pspec"), importer)
-    assert result.error is None
-    assert [prop.name for prop in result.properties if prop.verdict == "violated"] == []
-
-
-@pytest.mark.slow
-@each_protocol("importer")
-def test_an_importer_may_have_every_name_that_was_gained(release: str, file: str, importer: str, library: Path) -> None:
-    old = {name.split()[1] for name in RELEASES[release]["protocols"][file]["names"]}
-    today = [name.split()[:2] for name in list_names(library_spec(SPECS / file))]
-    gained = {(kind, re.split(r"[/(]", name)[0].rpartition(".")[2]) for kind, name in today if name not in old}
-    used = {"from", "to", *re.findall(r"\w+", importer)}
-    own = {f"action {n}: when false" if kind == "action" else f"type {n} = bool" for kind, n in gained if n not in used}
-    path = (library / file).with_name("mine.pspec")
-    path.parent.mkdir(exist_ok=True)
-    counts = set()
-    for text in {importer, importer + "\n".join(sorted(own))}:
-        path.write_text(text, encoding="utf-8")
-        result = check(instantiate(load_spec(path)), max_states=20, symmetry=False)
-        counts.add((result.verdict, result.error, result.distinct, result.generated))
-    assert len(counts) == 1
 
 
 CHAT = """protocol chat

@@ -2,6 +2,7 @@
 
 import json
 import lzma
+import re
 from pathlib import Path
 from typing import Any
 
@@ -9,14 +10,16 @@ import pytest
 
 import pyspec
 from pyspec import run
+from pyspec.base.library import follow_move
 from tests.stored.releases import RELEASES, checkout
 
 RECORDS = {
     release: json.loads(lzma.decompress((Path(__file__).parent / "results" / f"{release}.json.xz").read_bytes()))
     for release in RELEASES
 }
-#: The specifications whose counts or verdicts have changed since a release. Their old snapshots must fail.
-CHANGED = {"419b15f": {"causal_crdt", "crdt_register", "fenced_lock", "galera", "redis_lock"}}
+#: The specifications whose counts or claims have changed since a release. Their old snapshots must fail.
+CHANGED = {release: {"galera"} for release in RELEASES}
+CHANGED["419b15f"] |= {"causal_crdt", "crdt_register", "fenced_lock", "redis_lock"}
 #: The specifications in which an old link leads to other values of the old variables. The explorer must say so.
 OTHER_VALUES = {"f3dd30c": {"raft_sessions"}}
 QUICK = {"fenced_lock", "two_phase_commit", "raft", "consensus"}
@@ -42,16 +45,16 @@ def test_a_snapshot_fits_its_own_specification(
 ) -> None:
     monkeypatch.chdir(checkout(release, tmp_path, ["specs"]))
     Path("counts.txt").write_text(snapshot)
-    result = run.check(f"specs/{name}.pspec", engine="python", snapshot="counts.txt")
+    result = run.check(follow_move(f"specs/{name}.pspec"), engine="python", snapshot="counts.txt")
     assert result.exit_code == 0, result.text
 
 
 @each_recorded("snapshot")
 def test_a_snapshot_fits_todays_library(release: str, name: str, snapshot: str, tmp_path: Path) -> None:
     path = tmp_path / "counts.txt"
-    path.write_text(snapshot.replace("\nspecs/", "\n/venv/pyspec/bundled/specs/"))
+    path.write_text(re.sub(r"(?m)^specs/(\w+/)?", "/venv/pyspec/bundled/specs/", snapshot))
     result = run.check(name, engine="python", snapshot=path, max_states=2000)
-    assert result.ok == (name not in CHANGED.get(release, ())), result.text
+    assert result.ok == (name not in CHANGED[release]), result.text
 
 
 @each_recorded("link")

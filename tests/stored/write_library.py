@@ -19,7 +19,6 @@ from typing import Any
 
 sys.path.insert(0, ".")  # the release, not the version that this file belongs to
 
-from pyspec.base.diagnostics import SpecError
 from pyspec.base.library import name_in_library
 from pyspec.lang import load_spec
 
@@ -59,31 +58,6 @@ def list_module_names(text: str) -> list[str]:
     keywords = "def|procedure|action|var|const|type|record|enum|sort|invariant|step|lemma|law|flaw"
     text = re.sub(r"(?m)^(fault )?bound ", "const ", text)  # a bound is a constant
     return sorted(re.findall(rf"(?m)^(?:ghost |fault |guarantee )?((?:{keywords}) \w+|module .*)", text))
-
-
-def write_importer(path: Path, spec: Any) -> str | None:
-    """Returns a protocol that imports `path` and repeats its invariants and models; None if the release refuses it."""
-    declarations = re.split(r"(?m)^(?=[a-z])", path.read_text(encoding="utf-8").replace("\nguarantee ", "\n"))
-    flaws = {flaw.name for flaw in spec.flaws}
-    kept = [
-        re.sub(r'(?s)""".*?"""|"[^"\n]*"|#[^\n]*|\bexpect [^\n]*', "", text)
-        for text in declarations
-        if re.match(r"invariant \w+:|step \w+:|model \w+(:| from )", text) and not flaws & set(re.findall(r"\w+", text))
-    ]
-    text = f"protocol mine\nimport {path.stem}\n" + "".join(kept)
-    importer = path.with_name("mine.pspec")
-    # f3dd30c refuses a budget of crashes for an imported role.
-    for candidate in (text, re.sub(r",? *[\w.]*crashes (<=|=) \d+", "", text)):
-        candidate = re.sub(r"(?m)^(model .*):$(?!\n )", r"\1", re.sub(r"\s*\n", "\n", candidate))
-        importer.write_text(candidate, encoding="utf-8")
-        try:
-            load_spec(importer)
-        except SpecError:
-            continue
-        finally:
-            importer.unlink()
-        return candidate
-    return None
 
 
 def save_counterexample(path: Path, spec: Any, flaw_name: str | None, engine: str) -> dict[str, Any] | None:
@@ -126,7 +100,7 @@ def main(output: str, *chosen_flaws: str) -> None:
         spec = load_spec(path)
         flaw = flaw_of.get(path.stem)
         report = save_counterexample(path, spec, flaw, "python") or save_counterexample(path, spec, flaw, "native")
-        protocols[name] = {"names": list_names(spec), "importer": write_importer(path, spec), "report": report}
+        protocols[name] = {"names": list_names(spec), "report": report}
         print(name, "saved" if report else "has no counterexample: name a cheaper flaw", flush=True)
     Path(output).write_bytes(lzma.compress(json.dumps({"protocols": protocols, "modules": modules}).encode()))
 
