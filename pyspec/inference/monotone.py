@@ -10,7 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import descendants, expressions, rewritten, variables_named, variables_written
+from pyspec.lang.core.formulas import replace_locals
+from pyspec.lang.core.walk import descendants, expressions, variables_named, variables_written
 
 #: That the first expression is at most the second.
 Fact = tuple[object, object]
@@ -99,7 +100,7 @@ class _Known:
         self._facts = [fact for fact in self._facts if all(map(stays, fact))]
 
     def _expand(self, expr: core.Expr) -> core.Expr:
-        return rewritten(expr, lambda part: self._names.get(part.name) if isinstance(part, core.Local) else None)
+        return replace_locals(expr, self._names)
 
     def _facts_of(self, cond: core.Expr) -> list[Fact]:
         if not isinstance(cond, core.Op):

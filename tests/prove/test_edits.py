@@ -7,13 +7,13 @@ import pytest
 from pyspec import run
 from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove import engine
 from pyspec.prove.conditions import solve
 from pyspec.prove.conditions.solve import Outcome
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.induction import Place, at_place
 from pyspec.prove.counterexamples.premises import PremiseSearch
-from pyspec.prove.counterexamples.sizes import Sizes
 from pyspec.prove.edits import Edit, compare, take_fingerprints
 from pyspec.prove.unfinished import ProofWatcher
 from pyspec.run.verbs import prove as prove_verb

@@ -21,6 +21,7 @@ from pyspec.check.diff.projection import match_variables
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
+from pyspec.lang.core.formulas import flatten
 from pyspec.lang.core.type_walk import type_parts
 
 TAKEN = "taken "  # the prefix of the functions that stand for `taken(action)`
@@ -149,7 +150,7 @@ class NormalForms:
             return self._number_taken(node.op, node.args, binders)
         if node.op in ("and", "or"):
             neutral = self._true if node.op == "and" else self._false
-            items = {self.of(item, binders) for item in _flatten(node, node.op)} - {neutral}
+            items = {self.of(item, binders) for item in flatten(node, node.op)} - {neutral}
             if not items:
                 return neutral
             return items.pop() if len(items) == 1 else self.number(node.op, frozenset(items))
@@ -203,7 +204,7 @@ class NormalForms:
             for var in self._own_variables
             if (after := f"{var}..next") in following
         }
-        conjuncts = {self.of(item, inside) for item in _flatten(function.body, "and")}
+        conjuncts = {self.of(item, inside) for item in flatten(function.body, "and")}
         return self.number("taken", frozenset(conjuncts - frames), self.of(arguments, binders))
 
     def _number_ranges(
@@ -312,14 +313,6 @@ class NormalForms:
                 "assign", self._variables[statement.var], self.of((statement.path, statement.value), binders)
             )
         return self.of(statement, binders)
-
-
-def _flatten(node: core.Expr, operator: str) -> Iterator[core.Expr]:
-    if isinstance(node, core.Op) and node.op == operator:
-        for item in node.args:
-            yield from _flatten(item, operator)
-    else:
-        yield node
 
 
 def _list_ordering_names(of: ty.Type) -> tuple[Hashable, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from pyspec.base.lazy import cached_property
@@ -10,6 +10,7 @@ from pyspec.check.edge.wider import CountingMachine, Move
 from pyspec.check.temporal.fair import Fair
 from pyspec.check.temporal.lasso import name_unfairness
 from pyspec.lang import core
+from pyspec.lang.core.formulas import flatten
 from pyspec.lang.core.safety import safety_part
 from pyspec.lang.core.temporal import ASSUMING, FAIRNESS, is_temporal, operands
 from pyspec.lang.core.walk import descendants, locals_in
@@ -90,7 +91,7 @@ class LivenessClaim:
 
     @cached_property
     def _lasting(self) -> list[core.Expr]:
-        parts = () if self._assumed is None else _list_conjuncts(safety_part(self._assumed))
+        parts = () if self._assumed is None else flatten(safety_part(self._assumed), "and", ASSUMING)
         return [part for part in parts if _is_lasting(part)]
 
     def _evaluate(self, formula: core.Expr, states: Sequence[State], loop: int, params: Arguments) -> bool:
@@ -143,14 +144,6 @@ def _ask_for_steps(assumed: core.Expr) -> core.Expr:
     if assumed.op in FAIRNESS:
         return connect("and", *reversed(assumed.args))  # after its condition, if it has one
     return connect("or", *(part for part in map(_ask_for_steps, assumed.args) if part is not FALSE))
-
-
-def _list_conjuncts(formula: core.Expr) -> Iterator[core.Expr]:
-    if isinstance(formula, core.Op) and formula.op in ("and", ASSUMING):
-        for part in formula.args:
-            yield from _list_conjuncts(part)
-    else:
-        yield formula
 
 
 def _is_lasting(formula: core.Expr) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Sized
 from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
-from itertools import count, islice, pairwise
+from itertools import pairwise
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError
@@ -23,6 +23,7 @@ from pyspec.model.data.values import Map, Rec, Value
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import Instance, choose_model
+from pyspec.model.instances.sizes import count_elements, resize_elements
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.replay import step_of
 from pyspec.model.traces.steps import Step
@@ -260,9 +261,8 @@ def _add(instance: Instance, name: str, more: int) -> Value:
         value = instance.constants[name]
         assert isinstance(value, int)
         return value + more
-    elements = instance.sort(name).elements or ()
-    names = (f"{name.rpartition('.')[2]}{number}" for number in count(1))
-    return (*map(str, elements), *islice((other for other in names if other not in elements), more))
+    elements = [str(element) for element in instance.sort(name).elements or ()]
+    return resize_elements(name, elements, len(elements) + more)
 
 
 def loosen_ranges(instance: Instance, names: Collection[str]) -> Instance:
@@ -288,7 +288,7 @@ def list_choices(bounds: Sequence[str]) -> list[tuple[str, ...]]:
 
 def count_nodes(instance: Instance) -> int:
     """The size of the largest sort. After as many rounds, each node has had its turn."""
-    return max((len(instance.sort(name).elements or ()) for name in instance.spec.sorts), default=1)
+    return max(count_elements(instance).values(), default=1)
 
 
 def find_threshold(instance: Instance) -> int:

@@ -13,8 +13,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 from pyspec.check.forgetting.formulas import (
-    FALSE,
-    TRUE,
     MessageFields,
     Requirement,
     both,
@@ -22,7 +20,6 @@ from pyspec.check.forgetting.formulas import (
     for_all,
     given,
     let,
-    list_conjuncts,
     list_values,
     negate,
 )
@@ -30,6 +27,7 @@ from pyspec.check.forgetting.rules import Earlier, ForgetRule, ForgetRules
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import list_bound
+from pyspec.lang.core.formulas import FALSE, TRUE, list_conjuncts
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import children, descendants, locals_in
 

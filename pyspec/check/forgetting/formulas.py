@@ -12,14 +12,13 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import FALSE, TRUE, chain, list_conjuncts
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import locals_in, rewritten
 from pyspec.model.data.domains import cardinality
 
 Requirement = core.Expr | None
-TRUE = core.Lit(BOOL, True)
-FALSE = core.Lit(BOOL, False)
 #: The most combinations of fields that are tried in a state. With more, the check would cost more than the rule saves.
 MOST_VALUES = 4096
 
@@ -27,14 +26,12 @@ MOST_VALUES = 4096
 def both(*parts: Requirement) -> Requirement:
     """The conjunction, from left to right."""
     needed = tuple(operand for part in parts if part is not None for operand in list_conjuncts(part))
-    if len(needed) > 1:
-        return core.Op(BOOL, "and", needed)
-    return needed[0] if needed else None
+    return chain("and", *needed) if needed else None
 
 
 def either(*parts: core.Expr) -> core.Expr:
     """The disjunction of at least one part."""
-    return core.Op(BOOL, "or", parts) if len(parts) > 1 else parts[0]
+    return chain("or", *parts)
 
 
 def negate(cond: core.Expr) -> core.Expr:
@@ -67,13 +64,6 @@ def if_unchanged(of_step: core.Expr) -> core.Expr:
 def list_values(of: ty.Type) -> core.Expr:
     """The set of all values of a type."""
     return core.Domain(ty.Set(value_type(of)), of)
-
-
-def list_conjuncts(cond: core.Expr) -> list[core.Expr]:
-    """The operands of nested `and`s."""
-    if isinstance(cond, core.Op) and cond.op == "and":
-        return [part for arg in cond.args for part in list_conjuncts(arg)]
-    return [cond]
 
 
 class MessageFields:

@@ -11,12 +11,13 @@ from functools import partial
 from typing import Literal, NamedTuple
 
 from pyspec.check.forgetting.conditions import ForgetConditions
-from pyspec.check.forgetting.formulas import FALSE, TRUE, Requirement, both, either, given, if_unchanged, negate
+from pyspec.check.forgetting.formulas import Requirement, both, either, given, if_unchanged, negate
 from pyspec.check.forgetting.rules import ForgetRules
 from pyspec.check.renaming import evaluated_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders, spell_binders
+from pyspec.lang.core.formulas import FALSE, TRUE
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, variables_written
 from pyspec.model.instances.instance import Instance

@@ -6,7 +6,6 @@ import operator
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import chain, count, islice
 from typing import Literal, NamedTuple
 
 from pyspec.check.claims import claims_of
@@ -17,6 +16,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.queries.forged import narrow_forging
 from pyspec.model.instances.chosen import drop_properties
 from pyspec.model.instances.instance import Instance, instantiate
+from pyspec.model.instances.sizes import resize_elements
 
 SizeKind = Literal["nodes", "values", "bound", "faults", "limit"]
 #: A model's limits are one setting of this name, which is 0 while they apply and 1 once they are dropped.
@@ -40,21 +40,16 @@ class GrowingSetting:
 
     def write_value(self, value: int) -> str:
         """A value as `-c` and a model take it."""
-        return "{" + ", ".join(self._name_elements(value)) + "}" if self.elements else str(value)
+        return "{" + ", ".join(resize_elements(self.name, self.elements, value)) + "}" if self.elements else str(value)
 
     def make_line(self, value: int, spec: core.Spec) -> core.Setting | None:
         """The line of a model block that gives it a value. The limit has none."""
         if self.kind == "limit":
             return None
         if self.elements:
-            return core.Setting("size", self.name, elements=self._name_elements(value))
+            return core.Setting("size", self.name, elements=resize_elements(self.name, self.elements, value))
         kind = "size" if self.name in spec.sorts else "budget" if self.kind == "faults" else "const"
         return core.Setting(kind, self.name, core.Lit(ty.Int(), value))
-
-    def _name_elements(self, size: int) -> tuple[str, ...]:
-        names = (f"{self.name.rpartition('.')[2]}{number}" for number in count(len(self.elements) + 1))
-        added = (name for name in names if name not in self.elements)
-        return tuple(islice(chain(self.elements, added), size))
 
     def describe(self, value: int) -> str:
         """The setting with another value, for a report."""

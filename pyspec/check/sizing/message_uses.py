@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from pyspec.check.forgetting.formulas import FALSE, TRUE, both, either, list_conjuncts, negate
+from pyspec.check.forgetting.formulas import both, either, negate
 from pyspec.lang import core
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import FALSE, TRUE, list_conjuncts, replace_locals
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
-from pyspec.lang.core.walk import children, rewritten, variables_named, variables_read_by_table
+from pyspec.lang.core.walk import children, variables_named, variables_read_by_table
 
 Values = Mapping[str, core.Expr]
 
@@ -55,9 +56,9 @@ class MessageUses:
             if self._is_read_by(statement):
                 yield from (_conjoin(*passed, cond) for cond in self._in_first(block[at:], values))
             if isinstance(statement, core.When):
-                passed.append(_put(statement.cond, values))
+                passed.append(replace_locals(statement.cond, values))
             elif isinstance(statement, core.Let) and not self._is_read_by(statement):
-                values = {**values, statement.name: _put(statement.value, values)}
+                values = {**values, statement.name: replace_locals(statement.value, values)}
 
     def _in_first(self, block: core.Block, values: Values) -> Iterator[core.Expr]:
         statement = block[0]
@@ -67,7 +68,7 @@ class MessageUses:
         goes_on = _has_effect(block, values) if isinstance(statement, core.When | core.Let) else TRUE
         for part in children(statement):
             if isinstance(part, core.Expr):
-                yield from (_conjoin(cond, goes_on) for cond in self._in_expression(_put(part, values)))
+                yield from (_conjoin(cond, goes_on) for cond in self._in_expression(replace_locals(part, values)))
         for taken, branch in _list_branches(statement, values):
             yield from (_conjoin(taken, cond) for cond in self._in_block(branch, values))
 
@@ -79,17 +80,19 @@ class MessageUses:
                 yield from self._in_expression(self._unfolder.inline(expr))
                 return
             case core.LetExpr() if not self._is_read_by(expr.value):
-                yield from self._in_expression(_put(expr.body, {expr.name: expr.value}))
+                yield from self._in_expression(replace_locals(expr.body, {expr.name: expr.value}))
                 return
             case core.Op(op="and"):
                 yield from (_conjoin(cond, expr) for part in expr.args for cond in self._in_expression(part))
                 return
             case core.Quant() if self._is_pool(expr.domain):
-                yield _put(expr.body if expr.kind == "exists" else negate(expr.body), {expr.var: self.message})
+                yield replace_locals(
+                    expr.body if expr.kind == "exists" else negate(expr.body), {expr.var: self.message}
+                )
             case core.SetComp():
                 for gen in expr.gens:
                     if self._is_pool(gen.domain):
-                        yield _put(expr.cond or TRUE, {gen.var: self.message})
+                        yield replace_locals(expr.cond or TRUE, {gen.var: self.message})
             case core.Op(op="set.in", args=(core.RecordExpr(fields=wanted), among)) if self._is_pool(among):
                 fields = (core.Field(value_type(of), self.message, name) for name, of in self._info.type.fields)
                 yield _conjoin(*(core.Op(BOOL, "eq", pair) for pair in zip(fields, wanted, strict=True)))
@@ -104,7 +107,7 @@ class MessageUses:
                 for local, field in (part.args, part.args[::-1]):
                     if isinstance(local, core.Local) and isinstance(field, core.Field) and field.item == self.message:
                         solved[local.name] = field
-        return _put(cond, solved)
+        return replace_locals(cond, solved)
 
 
 def _has_effect(block: core.Block, values: Values) -> core.Expr:
@@ -114,15 +117,15 @@ def _has_effect(block: core.Block, values: Values) -> core.Expr:
     statement = block[0]
     match statement:
         case core.Let():
-            return _has_effect(block[1:], {**values, statement.name: _put(statement.value, values)})
+            return _has_effect(block[1:], {**values, statement.name: replace_locals(statement.value, values)})
         case core.When(cond=cond) | core.Any(cond=cond):
-            return _conjoin(_put(cond or TRUE, values), _has_effect(block[1:], values))
+            return _conjoin(replace_locals(cond or TRUE, values), _has_effect(block[1:], values))
         case core.Assign(value=core.Op(op="max2", args=(old, new))):
             if statement.var not in variables_named(old):
                 old, new = new, old
-            effects = [_put(core.Op(BOOL, "gt", (new, old)), values)]
+            effects = [replace_locals(core.Op(BOOL, "gt", (new, old)), values)]
         case core.Assign(value=core.Op(op="set.union", args=(old, core.SetLit(items=(new,))))):
-            effects = [_put(negate(core.Op(BOOL, "set.in", (new, old))), values)]
+            effects = [replace_locals(negate(core.Op(BOOL, "set.in", (new, old))), values)]
         case core.Assign() | core.Assert():
             return TRUE
         case _:
@@ -132,7 +135,7 @@ def _has_effect(block: core.Block, values: Values) -> core.Expr:
 
 def _list_branches(statement: core.Stmt, values: Values) -> list[tuple[core.Expr, core.Block]]:
     if isinstance(statement, core.If):
-        cond = _put(statement.cond, values)
+        cond = replace_locals(statement.cond, values)
         return [(cond, statement.then), (negate(cond), statement.other)]
     if isinstance(statement, core.Either):
         return [(TRUE, branch) for branch in statement.branches]
@@ -141,7 +144,3 @@ def _list_branches(statement: core.Stmt, values: Values) -> list[tuple[core.Expr
 
 def _conjoin(*parts: core.Expr) -> core.Expr:
     return both(*parts) or TRUE
-
-
-def _put(expr: core.Expr, values: Values) -> core.Expr:
-    return rewritten(expr, lambda part: values.get(part.name) if isinstance(part, core.Local) else None)

@@ -22,6 +22,7 @@ from typing import NamedTuple, Protocol
 from pyspec.check.temporal import ltl_formulas as ltl
 from pyspec.check.temporal.ltl_formulas import Case, Formula
 from pyspec.lang import core
+from pyspec.lang.core.formulas import flatten
 from pyspec.lang.core.temporal import ASSUMING
 from pyspec.model.traces.result import PropertyResult
 
@@ -78,15 +79,11 @@ def assumes_limits(prop: core.Property, limits: Sequence[core.Expr]) -> bool:
     """Whether a temporal property assumes `always` of every limit, so that they cut off no run that it speaks of."""
     if prop.second is None:
         return False
-    lasting = (part for part in _conjuncts(prop.second) if isinstance(part, core.Op) and part.op == "always")
-    assumed = [condition for part in lasting for condition in _conjuncts(part.args[0])]
-    return all(condition in assumed for limit in limits for condition in _conjuncts(limit))
-
-
-def _conjuncts(formula: core.Expr) -> list[core.Expr]:
-    if isinstance(formula, core.Op) and formula.op in ("and", ASSUMING):
-        return [conjunct for part in formula.args for conjunct in _conjuncts(part)]
-    return [formula]
+    lasting = (
+        part for part in flatten(prop.second, "and", ASSUMING) if isinstance(part, core.Op) and part.op == "always"
+    )
+    assumed = [condition for part in lasting for condition in flatten(part.args[0], "and", ASSUMING)]
+    return all(condition in assumed for limit in limits for condition in flatten(limit, "and", ASSUMING))
 
 
 def within_limit(result: PropertyResult, obligations: Sequence[Obligation], runs: Runs) -> PropertyResult:

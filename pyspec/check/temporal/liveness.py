@@ -25,6 +25,8 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
+from pyspec.base.graphs import find_components
+
 UNFAIR = -1
 
 
@@ -125,54 +127,10 @@ def _reach(graph: Graph, starts: Iterable[int], inside: Sequence[bool]) -> dict[
 
 
 def components(graph: Graph, states: Iterable[int]) -> list[set[int]]:
-    """Strongly connected components of the graph restricted to some states (Tarjan 1972, without recursion)."""
+    """The strongly connected components of the graph restricted to some states."""
     allowed = set(states)
-    order: dict[int, int] = {}
-    low: dict[int, int] = {}
-    stack: list[int] = []
-    on_stack: set[int] = set()
-    out: list[set[int]] = []
-    for root in sorted(allowed):
-        if root in order:
-            continue
-        work = [(root, 0)]
-        while work:
-            state, position = work.pop()
-            if position == 0:
-                order[state] = low[state] = len(order)
-                stack.append(state)
-                on_stack.add(state)
-            edges = graph.edges[state]
-            descended = False
-            while position < len(edges):
-                target = edges[position][1]
-                position += 1
-                if target not in allowed:
-                    continue
-                if target not in order:
-                    work += [(state, position), (target, 0)]
-                    descended = True
-                    break
-                if target in on_stack:
-                    low[state] = min(low[state], order[target])
-            if descended:
-                continue
-            if low[state] == order[state]:
-                out.append(_pop(stack, on_stack, state))
-            if work:
-                parent = work[-1][0]
-                low[parent] = min(low[parent], low[state])
-    return out
-
-
-def _pop(stack: list[int], on_stack: set[int], root: int) -> set[int]:
-    found: set[int] = set()
-    while True:
-        state = stack.pop()
-        on_stack.discard(state)
-        found.add(state)
-        if state == root:
-            return found
+    found = find_components(sorted(allowed), lambda state: (to for _, to in graph.edges[state] if to in allowed))
+    return [set(members) for members in found]
 
 
 def fair_parts(graph: Graph, component: set[int], again: Again | None) -> Iterator[set[int]]:

@@ -10,12 +10,13 @@ from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impos
 from pyspec.check.vacuity.unchanging import list_varying
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.temporal import ASSUMING, operands
 from pyspec.lang.core.walk import descendants_through_calls, expressions, locals_in, variables_read
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.settled import list_settled
-from pyspec.model.traces.claim_parts import TRUE, ClaimSplitter, Demand, with_value
+from pyspec.model.traces.claim_parts import ClaimSplitter, Demand, with_value
 from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacuity
 

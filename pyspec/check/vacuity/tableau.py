@@ -20,6 +20,7 @@ from typing import Any
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import replace_locals
 from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, descendants, locals_in, rewritten
@@ -124,8 +125,8 @@ class _CellSearch:
         # Below a prime, the name still has its value of before the step, but its definition would not.
         is_primed = any(let.name in locals_in(node) for node in descendants(let.body) if isinstance(node, core.Prime))
         if is_primed and not isinstance(let.value, core.Lit | core.Local):
-            return _put(let.body, let.name, self._new_cell(let.value.type))
-        return _put(let.body, let.name, let.value)
+            return replace_locals(let.body, {let.name: self._new_cell(let.value.type)})
+        return replace_locals(let.body, {let.name: let.value})
 
     def _quantify(self, e: core.Quant, wanted: bool, chosen: Chosen) -> Iterator[Chosen]:
         assert isinstance(e.domain.type, ty.Set)
@@ -137,15 +138,15 @@ class _CellSearch:
             for fact, is_true in chosen.items():
                 if is_true and (sides := operands(fact, "set.in")) and sides[1] == e.domain:
                     members.append(sides[0])
-            goals = [(_put(e.body, e.var, member), wanted) for member in members]
+            goals = [(replace_locals(e.body, {e.var: member}), wanted) for member in members]
             yield from self._join(goals, True, chosen)
         elif values is not None:
             for value in values:
-                yield from self.satisfy(_put(e.body, e.var, core.Lit(item, value)), wanted, chosen)
+                yield from self.satisfy(replace_locals(e.body, {e.var: core.Lit(item, value)}), wanted, chosen)
         else:
             witness = self._new_cell(item)
             is_member = core.Op(BOOL, "set.in", (witness, e.domain))
-            goals = [(_put(e.body, e.var, witness), wanted), (is_member, True)]
+            goals = [(replace_locals(e.body, {e.var: witness}), wanted), (is_member, True)]
             yield from self._join(goals, True, {**chosen, is_member: True})
 
     def _compare(self, e: core.Expr, wanted: bool, chosen: Chosen) -> Iterator[Chosen]:
@@ -167,10 +168,6 @@ class _CellSearch:
                 fits = True
             if fits:
                 yield {**chosen, **dict(zip(cells, values, strict=True))}
-
-
-def _put(e: core.Expr, name: str, value: core.Expr) -> core.Expr:
-    return rewritten(e, lambda node: value if isinstance(node, core.Local) and node.name == name else None)
 
 
 def _collect_cells(e: core.Expr, cells: dict[core.Expr, Sequence[Value]]) -> bool:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import heapq
 from collections.abc import Iterable
 
+from pyspec.base.graphs import find_components
 from pyspec.histories.transactions.dependencies import Dependency
 from pyspec.histories.transactions.levels import Level
 
@@ -77,37 +78,5 @@ def sort(after: Successors, priority: list[float]) -> list[int] | None:
 
 
 def components(after: Successors) -> list[list[int]]:
-    """The strongly connected components with more than one point (Tarjan's algorithm, without recursion)."""
-    number = [-1] * len(after)
-    low = [0] * len(after)
-    place = [-1] * len(after)  # on the stack
-    stack: list[int] = []
-    found: list[list[int]] = []
-    counter = 0
-    for root in range(len(after)):
-        work = [(root, iter(after[root]))] if number[root] == -1 else []
-        while work:
-            point, targets = work[-1]
-            if number[point] == -1:
-                number[point] = low[point] = counter
-                place[point] = len(stack)
-                stack.append(point)
-                counter += 1
-            for target in targets:
-                if number[target] == -1:
-                    work.append((target, iter(after[target])))
-                    break
-                if place[target] != -1:
-                    low[point] = min(low[point], low[target])
-            else:
-                work.pop()
-                if work:
-                    low[work[-1][0]] = min(low[work[-1][0]], low[point])
-                if low[point] == number[point]:
-                    members = stack[place[point] :]
-                    del stack[place[point] :]
-                    for one in members:
-                        place[one] = -1
-                    if len(members) > 1:
-                        found.append(members)
-    return found
+    """The strongly connected components with more than one point."""
+    return [members for members in find_components(range(len(after)), after.__getitem__) if len(members) > 1]

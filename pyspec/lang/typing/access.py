@@ -15,7 +15,7 @@ from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.arguments import arguments
 from pyspec.lang.typing.builtins import BUILTINS
 from pyspec.lang.typing.functions import result_of
-from pyspec.lang.typing.infer import Want, check, infer, needs_context, op, value_of
+from pyspec.lang.typing.infer import Want, check, infer, op, value_of
 from pyspec.lang.typing.messaging import find_message, messages_in_network, queue_of
 from pyspec.lang.typing.names import Env
 from pyspec.lang.typing.reading import role_field
@@ -291,10 +291,6 @@ def _with(item: c.Expr, e: s.CallExpr, env: Env) -> c.Expr:
         value = check(named.value, env, value_type(kinds[named.name]), named.name)
         item = with_field(item, named.name, value, env, e.span)
     return item
-
-
-def _generator(e: s.Comprehension, env: Env, want: Want) -> c.Expr:
-    raise needs_context("this", e.span, "put it in brackets")
 
 
 RULES = {

@@ -10,12 +10,13 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import renew_binders, spell_binders
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import is_temporal
 from pyspec.lang.core.walk import descendants, descendants_through_calls
 from pyspec.lang.desugar.guards import Guards, TermTable
 from pyspec.model.choices.domains import Demand, DomainNarrower, quantify
-from pyspec.model.choices.formulas import TRUE, join, read_guards, with_truth
+from pyspec.model.choices.formulas import join, read_guards, with_truth
 from pyspec.model.choices.sparing import SPARED, SparingGuards
 from pyspec.model.choices.types import is_costly_type, is_many, is_written_out
 from pyspec.model.choices.unread import list_evaluated

@@ -9,21 +9,13 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.subset_search import SubsetSearch, read_search
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import is_lit
 from pyspec.lang.desugar.guards import Guards
-from pyspec.model.choices.formulas import (
-    TRUE,
-    join,
-    join_total,
-    list_conjuncts,
-    measure,
-    mentions,
-    substitute,
-    with_truth,
-)
+from pyspec.model.choices.formulas import join, join_total, list_conjuncts, measure, mentions, substitute, with_truth
 from pyspec.model.choices.intervals import Interval, Intervals
 from pyspec.model.choices.safe import SafeParts, read_test_of_each
 from pyspec.model.choices.sparing import SparingGuards

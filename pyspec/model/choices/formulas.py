@@ -8,13 +8,12 @@ from typing import Final
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import children, descendants, expressions, is_lit, locals_in, rewritten
 from pyspec.model.data.values import Rec
 
-TRUE: Final = c.Lit(BOOL, True)
-FALSE: Final = c.Lit(BOOL, False)
 #: The nodes of the largest value that is copied to each use of its name. Each `let` of a chain can double them.
 _MOST_COPIED: Final = 300
 #: For each connective: whether it is a conjunction, and the truth value that each operand then has.

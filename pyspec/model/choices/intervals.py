@@ -12,12 +12,11 @@ from typing import Final, NamedTuple
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.formulas import FALSE, TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import expressions, is_lit, rewritten
 from pyspec.model.choices.formulas import (
-    FALSE,
-    TRUE,
     join_total,
     measure,
     mentions,

@@ -11,12 +11,12 @@ from dataclasses import replace
 
 from pyspec.base.source import Span
 from pyspec.lang import core as c
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import descendants, is_lit
 from pyspec.lang.desugar.guards import Guards
 from pyspec.model.choices.formulas import (
-    TRUE,
     join_total,
     list_conjuncts,
     measure,

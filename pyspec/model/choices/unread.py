@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.formulas import FALSE, TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, descendants
-from pyspec.model.choices.formulas import FALSE, TRUE, is_alias, join, mentions, split_connective, unfold, with_truth
+from pyspec.model.choices.formulas import is_alias, join, mentions, split_connective, unfold, with_truth
 
 
 def list_evaluated(block: c.Block) -> c.Expr:

@@ -20,6 +20,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.temporal import CHANGING, OR_STUTTER, is_temporal, operands
 from pyspec.lang.core.typeops import BOOL, value_type
@@ -28,7 +29,6 @@ from pyspec.lang.desugar.temporal import build_formula
 
 #: Where a predicate is evaluated: in the initial states, in all states, or on all steps.
 Moment = Literal["start", "state", "step"]
-TRUE = core.Lit(BOOL, True)
 NO_PREMISE = "the left side of this `implies` is never true"
 _MOMENTS: dict[str, Moment] = {"invariant": "state", "step": "step", "initially": "start"}
 

@@ -10,11 +10,12 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
 from pyspec.lang import core
+from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.walk import locals_in
 from pyspec.native.codegen.bind import copy_of, over
 from pyspec.native.codegen.cases import assuming
 from pyspec.native.codegen.emitter import Em, emit, truth
-from pyspec.native.codegen.guards import hoisted, list_conjuncts
+from pyspec.native.codegen.guards import hoisted
 from pyspec.native.codegen.selections import LoopFilter, filter_by
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from pyspec.lang import core
+from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.walk import descendants, locals_in
 from pyspec.native.codegen.cases import assuming, learn
 from pyspec.native.codegen.emitter import Em, captured
@@ -69,10 +70,3 @@ def hoisted(em: Em, body: core.Block, inner: tuple[core.Param, ...]) -> tuple[co
 
 
 _GUARDED = {"all": "implies", "exists": "and"}
-
-
-def list_conjuncts(expr: core.Expr) -> list[core.Expr]:
-    """The operands of nested conjunctions, in order."""
-    if isinstance(expr, core.Op) and expr.op == "and":
-        return [one for part in expr.args for one in list_conjuncts(part)]
-    return [expr]

@@ -15,10 +15,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from pyspec.lang import core
+from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.native.codegen.convert import holds_all
 from pyspec.native.codegen.emitter import Em, V, captured, emit
-from pyspec.native.codegen.guards import list_conjuncts
 from pyspec.native.codegen.queues import filled_of, is_queue_map
 from pyspec.native.data import domains as d
 

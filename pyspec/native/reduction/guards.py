@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
+from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.operators import OPERATORS
 from pyspec.lang.core.walk import children, locals_in
 from pyspec.model.data.domains import member, needs_check
@@ -34,7 +35,7 @@ class Guards:
         names = self.names
         for statement in block:
             if isinstance(statement, core.When):
-                for cond in conjuncts(statement.cond):
+                for cond in list_conjuncts(statement.cond):
                     if not self._is_total(cond, names):
                         return
                     yield from self._pass_guard(cond)
@@ -84,12 +85,6 @@ class Guards:
 
 
 _TAKING = ({Mode.POP}, {Mode.REMOVE})
-
-
-def conjuncts(cond: core.Expr) -> Iterator[core.Expr]:
-    """The parts of nested `and`s."""
-    for part in operands(cond, "and") or (cond,):
-        yield from (part,) if part is cond else conjuncts(part)
 
 
 def not_empty(cond: core.Expr) -> core.Expr | None:

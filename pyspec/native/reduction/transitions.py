@@ -16,13 +16,14 @@ from functools import cache
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.instance import Instance
 from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, Place, facts_of, operands
-from pyspec.native.reduction.guards import Guards, conjuncts, may_fail, not_empty
+from pyspec.native.reduction.guards import Guards, may_fail, not_empty
 
 #: The maximum number of transitions of one action.
 #: A parameter that would give more stays a choice inside the transition, which only makes its places less exact.
@@ -132,7 +133,7 @@ class _Parts:
         self.guards = list[core.When | core.Let]()
         self.rest = list(action.body)
         while not self.free and self.rest and isinstance(first := self.rest[0], core.When | core.Let):
-            self.guards += map(core.When, conjuncts(first.cond)) if isinstance(first, core.When) else [first]
+            self.guards += map(core.When, list_conjuncts(first.cond)) if isinstance(first, core.When) else [first]
             self.rest.pop(0)
         self.others, self.others_read = self._others()
 

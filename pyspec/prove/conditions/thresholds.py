@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import TRUE, op
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import descendants, expressions, rewritten, variables_read
 from pyspec.prove.conditions.free import changed
@@ -17,7 +18,6 @@ from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.encoding.constants import is_assumed
 
 LAW = "intersection"
-TRUE = core.Lit(BOOL, True)
 
 
 class _NotCounted(Exception):
@@ -34,7 +34,7 @@ def law_of_sets(spec: core.Spec, decl: core.ConstDecl) -> core.Spec:
     assert isinstance(decl.type, ty.Set)
     system = _definition(spec, decl)
     first, second = (core.Local(decl.type.item, name) for name in ("one quorum", "another quorum"))
-    claim = _op("ne", core.Op(first.type, "set.inter", (first, second)), core.SetLit(first.type, ()))
+    claim: core.Expr = op("ne", core.Op(first.type, "set.inter", (first, second)), core.SetLit(first.type, ()))
     for quorum in (second, first):
         claim = core.Quant(BOOL, "all", quorum.name, system, claim)
     return _with_law(_constants_of(spec), core.Property("law", LAW, claim, span=decl.span))
@@ -50,19 +50,15 @@ def law_of_sizes(spec: core.Spec, decl: core.ConstDecl) -> core.Spec | None:
     counter = _Counter(bare, core.Const(INT, size_constant(decl.quorum_of or "")))
     # A conjunct that is not about the size is dropped. That admits more quorums, so the law only gets stronger.
     counted = [counter.attempt(part, name) for part in conjuncts(system.cond or TRUE)]
-    allowed = _op("and", TRUE, *filter(None, counted))
+    allowed = op("and", TRUE, *filter(None, counted))
     sizes = [core.Local(INT, size) for size in ("one size", "another size")]
     # The domain of the comprehension is ignored: any subset of the sort may be a quorum, which again admits more.
-    premises = [_op("le", core.Lit(INT, 0), size) for size in sizes]
-    premises += [_op("le", size, counter.total) for size in sizes]
+    premises: list[core.Expr] = [op("le", core.Lit(INT, 0), size) for size in sizes]
+    premises += [op("le", size, counter.total) for size in sizes]
     premises += [core.LetExpr(BOOL, name, size, allowed) for size in sizes]
-    claim = _op("implies", _op("and", *premises), _op("gt", core.Op(INT, "add", tuple(sizes)), counter.total))
+    claim = op("implies", op("and", *premises), op("gt", core.Op(INT, "add", tuple(sizes)), counter.total))
     law = core.Property("law", LAW, claim, params=tuple((size.name, INT) for size in sizes), span=decl.span)
     return _with_size_constants(_with_law(replace(bare, functions=tuple(counter.functions.values())), law))
-
-
-def _op(name: str, *args: core.Expr) -> core.Expr:
-    return core.Op(BOOL, name, args)
 
 
 def _definition(spec: core.Spec, decl: core.ConstDecl, above: tuple[str, ...] = ()) -> core.Expr:
@@ -105,7 +101,7 @@ def _with_size_constants(spec: core.Spec) -> core.Spec:
 
     def link(sort: str) -> core.Property:
         whole = core.Domain(ty.Set(spec.types[sort]), spec.types[sort])
-        same = _op("eq", core.Const(INT, size_constant(sort)), core.Op(INT, "set.size", (whole,)))
+        same = op("eq", core.Const(INT, size_constant(sort)), core.Op(INT, "set.size", (whole,)))
         return core.Property("assume", size_constant(sort), same)
 
     return replace(
@@ -142,7 +138,7 @@ class _Counter:
 
         def counted(expr: core.Expr) -> core.Expr | None:
             if isinstance(expr, core.Op) and expr.op in ("set.size", "set.majority") and is_the_set(expr.args[0]):
-                return size if expr.op == "set.size" else _op("gt", core.Op(INT, "add", (size, size)), self.total)
+                return size if expr.op == "set.size" else op("gt", core.Op(INT, "add", (size, size)), self.total)
             if isinstance(expr, core.Call) and any(map(is_the_set, expr.args)):
                 position = next(at for at, arg in enumerate(expr.args) if is_the_set(arg))
                 args = (size if at == position else rewritten(arg, counted) for at, arg in enumerate(expr.args))

@@ -9,13 +9,14 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.parts import Obligation, Part
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.induction import Cti, Place, Places, at_place, at_sizes, find, first_of
 from pyspec.prove.counterexamples.nearby import Nearby
-from pyspec.prove.counterexamples.sizes import Sizes, list_cheap, starting
 from pyspec.prove.counterexamples.sizes import instance as instance_of
+from pyspec.prove.counterexamples.sizes import list_cheap, starting
 from pyspec.prove.counterexamples.start import failing_start
 
 #: With a flaw enabled, a counterexample is expected, and the search for it gets this multiple of the usual time.

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.free import names, settled
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
@@ -21,7 +22,7 @@ from pyspec.prove.conditions.parts import INDUCTIVE, keep_claims
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.finder import GRACE
 from pyspec.prove.counterexamples.induction import Cti, at_sizes, first_of
-from pyspec.prove.counterexamples.sizes import Sizes, instance, list_cheap
+from pyspec.prove.counterexamples.sizes import instance, list_cheap
 
 #: The description of a first state that may violate other lemmas.
 PREMISES_HOLD = "a state that satisfies the premises"

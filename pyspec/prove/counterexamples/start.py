@@ -14,6 +14,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, choose_model
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.traces.trace import Trace
 from pyspec.prove.conditions import limits
 from pyspec.prove.conditions.obligations import Obligations
@@ -21,7 +22,7 @@ from pyspec.prove.conditions.parts import Given
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.induction import Cti
 from pyspec.prove.counterexamples.initial import initial_states
-from pyspec.prove.counterexamples.sizes import LARGEST, Sizes, resized
+from pyspec.prove.counterexamples.sizes import LARGEST, resized
 from pyspec.prove.encoding.decode import Decoder
 from pyspec.prove.encoding.logic import neg
 from pyspec.prove.encoding.symbols import tracker

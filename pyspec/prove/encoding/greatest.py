@@ -14,6 +14,7 @@ from typing import cast
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op
 from pyspec.lang.core.type_walk import is_unbounded
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import bodies, descendants, expressions, locals_in
@@ -28,7 +29,7 @@ def with_greatest(goal: core.Expr) -> core.Expr:
         # A premise is assumed and not proved, so no witness is needed for it.
         return replace(goal, args=(goal.args[0], with_greatest(goal.args[1])))
     if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(goal)):
-        return _op("implies", known, goal)
+        return op("implies", known, goal)
     return replace(goal, body=with_greatest(goal.body)) if isinstance(goal, core.Quant | core.LetExpr) else goal
 
 
@@ -43,9 +44,7 @@ def _principle(goal: core.Quant) -> core.Expr | None:
     # No name of a specification has a space, so these capture none.
     a, b, c = (core.Local(of.item, f"{goal.var} {number}") for number in range(3))
     true = core.Lit(BOOL, True)
-    among = core.SetComp(
-        of, (core.Gen(goal.var, goal.domain),), _op("and", true, *tests), core.Local(of.item, goal.var)
-    )
+    among = core.SetComp(of, (core.Gen(goal.var, goal.domain),), op("and", true, *tests), core.Local(of.item, goal.var))
 
     def below(x: core.Expr, m: core.Expr) -> core.Expr:
         return core.LetExpr(BOOL, last.var, x, core.LetExpr(BOOL, goal.var, m, last.body))
@@ -55,10 +54,10 @@ def _principle(goal: core.Quant) -> core.Expr | None:
             body = core.Quant(BOOL, kind, variable.name, among, body)
         return body
 
-    total = each("all", _op("or", below(a, b), below(b, a)), a, b)
-    transitive = each("all", _op("implies", _op("and", below(a, b), below(b, c)), below(a, c)), a, b, c)
+    total = each("all", op("or", below(a, b), below(b, a)), a, b)
+    transitive = each("all", op("implies", op("and", below(a, b), below(b, c)), below(a, c)), a, b, c)
     greatest = each("exists", each("all", below(a, b), a), b)
-    return _op("implies", _op("and", each("exists", true, a), total, transitive), greatest)
+    return op("implies", op("and", each("exists", true, a), total, transitive), greatest)
 
 
 def tested_both_ways(spec: core.Spec) -> set[int]:
@@ -104,7 +103,7 @@ def last_exists(bound: core.Quant) -> core.Expr | None:
             claim = replace(binder, kind="exists", body=claim)
         return claim
 
-    return _op("implies", some(test), some(_op("and", test, core.LetExpr(BOOL, a.name, c, replace(bound)))))
+    return op("implies", some(test), some(op("and", test, core.LetExpr(BOOL, a.name, c, replace(bound)))))
 
 
 _ORDER = ("lt", "le", "gt", "ge", "seq.prefix", "set.subset")
@@ -143,7 +142,3 @@ def _is_finite(domain: core.Expr) -> bool:
         or (isinstance(node, core.Call | core.Local) and not isinstance(node.type, bounded))
         for node in expressions(domain)
     )
-
-
-def _op(name: str, *args: core.Expr) -> core.Expr:
-    return core.Op(BOOL, name, args)

@@ -14,6 +14,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.walk import locals_in, tabulate_reads, variables_read_by_table
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec, Value, sort_key
@@ -204,7 +205,7 @@ class AtomCompiler:
                 loop = self._write_loops([core.Gen(expr.var, expr.domain)])
                 return f"{'all' if expr.kind == 'all' else 'any'}({write(expr.body)}{loop})"
             case core.SetComp():
-                return f"frozenset([{write(expr.body)}{self._write_loops(expr.gens)} if {write(expr.cond or f.TRUE)}])"
+                return f"frozenset([{write(expr.body)}{self._write_loops(expr.gens)} if {write(expr.cond or TRUE)}])"
         return None
 
     def _write_operator(self, expr: core.Op) -> str | None:

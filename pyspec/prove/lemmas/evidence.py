@@ -18,9 +18,10 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, singles, smaller
+from pyspec.prove.counterexamples.sizes import flipped, instance, singles, smaller
 from pyspec.prove.lemmas.evaluation import Conjecture, Refutation
 from pyspec.prove.lemmas.samples import Values, choose_constants, instantiate_with
 from pyspec.prove.lemmas.worlds import SmallInstance, World, list_lopsided_sizes

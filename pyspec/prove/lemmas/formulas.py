@@ -8,13 +8,11 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import list_bound
+from pyspec.lang.core.formulas import FALSE, TRUE, op, replace_locals
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants, rewritten, variables_named
 from pyspec.lang.typing.lexicographic import find_unordered_part
-from pyspec.prove.lemmas.vocabulary import op
 
-TRUE = core.Lit(BOOL, True)
-FALSE = core.Lit(BOOL, False)
 Terms = Mapping[core.Expr, core.Expr]
 
 
@@ -22,11 +20,6 @@ def substitute(expr: core.Expr, terms: Terms) -> core.Expr:
     """Replaces subexpressions."""
     kinds = set(map(type, terms))
     return rewritten(expr, lambda part: terms.get(part) if type(part) in kinds else None)
-
-
-def bind(expr: core.Expr, values: Mapping[str, core.Expr]) -> core.Expr:
-    """Replaces local names."""
-    return rewritten(expr, lambda part: values.get(part.name) if isinstance(part, core.Local) else None)
 
 
 def list_free(expr: core.Expr) -> list[core.Local]:
@@ -138,7 +131,7 @@ def simplify(expr: core.Expr) -> core.Expr:
     expr = rewritten(expr, lambda part: None if part is expr else simplify(part))
     match expr:
         case core.LetExpr():
-            return simplify(bind(expr.body, {expr.name: expr.value}))
+            return simplify(replace_locals(expr.body, {expr.name: expr.value}))
         case core.Field(item=core.RecordExpr(type=ty.Record() as of, fields=values)):
             return values[[name for name, _ in of.fields].index(expr.name)]
         case core.Proj(item=core.TupleExpr(items=values)):
@@ -173,7 +166,7 @@ def _simplify_operator(expr: core.Op) -> core.Expr:
         case "unwrap", (core.Op(op="some", args=(value,)),):
             return value
         case "map.at", (core.MapComp() as table, key):
-            return simplify(bind(table.body, {table.var: key}))
+            return simplify(replace_locals(table.body, {table.var: key}))
         case "bag.in", (item, bag):
             return op("set.in", item, make_set(bag))
         case "set.in", (_, core.Domain(of=ty.Sort() | ty.Enum() | ty.Bool())):
@@ -183,7 +176,7 @@ def _simplify_operator(expr: core.Op) -> core.Expr:
         case "set.in", (item, core.Op(op="set.diff", args=(whole, removed))):
             return simplify(op("and", op("set.in", item, whole), op("not", op("set.in", item, removed))))
         case "set.in", (item, core.SetComp(gens=(gen,), cond=kept, body=core.Local(name=name))) if name == gen.var:
-            return simplify(op("and", op("set.in", item, gen.domain), bind(kept or TRUE, {name: item})))
+            return simplify(op("and", op("set.in", item, gen.domain), replace_locals(kept or TRUE, {name: item})))
     return expr
 
 

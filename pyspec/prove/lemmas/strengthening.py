@@ -22,11 +22,11 @@ from typing import NamedTuple
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.relevance import list_irrelevant
-from pyspec.prove.counterexamples.sizes import Sizes
 from pyspec.prove.lemmas.brief import BriefProofs
 from pyspec.prove.lemmas.evaluation import Conjecture
 from pyspec.prove.lemmas.evidence import SampledStates

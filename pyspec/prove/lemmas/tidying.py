@@ -7,10 +7,10 @@ from functools import reduce
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op, replace_locals
 from pyspec.lang.core.typeops import INT
 from pyspec.lang.core.walk import rewritten
 from pyspec.prove.lemmas import formulas as f
-from pyspec.prove.lemmas.vocabulary import op
 
 _ZERO = core.Lit(INT, 0)
 
@@ -24,7 +24,7 @@ def tidy(body: core.Expr) -> core.Expr:
         ):
             match premise:
                 case core.Op(op="eq", args=(core.Local(name=body.var), core.StateVar() as only)):
-                    return f.bind(claim, {body.var: only})
+                    return replace_locals(claim, {body.var: only})
         case core.Op(op="implies", args=(premise, core.Lit(value=False))):
             *others, last = f.list_operands("and", premise)
             denial = op("not", last) if len(f.list_operands("or", last)) > 1 else f.negate(last)

@@ -15,9 +15,10 @@ from pyspec.model.data.values import Value
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.given import Given
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.parts import conjuncts
-from pyspec.prove.counterexamples.sizes import Sizes, fitted, instance, starting, varied
+from pyspec.prove.counterexamples.sizes import fitted, instance, starting, varied
 
 MOST_NODES = 7
 
@@ -83,10 +84,10 @@ def list_growing_sizes(spec: core.Spec) -> list[Sizes]:
         first = fitted(spec, first.but(sort, max(3, dict(first.values)[sort])), first, ())
     thresholds = _list_thresholds(spec)
     bounds = {decl.name for decl in spec.consts} - thresholds
-    for name, value in _list_bounds(spec, first):  # nothing has an order within one epoch or one entry
+    for name, value in first.list_numbers(spec):  # nothing has an order within one epoch or one entry
         if value == 1 and name in bounds and instance(spec, first.but(name, 2), ()):
             first = first.but(name, 2)
-    wide = _widen(spec, first)
+    wide = fitted(spec, first.at_least(spec, 3), first, ())
     found = dict.fromkeys(
         (first, _deepen(spec, first, thresholds), wide, _raise_threshold(spec, first) or _add_nodes(spec, wide))
     )
@@ -96,7 +97,7 @@ def list_growing_sizes(spec: core.Spec) -> list[Sizes]:
 def list_lopsided_sizes(spec: core.Spec, sizes: Sizes) -> list[Sizes]:
     """These sizes with one bound raised alone, such as the end of time against the length of a lease; and with one
     threshold traded for another, such as a read quorum for a write quorum."""
-    values = dict(_list_bounds(spec, sizes))
+    values = dict(sizes.list_numbers(spec))
     thresholds = sorted(_list_thresholds(spec) & values.keys())
     raised = [sizes.but(name, value + 2) for name, value in values.items() if name not in thresholds]
     pairs = itertools.permutations(thresholds, 2)
@@ -113,10 +114,6 @@ def _list_voters(spec: core.Spec) -> set[str]:
     return {name for name in spec.sorts if name in names}
 
 
-def _list_bounds(spec: core.Spec, sizes: Sizes) -> list[tuple[str, int]]:
-    return [(name, value) for name, value in sizes.values if name not in spec.sorts and type(value) is int]
-
-
 def _list_thresholds(spec: core.Spec) -> set[str]:
     """The constants that an assumption relates to the size of a sort. Raised alone, they make quorums unanimous."""
     claims = (part for prop in spec.properties if prop.kind == "assume" for part in conjuncts(prop.body))
@@ -125,31 +122,24 @@ def _list_thresholds(spec: core.Spec) -> set[str]:
 
 
 def _deepen(spec: core.Spec, sizes: Sizes, kept: Container[str] = ()) -> Sizes:
-    for name, value in _list_bounds(spec, sizes):
+    for name, value in sizes.list_numbers(spec):
         if name not in kept and instance(spec, sizes.but(name, value + 1), ()):
             sizes = sizes.but(name, value + 1)
     return sizes
-
-
-def _widen(spec: core.Spec, sizes: Sizes) -> Sizes:
-    values = tuple((name, max(3, value) if name in spec.sorts else value) for name, value in sizes.values)
-    return fitted(spec, replace(sizes, values=values), sizes, ())
 
 
 def _add_nodes(spec: core.Spec, sizes: Sizes) -> Sizes:
     """Raises the bounds, and the sorts of which there are sets. What holds for three nodes often fails for four."""
     types = (part.type for body in bodies(spec) for part in expressions(body) if not isinstance(part, core.Domain))
     counted = {of.item.name for of in types if isinstance(of, ty.Set) and isinstance(of.item, ty.Sort)}
-    values = tuple(
-        (name, value + (name in counted and value < MOST_NODES)) for name, value in sizes.values if name in spec.sorts
-    )
+    more = {name: value + 1 for name, value in sizes.values if name in counted and value < MOST_NODES}
     deep = _deepen(spec, sizes)
-    return fitted(spec, replace(deep, values=tuple((dict(deep.values) | dict(values)).items())), deep, ())
+    return fitted(spec, deep.change(more), deep, ())
 
 
 def _raise_threshold(spec: core.Spec, sizes: Sizes) -> Sizes | None:
     """Raises a constant that can only grow with a sort, such as F with 3 F + 1 nodes."""
-    for name, value in _list_bounds(spec, sizes):
+    for name, value in sizes.list_numbers(spec):
         raised = sizes.but(name, value + 1)
         for sort in () if instance(spec, raised, ()) else spec.sorts:
             for count in range(dict(sizes.values)[sort] + 1, MOST_NODES + 1):

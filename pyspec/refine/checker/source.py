@@ -46,7 +46,7 @@ MACHINE = tuple(str(ROOT / "impl" / "shared" / name) for name in ("keyspace.py",
 """The files of the key-value state machine that the cores share."""
 
 
-IMPL, PLUMBING = str(ROOT / "impl"), str(implementations.PYSPEC / "runtime" / "core")
+IMPL = str(ROOT / "impl")
 """The bundled protocols, and the part of the runtime that their steps call."""
 
 

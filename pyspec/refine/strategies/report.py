@@ -406,8 +406,3 @@ def failure_data(mapping: ProtocolMapping, found: Found) -> dict[str, Any]:
         "report": full_text(mapping, found),
         "chart": chart(mapping, steps_of(found)),
     }
-
-
-def dumped(data: dict[str, Any]) -> str:
-    """Serializes a report as JSON."""
-    return json.dumps(data, indent=2, ensure_ascii=False)

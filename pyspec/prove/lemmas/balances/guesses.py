@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import TRUE, op
 from pyspec.lang.core.typeops import INT
 from pyspec.lang.core.walk import descendants_through_calls, expressions, variables_named
 from pyspec.prove.lemmas import formulas as f
@@ -17,7 +18,6 @@ from pyspec.prove.lemmas.balances.elimination import list_dependencies
 from pyspec.prove.lemmas.balances.quantities import ONE, ZERO, Quantity, QuantityLister, range_over
 from pyspec.prove.lemmas.balances.tables import SampleTable
 from pyspec.prove.lemmas.flows import Flows
-from pyspec.prove.lemmas.vocabulary import op
 
 #: Equations with more terms or larger factors are nearly always accidents of the samples.
 MOST_TERMS, LARGEST_FACTOR = 6, 3
@@ -111,11 +111,9 @@ class _BalanceFinder:
         self._sequences = [v for place in places for v in lister.list_values(place) if isinstance(v.type, ty.Seq)]
         self._conditions = [
             *lister.list_guards(node),
-            *(t for t, detail in lister.list_tests(node) if detail == f.TRUE),
+            *(t for t, detail in lister.list_tests(node) if detail == TRUE),
         ]
-        totals = sorted(
-            (*lister.list_totals(node), *lister.list_stages(node)), key=lambda total: total.detail != f.TRUE
-        )
+        totals = sorted((*lister.list_totals(node), *lister.list_stages(node)), key=lambda total: total.detail != TRUE)
         self._plain = list(map(Quantity, (ONE, *lister.constants, *numbers)))
         first = 1 + len(lister.constants)
         sizes = map(Quantity, lister.list_sizes() if node is None else ())
@@ -156,7 +154,7 @@ class _BalanceFinder:
             return False
         if any(isinstance(quantity.weight, core.Const) for quantity in factors) and last.among:
             return True
-        if last.test != f.TRUE or (_has_default(last.weight) and any(q.test != f.TRUE for q in factors)):
+        if last.test != TRUE or (_has_default(last.weight) and any(q.test != TRUE for q in factors)):
             return False
         return any(q.build() in self._numbers or (q.among and q.weight != ONE) for q in factors)
 

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import name_apart
+from pyspec.lang.core.formulas import TRUE, op, replace_locals
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import expressions, variables_named
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.naming import abbreviate, list_declared
-from pyspec.prove.lemmas.vocabulary import op
 
 ZERO, ONE = core.Lit(INT, 0), core.Lit(INT, 1)
 
@@ -27,21 +27,21 @@ class Quantity:
 
     weight: core.Expr
     among: core.Gen | None = None
-    test: core.Expr = f.TRUE
-    detail: core.Expr = f.TRUE
+    test: core.Expr = TRUE
+    detail: core.Expr = TRUE
 
     def build(self) -> core.Expr:
         """Its expression, in the form that the front end gives to `count` and `sum`."""
         cond = f.connect("and", (self.test, self.detail))
         if self.among is None:
-            return self.weight if cond == f.TRUE else core.IfExpr(INT, cond, self.weight, ZERO)
+            return self.weight if cond == TRUE else core.IfExpr(INT, cond, self.weight, ZERO)
         domain = self.among.domain
         if self.weight == ONE and isinstance(domain.type, ty.Set):
             item = core.Local(domain.type.item, self.among.var)
             return op("set.size", core.SetComp(domain.type, (self.among,), cond, item), of=INT)
         total = core.Local(INT, "total..")
         more: core.Expr = op("add", total, self.weight, of=INT)
-        if cond != f.TRUE:
+        if cond != TRUE:
             more = core.IfExpr(INT, cond, more, total)
         return core.Fold(INT, total.name, ZERO, self.among.var, domain, more)
 
@@ -69,7 +69,7 @@ def _list_cases(value: core.Expr) -> list[core.Expr]:
         case ty.Bool():
             return [value]
         case ty.Option(item=ty.Bool()):
-            return [op("eq", value, op("some", f.TRUE, of=value.type))]
+            return [op("eq", value, op("some", TRUE, of=value.type))]
         case ty.Option():
             return [op("ne", value, core.Lit(value.type, None))]
     return []
@@ -127,7 +127,7 @@ class QuantityLister:
         if node is not None:
             flags += (op("set.in", node, root) for root in self._roots if root.type == ty.Set(node.type))
         lasting = (flag for flag in flags if not variables_named(flag) & self._wrapped)
-        return [*((test, f.TRUE) for test in (*stages, *lasting)), *itertools.product(stages, flags)]
+        return [*((test, TRUE) for test in (*stages, *lasting)), *itertools.product(stages, flags)]
 
     def list_totals(self, node: core.Local | None) -> Iterator[Quantity]:
         """Counts and sums over all elements, or over those that refer to a node."""
@@ -137,7 +137,7 @@ class QuantityLister:
             if not isinstance(domain.type, ty.Set | ty.Seq | ty.Bag):
                 continue
             item = self.name_element(domain.type.item, node)
-            links = [f.TRUE] if node is None or domain in own else list(self._list_links(item, node))
+            links = [TRUE] if node is None or domain in own else list(self._list_links(item, node))
             for link in links:
                 yield from self._add_up(item, domain, link)
             if node is not None and domain in domains:  # a map from both
@@ -156,7 +156,7 @@ class QuantityLister:
 
     def _add_up(self, item: core.Local, domain: core.Expr, link: core.Expr) -> Iterator[Quantity]:
         if isinstance(domain.type, ty.Bag):
-            if link != f.TRUE:
+            if link != TRUE:
                 yield Quantity(
                     op("bag.count", domain, item, of=INT), core.Gen(item.name, f.make_set(domain)), detail=link
                 )
@@ -167,7 +167,7 @@ class QuantityLister:
         if isinstance(domain, core.Domain):
             for (test, detail), weight in itertools.product(self.list_tests(item), (ONE, *weights)):
                 yield Quantity(weight, among, test, f.connect("and", (detail, link)))
-        if link != f.TRUE:
+        if link != TRUE:
             yield Quantity(ONE, among, detail=link)
 
     def _list_links(self, item: core.Local, node: core.Local) -> Iterator[core.Expr]:
@@ -197,5 +197,5 @@ class QuantityLister:
             if is_equation and node is not None and [name.type for name in f.list_free(part)] == [node.type]:
                 assert isinstance(part, core.Op)
                 if not any(isinstance(side, core.Lit) for side in part.args) and not f.count_quantifiers(part):
-                    guards.append(f.bind(op("eq", *part.args), {f.list_free(part)[0].name: node}))
+                    guards.append(replace_locals(op("eq", *part.args), {f.list_free(part)[0].name: node}))
         return dict.fromkeys(guards)

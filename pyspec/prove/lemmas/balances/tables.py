@@ -14,9 +14,10 @@ from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, larger, starting
+from pyspec.prove.counterexamples.sizes import larger, starting
 from pyspec.prove.lemmas import rows, samples
 
 #: For each instance: the most seconds, the states that are reached, and those that are kept.

@@ -9,13 +9,14 @@ from dataclasses import dataclass, field, replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import FALSE, TRUE, op, replace_locals
 from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import rewritten
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.triggers import Consequences, Trigger, list_consequences
 from pyspec.prove.lemmas.orders import fold_orders
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 
 #: The paths through one action that are followed; their number is exponential in its conditions.
 MOST_PATHS = 24
@@ -63,7 +64,7 @@ def list_literals(of: ty.Type) -> list[core.Expr]:
     """The values of a Boolean or an enum; nothing for another type."""
     if isinstance(of, ty.Enum):
         return [core.Lit(of, member) for member in of.members]
-    return [f.TRUE, f.FALSE] if of == BOOL else []
+    return [TRUE, FALSE] if of == BOOL else []
 
 
 class PathReader:
@@ -84,11 +85,11 @@ class PathReader:
                 yield from self._run((*choices, *action.body), [ActionPath()])
 
     def _evaluate(self, expr: core.Expr, path: ActionPath) -> core.Expr:
-        return f.simplify(f.bind(rewritten(fold_orders(expr), self._inline), path.values))
+        return f.simplify(replace_locals(rewritten(fold_orders(expr), self._inline), path.values))
 
     def _inline(self, part: core.Expr) -> core.Expr | None:
         if isinstance(part, core.Const) and part.name in self.flaws:
-            return f.FALSE
+            return FALSE
         if not isinstance(part, core.Call) or part.name in self.unfolder.recursive:
             return None
         if f.count_nodes(self.unfolder.functions[part.name].body) > MOST_INLINED:
@@ -116,7 +117,7 @@ class PathReader:
             case core.Let():
                 yield replace(path, values={**path.values, stmt.name: self._evaluate(stmt.value, path)})
             case core.Any():
-                yield from self._run((core.When(stmt.cond or f.TRUE),), self._choose(stmt.var, stmt.domain, path))
+                yield from self._run((core.When(stmt.cond or TRUE),), self._choose(stmt.var, stmt.domain, path))
             case core.For():
                 yield from self._run(stmt.body, self._choose(stmt.var, stmt.domain, path))
             case core.Assign():
@@ -129,7 +130,7 @@ class PathReader:
             cases = []
             for case in f.list_operands("or", conjunct):
                 facts = list(f.split_facts(case))
-                if case != f.FALSE and f.negate(case) not in path.facts:
+                if case != FALSE and f.negate(case) not in path.facts:
                     implied = (more for fact in facts for more in list_consequences(fact, self.known))
                     cases.append((conjunct, *facts, *implied))
             paths = [replace(start, facts=start.facts + more) for start in paths for more in cases][:MOST_PATHS]
@@ -210,7 +211,7 @@ def _list_states(entry: core.Expr, value: core.Expr, first: core.Expr | None) ->
     if first is not None and first != value and not isinstance(entry.type, ty.Bool | ty.Map):
         yield op("ne", entry, first)
         if not literals and not isinstance(entry.type, ty.Option):
-            yield f.TRUE
+            yield TRUE
 
 
 def _list_added(place: core.Expr, value: core.Expr) -> Iterator[tuple[core.Expr, Facts]]:
@@ -227,7 +228,7 @@ def _list_added(place: core.Expr, value: core.Expr) -> Iterator[tuple[core.Expr,
             value = renew_binders(value)
             members = (replace(f.make_member(gen.domain), name=gen.var) for gen in value.gens)
             inside = (op("set.in", member, gen.domain) for member, gen in zip(members, value.gens, strict=True))
-            yield value.body, (*inside, value.cond or f.TRUE)
+            yield value.body, (*inside, value.cond or TRUE)
         case _ if value != place:
             member = f.make_member(value)
             yield member, (op("set.in", member, f.make_set(value)),)

@@ -8,12 +8,12 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import FALSE, TRUE, op, replace_locals
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions, rewritten, variables_named
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.events import ActionPath, Effect, list_literals
 from pyspec.prove.lemmas.derived.triggers import Trigger
-from pyspec.prove.lemmas.vocabulary import op
 
 #: A larger fact is hard to read, and seldom stays true.
 MOST_NODES = 60
@@ -51,7 +51,7 @@ def _exclude_forged(spec: core.Spec, trigger: Trigger) -> core.Expr:
         for var in spec.vars:
             if var.kind == "byzantine" and var.type == ty.Set(sender.type):
                 return op("not", op("set.in", sender, core.StateVar(var.type, var.name)))
-    return f.TRUE
+    return TRUE
 
 
 def guard_options(fact: core.Expr, present: Container[core.Expr] = ()) -> core.Expr:
@@ -93,16 +93,16 @@ class TriggerView:
         self.classes = self._group_equals()
 
     def _restate(self, fact: core.Expr) -> core.Expr:
-        return f.simplify(f.bind(fact, self.solved))
+        return f.simplify(replace_locals(fact, self.solved))
 
     def _list_hidden(self, expr: core.Expr) -> list[core.Local]:
         return [local for local in f.list_free(expr) if local.name not in self.visible]
 
     def _solve(self, fact: core.Expr) -> None:
         """Notes the value that a fact gives to a hidden local."""
-        sides: tuple[core.Expr, ...] = (fact, f.TRUE)
+        sides: tuple[core.Expr, ...] = (fact, TRUE)
         if isinstance(fact, core.Op) and fact.op in ("eq", "not"):
-            sides = (*fact.args, f.FALSE)[:2]
+            sides = (*fact.args, FALSE)[:2]
         for local, value in (sides, sides[::-1]):
             if isinstance(local, core.Local) and local.name not in (*self.visible, *self.solved):
                 value = self._restate(value)
@@ -162,7 +162,7 @@ class TriggerView:
     def find_origin(self, received: core.Expr | None) -> core.Expr:
         """Where the effect came from: the message that was handled, or else the equations of the step."""
         if received is not None:
-            return self._close(self._restate(received)) or f.TRUE
+            return self._close(self._restate(received)) or TRUE
         equations = (fact for fact in self.facts if isinstance(fact, core.Op) and fact.op == "eq")
         return f.connect("and", (fact for fact in equations if not self._list_hidden(fact) and self._is_own(fact)))
 

@@ -9,12 +9,12 @@ from typing import NamedTuple
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import op, replace_locals
 from pyspec.lang.core.processes import Process
 from pyspec.lang.core.typeops import BOOL, INT, same, value_type
 from pyspec.lang.core.walk import expressions, variables_named
 from pyspec.prove.conditions.parts import conjuncts
 from pyspec.prove.lemmas import formulas as f
-from pyspec.prove.lemmas.vocabulary import op
 
 
 class ProcessRunner(NamedTuple):
@@ -72,18 +72,18 @@ def list_values(spec: core.Spec, runner: ProcessRunner) -> Iterator[core.Expr]:
         for statement in block:
             match statement:
                 case core.Let() if statement.name not in names:
-                    names = {**names, statement.name: f.bind(statement.value, names)}
+                    names = {**names, statement.name: replace_locals(statement.value, names)}
                 case core.When(purpose=None) | core.Assert():
-                    yield f.bind(statement.cond, names)
+                    yield replace_locals(statement.cond, names)
                 case core.If():
-                    yield f.bind(statement.cond, names)
+                    yield replace_locals(statement.cond, names)
                     yield from itertools.chain(read_block(statement.then, names), read_block(statement.other, names))
                 case core.Either():
                     yield from (value for branch in statement.branches for value in read_block(branch, names))
                 case core.Assign() if variables[statement.var].kind in ("var", "field"):
                     target = _read_target(variables[statement.var], statement)
                     if target is not None and statement.var != runner.process.var:
-                        yield f.bind(op("eq", target, statement.value), names)
+                        yield replace_locals(op("eq", target, statement.value), names)
 
     for action in spec.actions:
         if action.step is not None and action.step.process.var == runner.process.var:

@@ -18,12 +18,14 @@ from typing import Any
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
+from pyspec.lang.core.formulas import FALSE, op
 from pyspec.lang.core.processes import Process
 from pyspec.lang.core.walk import children, expressions, variables_named, variables_read
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.interpreter.machine import Machine
-from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.counterexamples.sizes import instance
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.guesses import guard_options
 from pyspec.prove.lemmas.derived.outline_atoms import (
@@ -36,7 +38,6 @@ from pyspec.prove.lemmas.derived.outline_atoms import (
     vary_invariants,
 )
 from pyspec.prove.lemmas.samples import Values
-from pyspec.prove.lemmas.vocabulary import op
 
 #: The most lemmas of one kind for one process or pair. The shortest are kept.
 MOST_GUESSES = 150
@@ -164,7 +165,7 @@ class _Outline:
     def list_plain(self) -> Iterator[tuple[core.Expr, core.Expr]]:
         """What holds at some places of one process, and at which it never is."""
         if unseen := {place.name for place in self._runners[0].process.places} - {place for (place,) in self._at}:
-            yield self._claim(f.FALSE, unseen)
+            yield self._claim(FALSE, unseen)
         for literal, region in self._list_facts():
             places = {place for (place,) in region}
             yield self._claim(literal, places | unseen if len(region) == len(self._at) else places)
@@ -174,7 +175,7 @@ class _Outline:
         firsts, seconds = ({places[side] for places in self._at} for side in (0, 1))
         never: set[Places] = {pair for pair in itertools.product(firsts, seconds) if pair not in self._at}
         for ours, theirs in _list_rectangles(never):
-            yield self._claim(f.FALSE, ours, theirs)
+            yield self._claim(FALSE, ours, theirs)
         for literal, region in self._list_facts():
             allowed = region | never
             new = set(region)

@@ -9,11 +9,12 @@ from dataclasses import dataclass
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE, op, replace_locals
 from pyspec.lang.core.typeops import INT
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.events import ActionPath, Effect
 from pyspec.prove.lemmas.derived.triggers import Trigger
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 
 
 @dataclass(frozen=True)
@@ -29,7 +30,7 @@ class _Owner:
         """The generators, their variables and the condition, with new binders."""
         members = {gen.var: f.make_member(gen.domain) for gen in self.gens}
         gens = [core.Gen(members[gen.var].name, gen.domain) for gen in self.gens]
-        return gens, list(members.values()), f.bind(renew_binders(self.cond), members)
+        return gens, list(members.values()), replace_locals(renew_binders(self.cond), members)
 
 
 def guess_owners(paths: Sequence[ActionPath]) -> Iterator[core.Expr]:
@@ -73,7 +74,7 @@ def _find_holder(trigger: Trigger) -> _Owner | None:
         if not isinstance(trigger.item.type, ty.Sort):
             return None
         things += (core.Gen(trigger.item.name, domain(trigger.item.type)),)
-    return None if trigger.cond == f.TRUE else _Owner(things, trigger.keys[:1], trigger.cond)
+    return None if trigger.cond == TRUE else _Owner(things, trigger.keys[:1], trigger.cond)
 
 
 def _find_carrier(path: ActionPath, effect: Effect, holder: _Owner) -> _Owner | None:
@@ -89,7 +90,7 @@ def _find_carrier(path: ActionPath, effect: Effect, holder: _Owner) -> _Owner | 
             case core.Op(op="eq", args=(core.Local() as thing, core.Local() as chosen)) if thing.name in things:
                 values.setdefault(chosen, thing)
     conds = [cond for cond in (*path.guards, *effect.ties) if cond not in (path.received, effect.trigger.cond)]
-    before = f.simplify(f.substitute(f.bind(f.connect("and", conds), path.overwritten), values))
+    before = f.simplify(f.substitute(replace_locals(f.connect("and", conds), path.overwritten), values))
     visible = {message.name, *things}
     parts = f.list_operands("and", before)
     kept = (part for part in parts if all(local.name in visible for local in f.list_free(part)))

@@ -10,21 +10,23 @@ from random import Random
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
+from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import variables_named, variables_read
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
+from pyspec.model.instances.sizes import Sizes
 from pyspec.model.interpreter.machine import Machine
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.parts import conjuncts
-from pyspec.prove.counterexamples.sizes import Sizes, instance, larger, starting
+from pyspec.prove.counterexamples.sizes import instance, larger, starting
 from pyspec.prove.lemmas import samples
 from pyspec.prove.lemmas.derived.events import PathReader
 from pyspec.prove.lemmas.derived.guesses import guess_facts
 from pyspec.prove.lemmas.derived.outlines import guess_outlines
 from pyspec.prove.lemmas.derived.owners import guess_owners
 from pyspec.prove.lemmas.derived.triggers import Trigger
-from pyspec.prove.lemmas.formulas import TRUE, count_nodes
+from pyspec.prove.lemmas.formulas import count_nodes
 from pyspec.prove.lemmas.naming import name_variables
 
 #: For each sampled instance: the seconds, the states that are kept, and those that one guess is tested in.

@@ -8,10 +8,11 @@ from dataclasses import dataclass, replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE, op, replace_locals
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, expressions, locals_in, variables_named
-from pyspec.prove.lemmas.formulas import TRUE, bind, imply, make_member, quantify, simplify, substitute
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.formulas import imply, make_member, quantify, simplify, substitute
+from pyspec.prove.lemmas.vocabulary import domain
 
 
 @dataclass(frozen=True)
@@ -51,7 +52,7 @@ def list_consequences(fact: core.Expr, known: Consequences) -> Iterator[core.Exp
     for trigger, facts in known.items():
         values: dict[str, core.Expr] = {}
         if _match(trigger.cond, fact, values):
-            yield from (simplify(bind(renew_binders(consequence), values)) for consequence in facts)
+            yield from (simplify(replace_locals(renew_binders(consequence), values)) for consequence in facts)
     match fact:
         case core.Quant():
             for body in list_consequences(fact.body, known):

@@ -11,10 +11,11 @@ from typing import NamedTuple
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op, replace_locals
 from pyspec.prove.lemmas.relational import patterns
 from pyspec.prove.lemmas.relational.predicates import Predicate, sort_of
 from pyspec.prove.lemmas.relational.system import Atom
-from pyspec.prove.lemmas.vocabulary import BOOL, lemma_body, named, op, quantified, substituted
+from pyspec.prove.lemmas.vocabulary import BOOL, lemma_body, named, quantified
 
 #: The maximum number of variables of a cube, and of occurrences of a variable that is split in two.
 MOST_VARIABLES, MOST_OCCURRENCES = 9, 4
@@ -95,12 +96,12 @@ class Cube:
             parts = [condition.of({param: names[at] for param, at in zip(condition.params, args)})]
             if truth and predicates[number].binds:
                 name = names[len(self.sorts) + len(gens)].name
-                more, parts, given = patterns.solved(substituted(parts[0], values), name)
+                more, parts, given = patterns.solved(replace_locals(parts[0], values), name)
                 gens, values = gens + more, values | {one.name: value for one, value in given.items()}
             found += [(part, truth) for part in parts]
         for kind, left, right in self.comparisons:
             found.append((op("eq" if kind == "ne" else kind, names[left], names[right]), kind != "ne"))
-        body = lemma_body((), [(substituted(atom, values), truth) for atom, truth in found])
+        body = lemma_body((), [(replace_locals(atom, values), truth) for atom, truth in found])
         for gen in reversed(gens):
             body = core.Quant(BOOL, "all", gen.var, gen.domain, body)
         return quantified(every[: len(self.sorts)], body)

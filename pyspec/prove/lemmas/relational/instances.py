@@ -11,8 +11,9 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import sorts_in
 from pyspec.lang.core.walk import expressions
 from pyspec.model.instances.instance import choose_model
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove.conditions import free
-from pyspec.prove.counterexamples.sizes import Sizes, starting
+from pyspec.prove.counterexamples.sizes import starting
 from pyspec.prove.lemmas.relational.checks import Checks
 from pyspec.prove.lemmas.relational.circuit import GaveUp
 from pyspec.prove.lemmas.relational.cubes import Sample

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op, replace_locals
 from pyspec.lang.core.walk import expressions
-from pyspec.prove.lemmas.vocabulary import BOOL, op, substituted
+from pyspec.prove.lemmas.vocabulary import BOOL
 
 #: The maximum number of fields that a partial row has values for.
 MOST_FIELDS = 3
@@ -92,7 +93,7 @@ def solved(atom: core.Expr, name: str) -> tuple[list[core.Gen], list[core.Expr],
             pairs = [(term, pattern)]
         case core.Quant(kind="exists", domain=core.Expr(type=ty.Set(item=item))) if not integers(atom.domain):
             gens = [core.Gen(name, atom.domain)]
-            body = substituted(atom.body, {atom.var: core.Local(item, name)})
+            body = replace_locals(atom.body, {atom.var: core.Local(item, name)})
             parts = body.args if isinstance(body, core.Op) and body.op == "and" else (body,)
             pairs = [
                 (it.args[0], it.args[1]) if isinstance(it, core.Op) and it.op == "eq" else (it, _TRUE) for it in parts

@@ -12,12 +12,13 @@ from dataclasses import dataclass, replace
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op
 from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.walk import expressions, variables_named, variables_read
 from pyspec.lang.queries.unparse import type_text
 from pyspec.prove.lemmas import mined
 from pyspec.prove.lemmas.relational import numbers, patterns
-from pyspec.prove.lemmas.vocabulary import BOOL, op, predicates
+from pyspec.prove.lemmas.vocabulary import BOOL, predicates
 
 #: Whether a literal with some truth value is tried: from the start, only with fewer other literals, or not at all.
 EARLY, LATE, NEVER = 0, 1, 2

@@ -10,9 +10,10 @@ from dataclasses import replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op
 from pyspec.prove.conditions.free import changed
 from pyspec.prove.encoding.constants import is_assumed
-from pyspec.prove.lemmas.vocabulary import BOOL, op
+from pyspec.prove.lemmas.vocabulary import BOOL
 
 
 def with_any_quorums(spec: core.Spec) -> core.Spec:

@@ -14,9 +14,10 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import variables_written
 from pyspec.model.data.domains import values_of
+from pyspec.model.instances.sizes import Sizes
 from pyspec.prove.conditions import free
 from pyspec.prove.conditions.limits import cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, instance
+from pyspec.prove.counterexamples.sizes import instance
 from pyspec.prove.lemmas.relational.circuit import FALSE, TRUE, Choice, Circuit, GaveUp
 from pyspec.prove.lemmas.relational.predicates import NUMBER, Predicate, all_parts, sort_of
 from pyspec.prove.lemmas.relational.quorums import with_any_quorums

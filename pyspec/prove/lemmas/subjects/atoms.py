@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import TRUE, op
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.derived.events import list_literals
@@ -25,7 +26,7 @@ from pyspec.prove.lemmas.subjects.terms import (
     find_kind,
     make_positions,
 )
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 
 #: From this cost on, an atom counts as two literals.
 UNUSUAL = 18
@@ -162,7 +163,7 @@ class AtomLister:
         members = f.make_set(holder.expr)
         # As a premise, a member of a variable is a subject.
         side: LemmaSide = "conclusion" if holder.root else "any"
-        anything = SubjectTerm(f.TRUE, BOOL)
+        anything = SubjectTerm(TRUE, BOOL)
         rows = self._choose([[holder], *choices]) if len(self._scope) < 3 or isinstance(item, ty.Tuple) else []
         if len(self._scope) < 3 and not holder.subjects:
             rows += self._choose([[holder], *([anything, *values] for values in choices)])

@@ -16,6 +16,7 @@ from operator import and_, or_
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op, replace_locals
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions
 from pyspec.model.data.values import Value
@@ -24,7 +25,7 @@ from pyspec.prove.lemmas.separate import list_bits
 from pyspec.prove.lemmas.subjects.atoms import UNUSUAL, PricedAtom
 from pyspec.prove.lemmas.subjects.clauses import LITERAL_COST, MOST_ROWS, ROWS_PER_STATE, ClauseFinder, Suspect
 from pyspec.prove.lemmas.subjects.templates import SubjectClause, SubjectTemplate, SubjectVocabulary, price_scope
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 from pyspec.prove.lemmas.worlds import World
 
 MEMBERS = "the members"
@@ -70,7 +71,7 @@ class QuorumTest:
             each = core.Quant(BOOL, "all", member.name, core.Local(ty.Set(self.sort), self._test.var), condition)
             return core.Quant(BOOL, "exists", self._test.var, self._test.domain, each)
         members = core.SetComp(ty.Set(self.sort), (core.Gen(member.name, domain(self.sort)),), condition, member)
-        return f.bind(self._test, {MEMBERS: members})
+        return replace_locals(self._test, {MEMBERS: members})
 
 
 def list_quorum_tests(vocabulary: SubjectVocabulary) -> list[QuorumTest]:

@@ -9,6 +9,7 @@ from typing import Literal, NamedTuple
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE, op, replace_locals
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import bodies, descendants_through_calls, expressions, rewritten, variables_named
 from pyspec.prove.conditions.free import changed
@@ -18,7 +19,7 @@ from pyspec.prove.lemmas import mined
 from pyspec.prove.lemmas.flows import Flow, Flows, is_number
 from pyspec.prove.lemmas.naming import name_variables
 from pyspec.prove.lemmas.suggestions import Printable
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 
 MOST_PARAMETERS = 3
 
@@ -198,7 +199,9 @@ def _split_parameters(action: core.Action) -> core.Action:
         if isinstance(param.type, ty.Record) and isinstance(param.domain, core.Domain):
             fields = (core.Local(value_type(of), f"{name} of {param.name}") for name, of in param.type.fields)
             rows[param.name] = core.RecordExpr(param.type, tuple(fields))
-    return replace(action, body=changed(action.body, lambda part: f.simplify(f.bind(part, rows)))) if rows else action
+    if not rows:
+        return action
+    return replace(action, body=changed(action.body, lambda part: f.simplify(replace_locals(part, rows))))
 
 
 def _count_nodes(part: core.Expr) -> core.Expr | None:
@@ -206,7 +209,7 @@ def _count_nodes(part: core.Expr) -> core.Expr | None:
     match part:
         case core.SetComp(gens=(gen,), body=core.Field(type=ty.Sort() as sort) as sender):
             node = core.Local(sort, "a sender")
-            is_own = f.connect("and", (op("eq", sender, node), part.cond or f.TRUE))
+            is_own = f.connect("and", (op("eq", sender, node), part.cond or TRUE))
             has_sent = core.Quant(BOOL, "exists", gen.var, gen.domain, is_own)
             return core.SetComp(part.type, (core.Gen(node.name, domain(sort)),), has_sent, node)
     return None

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core.binders import renew_binders
+from pyspec.lang.core.formulas import TRUE, replace_locals
 from pyspec.lang.core.walk import rewritten
 from pyspec.model.data.values import Value
 from pyspec.prove.lemmas import formulas as f
@@ -126,7 +127,7 @@ class SubjectVocabulary:
             if not isinstance(part, core.Call) or part.name not in self._conditions:
                 return None
             function = renew_binders(self._conditions[part.name].function)
-            body = f.bind(function.body, dict(zip(dict(function.params), part.args, strict=True)))
+            body = replace_locals(function.body, dict(zip(dict(function.params), part.args, strict=True)))
             return rewritten(body, _drop_trivial)
 
         return rewritten(expr, inline)
@@ -135,5 +136,5 @@ class SubjectVocabulary:
 def _drop_trivial(part: core.Expr) -> core.Expr | None:
     """Removes conjuncts such as `s.term == s.term`, which a condition has with some arguments."""
     if isinstance(part, core.Op) and part.op == "and":
-        return f.connect("and", (fact for fact in part.args if f.simplify(fact) != f.TRUE))
+        return f.connect("and", (fact for fact in part.args if f.simplify(fact) != TRUE))
     return None

@@ -9,11 +9,12 @@ from dataclasses import dataclass, replace
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.formulas import op
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.prove.lemmas import formulas as f
 from pyspec.prove.lemmas.flows import ITEM, Flow, Flows, is_number
 from pyspec.prove.lemmas.subjects.predicates import ComputedValue
-from pyspec.prove.lemmas.vocabulary import domain, op
+from pyspec.prove.lemmas.vocabulary import domain
 
 ZERO = core.Lit(INT, 0)
 ONE = core.Lit(INT, 1)

@@ -13,10 +13,11 @@ from pyspec.check.plan import PlanStage
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance, describe_constants
+from pyspec.model.instances.sizes import Sizes, count_elements
 from pyspec.model.traces.result import CheckResult
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
-from pyspec.prove.counterexamples.sizes import Sizes, flipped, instance, instantiate_models, starting, zero_constants
+from pyspec.prove.counterexamples.sizes import flipped, instance, instantiate_models, starting, zero_constants
 from pyspec.run.search.runner import Request, decide
 from pyspec.run.verbs.prove.falsifying import violated
 from pyspec.run.verbs.prove.scope import CLAIMS
@@ -85,7 +86,7 @@ def _suggest_assumption(spec: core.Spec, violating: Instance) -> str:
 
 def _list_numbers(made: Instance) -> dict[str, int]:
     """The sizes and the integer constants that an assumption can restrict, by their spelling in one."""
-    numbers = {f"len({name})": len(made.sort(name).elements or ()) for name in made.spec.sorts}
+    numbers = {f"len({name})": size for name, size in count_elements(made).items()}
     for decl in made.spec.consts:
         value = made.constants.get(decl.name)
         if (
@@ -106,7 +107,7 @@ def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
     for largest in range(1, MAX_SIZE + 1):
         rows = itertools.product(range(1, largest + 1), repeat=len(spec.sorts))
         for row in (row for row in rows if max(row, default=1) == largest):
-            sized = Sizes(tuple((dict(own.values) | dict(zip(spec.sorts, row, strict=True))).items()))
+            sized = own.change(dict(zip(spec.sorts, row, strict=True)))
             variants = dict.fromkeys((sized, *flipped(sized), *_moved(sized, spec), *zero_constants(sized, spec)))
             yield from filter(None, (instance(spec, sizes, flaws) for sizes in variants))
         if largest == 1:
@@ -115,6 +116,6 @@ def _instances(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[Instance]:
 
 def _moved(sizes: Sizes, spec: core.Spec) -> Iterator[Sizes]:
     """These sizes with one integer constant or budget changed a little."""
-    numbers = [(name, value) for name, value in sizes.values if name not in spec.sorts and type(value) is int]
+    numbers = sizes.list_numbers(spec)
     for change in (1, -1, 2):
         yield from (sizes.but(name, value + change) for name, value in numbers if value + change >= 0)
