@@ -50,25 +50,24 @@ def load(
     from pyspec.lang.modules.link import read
     from pyspec.model.instances.instance import instantiate
     from pyspec.native.search import engine
-    from pyspec.run.search import tla
     from pyspec.run.search.discovery import locate
+    from pyspec.run.search.source import source_of
 
     if (path is None) == (text is None):
         raise TypeError("load takes either a path or text=")
     path = None if path is None else locate(path, folders=False)
     chosen = (flaws,) if isinstance(flaws, str) else tuple(flaws)
     native = engine.check if engine.available() else None
-    if tla.is_tla(path):
-        from pyspec.tla.verbs.state_model import TlaStateModel
 
-        path = tla.model(path, overrides.pop("config", None), overrides.pop("libraries", ()))
-        return TlaStateModel(path, model, overrides, chosen, native)
-    spec = load_spec(path) if path is not None else load_text(text or "")
-    instance = instantiate(spec, model, overrides, chosen)
-    source = read(Path(path)) if path is not None else Source("<text>", text or "")
-    asker = Asker(source, model, overrides, chosen)
-    loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
-    return StateModel(instance, native, asker, partial(_assess, spec, loaded))
+    def usual() -> StateModel:
+        spec = load_spec(path) if path is not None else load_text(text or "")
+        instance = instantiate(spec, model, overrides, chosen)
+        source = read(Path(path)) if path is not None else Source("<text>", text or "")
+        asker = Asker(source, model, overrides, chosen)
+        loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
+        return StateModel(instance, native, asker, partial(_assess, spec, loaded))
+
+    return usual() if path is None else source_of(path).make_state_model(model, overrides, chosen, native, usual)
 
 
 def stateful(path: str | Path, /, **options: Any) -> Callable[[type], Any]:
@@ -119,13 +118,13 @@ def implements(
     if not is_posix():  # the test fails and says why; the other tests of its file must still run
         return lambda cls: _make_test(cls, None)
     from pyspec.codecheck.adapter import Declaration
+    from pyspec.run.search.source import source_of
 
     caller = sys._getframe(1)
     place = Span(os.path.abspath(caller.f_code.co_filename), caller.f_lineno, 1)
-    if str(spec).lower().endswith((".tla", ".cfg")):
-        from pyspec.run.search import tla
-
-        spec = tla.beside(place.file, spec, settings.pop("config", None), settings.pop("libraries", ()))
+    if isinstance(spec, str | os.PathLike) and (source := source_of(os.fspath(spec))).is_translated:
+        config, libraries = settings.pop("config", None), settings.pop("libraries", ())
+        spec = source.configure(config, libraries, os.path.dirname(place.file))
     declared = Declaration(
         place,
         spec,

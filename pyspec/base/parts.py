@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from importlib import import_module
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 
@@ -18,6 +19,8 @@ class Part(NamedTuple):
     functions: Mapping[str, tuple[str, ...]]
     #: The words of a command, and its click command as `module:name`. A group may hold commands of several parts.
     commands: Mapping[str, str]
+    #: The suffix of a file in another language, and its subclass of `SpecSource`.
+    sources: Mapping[str, str] = MappingProxyType({})
 
 
 PARTS = {
@@ -42,7 +45,7 @@ PARTS = {
     "users' programs and logs": Part(
         packages=("sim", "services", "codecheck", "inference", "judge", "conform"),
         functions={
-            "codecheck.verbs": ("refine", "RefineRun"),
+            "codecheck.verbs.refine": ("refine", "RefineRun"),
             "codecheck.verbs.maelstrom": ("maelstrom", "MaelstromRun"),
             "conform.verbs.validate": ("validate", "ValidateRun"),
         },
@@ -66,6 +69,7 @@ PARTS = {
             "import": "tla.commands.import_tla:command",
             "tlc": "tla.commands.tlc:command",
         },
+        sources=dict.fromkeys((".tla", ".cfg"), "tla.verbs.source:TlaSource"),
     ),
     "real servers and histories": Part(
         packages=("observe", "histories"),
@@ -93,6 +97,7 @@ PARTS = {
         },
     ),
 }
+SOURCES = {suffix: kind for part in PARTS.values() for suffix, kind in part.sources.items()}
 
 
 def list_commands(group: str = "") -> dict[str, str]:

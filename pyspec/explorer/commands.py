@@ -14,7 +14,7 @@ from pyspec.cli.output.help import MANUAL
 from pyspec.cli.running import options
 from pyspec.cli.running.calling import call
 from pyspec.run.reports.outcomes import RunResult
-from pyspec.run.search import tla
+from pyspec.run.search.source import source_of
 
 
 @click.command("explore", epilog=MANUAL)
@@ -57,7 +57,7 @@ def command(
     from pyspec.explorer.server import Explorer
     from pyspec.explorer.session import Session
     from pyspec.lang.modules.link import read
-    from pyspec.run.search.warnings import report_warnings_aside
+    from pyspec.run.search.warnings import report_omissions, report_warnings_aside
 
     if bool(logs) != bool(mapping):
         raise click.UsageError("--log and --map must be given together")
@@ -72,10 +72,10 @@ def command(
         raise click.UsageError("--pyodide needs --site")
     if scenario is not None and (model or consts or trace or logs or place):
         raise click.UsageError("a scenario has its own model and run; leave out -m, -c, --trace, --log and --at")
-    spec = tla.fitted(spec, "roomy")
+    spec = source_of(spec).fit("roomy")
     session = Session(read(spec), Choice(model, consts, flaws))
     show_warnings(report_warnings_aside(spec, model, consts))
-    code = RunResult(tla.report_omissions(make_console(stderr=True), spec)).exit_code
+    code = RunResult(report_omissions(make_console(stderr=True), spec)).exit_code
     try:
         if place is not None:
             session.restore(place)

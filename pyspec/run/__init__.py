@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base import parts
 
 if TYPE_CHECKING:
-    from pyspec.codecheck.verbs import RefineRun as RefineRun
-    from pyspec.codecheck.verbs import refine as refine
     from pyspec.codecheck.verbs.maelstrom import MaelstromRun as MaelstromRun
     from pyspec.codecheck.verbs.maelstrom import maelstrom as maelstrom
+    from pyspec.codecheck.verbs.refine import RefineRun as RefineRun
+    from pyspec.codecheck.verbs.refine import refine as refine
     from pyspec.conform.verbs.validate import ValidateRun as ValidateRun
     from pyspec.conform.verbs.validate import validate as validate
     from pyspec.explorer.site import SiteRun as SiteRun

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.origin import ForeignPath
+from pyspec.base.program import SEARCHING
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
 
@@ -27,12 +27,14 @@ ENVIRONMENT = "$environment"
 #: The file of a saved search without types.
 UNTYPED_CHECKPOINT = "untyped-checkpoint"
 _WORD = re.compile(r"\w+")
+#: The packages of pyspec on which a translation or a search of a module depends.
+PACKAGES = (*SEARCHING, "tla")
 _INPUT = re.compile("IOEnv|JsonDeserialize")
 _ALGORITHM = re.compile(r"--(fair\s+)?algorithm\s+\w+")
 _TRANSLATION = re.compile(r"BEGIN TRANSLATION[^\n]*\n(?!\s*\\\*+\s*END TRANSLATION)")
 
 
-class ModelFiles(ForeignPath):
+class ModelFiles(str):
     """The path of a TLA+ module, with its configuration and the folders in which to look for other modules."""
 
     config: str | None

@@ -3,14 +3,9 @@
 from __future__ import annotations
 
 import copy
-from typing import Literal
 
-from pyspec.base.origin import Translated
+from pyspec.base.origin import Fit, Translated
 from pyspec.tla.files import ModelFiles
-
-#: How a translation bounds integers and collections: not at all (for logs and programs), generously (for
-#: interactive use), or as guessed (for searches). "proof" has no bounds either, and leaves constants open.
-Fit = Literal["open", "roomy", "tight", "proof"]
 
 
 class TlaModel(ModelFiles):

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from pyspec.base import cache
-from pyspec.base.program import SEARCHING, digest, digest_text, identity
+from pyspec.base.program import digest, digest_text, identity
 from pyspec.base.source import Span
-from pyspec.tla.files import ModelFiles
+from pyspec.tla.files import PACKAGES, ModelFiles
 from pyspec.tla.translate import result
 from pyspec.tla.translate.result import Bounds, Translation
 
@@ -20,7 +20,7 @@ _CLASSES = {name: kind for name, kind in vars(result).items() if dataclasses.is_
 def key(files: ModelFiles) -> str:
     """The name of the record for a model. Paths count, because a translation has positions in these files."""
     contents = [(file, digest(file)) for file in files.files()]
-    return digest_text(json.dumps([identity(*SEARCHING), contents, repr(files.constants)]))
+    return digest_text(json.dumps([identity(*PACKAGES), contents, repr(files.constants)]))
 
 
 def load(name: str) -> tuple[Bounds, Translation] | None:

@@ -5,10 +5,10 @@ from dataclasses import fields, replace
 import pytest
 
 from pyspec.base.failed_builds import FAILED_BUILDS
-from pyspec.base.origin import ForeignPath
-from pyspec.base.program import SEARCHING
 from pyspec.run.search import cache, sources
 from pyspec.run.search.request import Request
+from pyspec.run.search.source import source_of
+from pyspec.tla.files import digest_input
 from tests.layers import LAYERS
 
 #: Repeats `request.NEUTRAL` on purpose: to leave an option out of the key takes a change in both places.
@@ -51,7 +51,8 @@ def test_the_last_value_of_a_constant_is_in_the_key():
 
 
 def test_the_code_of_the_engines_is_in_the_key(main, monkeypatch):
-    assert {"run", "tla", *LAYERS["tla"]} <= set(SEARCHING)
+    assert {"run", "native", *LAYERS["native"]} <= set(source_of(main).packages)
+    assert {"run", "tla", *LAYERS["tla"]} <= set(source_of("Main.tla").packages)
     before = cache.key_of_search(main, {})
     monkeypatch.setattr(cache, "identity", lambda *_: "another release")
     assert cache.key_of_search(main, {}) != before
@@ -84,11 +85,21 @@ def test_a_report_is_stored_only_if_the_key_covers_its_files(main):
         assert cache.load(key) == stored
 
 
-@pytest.mark.parametrize("is_unchanged", [True, False])
-def test_a_report_lasts_as_long_as_the_data_that_its_search_read(main, monkeypatch, is_unchanged):
-    monkeypatch.setattr("pyspec.tla.files.are_inputs_unchanged", lambda _: is_unchanged)
-    cache.store(cache.key(main, {}), {**REPORT, "inputs": {"data.json": "digest"}}, [main])
-    assert bool(cache.load(cache.key(main, {}))) == is_unchanged
+@pytest.fixture
+def module(main, tmp_path):
+    """A TLA+ module that reads data."""
+    (tmp_path / "Main.tla").write_text('---- MODULE Main ----\nData == JsonDeserialize("data.json")\n====\n')
+    (tmp_path / "Main.cfg").write_text("INIT Init")
+    return str(tmp_path / "Main.tla")
+
+
+def test_a_report_lasts_as_long_as_the_data_that_its_search_read(module, tmp_path):
+    data = tmp_path / "data.json"
+    data.write_text("1")
+    cache.store(cache.key(module, {}), {**REPORT, "inputs": {str(data): digest_input(str(data))}}, [module])
+    assert cache.load(cache.key(module, {}))
+    data.write_text("2")
+    assert cache.load(cache.key(module, {})) is None
 
 
 @pytest.mark.parametrize("has_compiler", [True, False])
@@ -106,20 +117,10 @@ def test_only_modules_are_left_unchecked(main, tmp_path):
     assert list(map(sources.has_parameters, paths)) == [False, False, False, True]
 
 
-class ReadsData(ForeignPath):
-    source = None
-
-    def files(self):
-        return self, self.replace("main.pspec", "main.cfg")
-
-    def reads_input(self):
-        return True
-
-
-def test_a_module_in_another_language_depends_on_its_files_and_must_list_its_data(main, tmp_path):
-    key = cache.key(ReadsData(main), {})
+def test_a_module_in_another_language_depends_on_its_files_and_must_list_its_data(module, tmp_path):
+    key = cache.key(module, {})
     for report, is_stored in ((REPORT, False), ({**REPORT, "inputs": {}}, True)):
-        cache.store(key, report, [main])
+        cache.store(key, report, [module])
         assert bool(cache.load(key)) == is_stored
-    (tmp_path / "main.cfg").write_text("edited")
-    assert cache.key(ReadsData(main), {}).name != key.name
+    (tmp_path / "Main.cfg").write_text("edited")
+    assert cache.key(module, {}).name != key.name

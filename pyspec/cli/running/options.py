@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
+from pyspec.run.search.source import source_of
 
 if TYPE_CHECKING:
     OptionType = click.ParamType[Any]
@@ -97,7 +97,7 @@ def _keep_names(context: click.Context | None, parameter: click.Parameter | None
 
     def validate(name: str) -> str:
         path = locate(name, warns=False)
-        return path if tla.is_tla(path) else name
+        return path if source_of(path).is_translated else name
 
     return _apply_tla_options(context, value, validate)
 
@@ -106,9 +106,10 @@ def _apply_tla_options(context: click.Context | None, value: Any, resolve: Calla
     paths = tuple(map(resolve, value if isinstance(value, tuple) else (value,)))
     given = context.meta if context else {}
     config, libraries = given.get("tla.config"), given.get("tla.library", ())
-    if (config or libraries) and not any(map(tla.is_tla, paths)):
+    sources = list(map(source_of, paths))
+    if (config or libraries) and not any(source.is_translated for source in sources):
         raise click.UsageError("--config and --library are for a TLA+ module")
-    paths = tuple(tla.model(path, config, libraries) if tla.is_tla(path) else path for path in paths)
+    paths = tuple(source.configure(config, libraries) for source in sources)
     return paths if isinstance(value, tuple) else paths[0]
 
 

@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.origin import ForeignPath
 from pyspec.check.earlier_runs import convert_run, make_earlier_instance
 from pyspec.check.search import diagnostic_of
 from pyspec.check.testgen.specification import SpecificationSystem
@@ -20,8 +19,8 @@ from pyspec.conform.verdict.result import TraceResult
 from pyspec.lang.core import types as ty
 from pyspec.model.instances.instance import Instance, instantiate
 from pyspec.model.traces.trace import Trace
-from pyspec.run.search import tla
 from pyspec.run.search.runner import load
+from pyspec.run.search.source import source_of
 
 READ_AS_EARLIER = "the trace was read with the steps that 0.5.0 gave to processes"
 
@@ -35,7 +34,7 @@ def validate_itf(
     most_states: int,
 ) -> tuple[str, list[TraceResult]]:
     """The name of the protocol, and the result of each trace. Raises SpecError."""
-    if isinstance(path, ForeignPath):
+    if source_of(path).is_translated:
         return _validate_against_module(path, traces, model, flaws, most_states)
     instance = instantiate(load(path), model, dict(consts), flaws)
     today = _Validator(instance, most_states)
@@ -104,10 +103,11 @@ def _validate_against_module(
     from pyspec.tla.general.checking import compile_model
     from pyspec.tla.general.system import ModuleSystem
     from pyspec.tla.loading import read_config
+    from pyspec.tla.verbs import models
     from pyspec.tla.verbs.untyped import require_plain
 
     require_plain(model, flaws, path)
-    files = tla.model(path)
+    files = models.model(path)
     with compile_model(files, read_config(files)) as module:
         system = ModuleSystem(module, ())
         try:

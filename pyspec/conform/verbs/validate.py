@@ -19,8 +19,9 @@ from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
-from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
+from pyspec.run.search.source import source_of
+from pyspec.run.search.warnings import report_omissions
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -78,7 +79,7 @@ def validate(
     from pyspec.conform.verdict.coverage import Coverage
 
     positive(width=width, window=window, tries=tries, max_seconds=max_seconds)
-    path = tla.with_constants(locate(spec, folders=False), as_constants(consts))
+    path = source_of(locate(spec, folders=False)).fit(None, as_constants(consts))
     logs, out = as_paths(traces), Transcript(on_line)
     if not logs:
         raise UsageError("no trace was given")
@@ -111,7 +112,8 @@ def validate(
         whole["coverage"] = _coverage(out, covered, loaded)
     if diagnose:
         whole["diagnoses"] = [None if one is None else one.to_json() for one in diagnoses]
-    found = _list_outcomes(path, results) + tla.report_unused(out, path)
+    write_scope(out, VerdictScope(skipped=source_of(path).list_unapplied()))
+    found = _list_outcomes(path, results) + report_omissions(out, path)
     scope = _join_scopes(results, path)
     return ValidateRun.conclude(found, scope, out.text, whole, traces=tuple(results), diagnoses=tuple(diagnoses))
 
@@ -132,7 +134,7 @@ def _validate_itf(
     with ExitStack() as folders:
         traces = [read_itf(file) for files in _inputs(_kept(names, folders), "file") for file in files]
     protocol, results = validate_itf(path, traces, model, consts, flaws, tries)
-    warnings = [] if tla.is_tla(path) else _show_warnings(out, load(path))
+    warnings = [] if source_of(path).is_translated else _show_warnings(out, load(path))
     for result in results:
         _write_trace(out, result)
     _write_total(out, results)
@@ -167,8 +169,8 @@ def _join_traces(results: Sequence[TraceResult]) -> VerdictScope:
 def _join_scopes(results: Sequence[TraceResult], spec: str) -> VerdictScope:
     """The lists of all traces, and the parts of a TLA+ model that are not translated."""
     scope = _join_traces(results)
-    omitted = [SkippedClaim("a part of the model", omission.message) for omission in tla.omissions(spec)]
-    return replace(scope, skipped=(*scope.skipped, *omitted, *tla.unapplied_without_search(spec)))
+    omitted = [SkippedClaim("a part of the model", omission.message) for omission in source_of(spec).list_omissions()]
+    return replace(scope, skipped=(*scope.skipped, *omitted, *source_of(spec).list_unapplied()))
 
 
 def _write(out: Printer, lines: Iterable[str]) -> None:

@@ -28,10 +28,12 @@ from pyspec.run.reports.outcomes import RunResult, of_search
 from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.schema import JsonObject, Report
 from pyspec.run.reports.text import Line
-from pyspec.run.search import tla
 from pyspec.run.search.larger import add_larger
 from pyspec.run.search.runner import Request, load, run
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import UsageError
+from pyspec.tla.files import PACKAGES
+from pyspec.tla.model import TlaModel
 
 Asked = dict[str, Any]
 
@@ -45,6 +47,7 @@ def load_all() -> None:
 
     identity()  # of the code that is loaded now, not of what an upgrade puts in its place
     identity(*SEARCHING)
+    identity(*PACKAGES)
 
 
 @dataclass
@@ -147,7 +150,7 @@ def _check(session: Session, what: Asked) -> JsonObject:
 
 def _check_tla(session: Session, what: Asked) -> JsonObject:
     asked = {name: _frozen(value) for name, value in what["asked"].items()}
-    path = tla.fitted(tla.model(*what["model"]), "tight", asked.get("consts", ()))
+    path = source_of(TlaModel(*what["model"])).fit("tight", asked.get("consts", ()))
     try:
         return _with_outcome(run(Request(path, **asked, soon=True)))
     except SpecError as wrong:

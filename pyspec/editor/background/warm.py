@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pyspec.base import system
-from pyspec.base.origin import ForeignPath
+from pyspec.tla.model import TlaModel
 
 Answer = dict[str, Any]
 
@@ -53,11 +53,8 @@ class Warm:
 
     def check(self, path: str, asked: Mapping[str, Any], texts: Mapping[str, str] | None = None) -> Job:
         """Searches a model. The answer is the JSON of `pyspec check`. `texts` has the files that are not saved."""
-        if isinstance(path, ForeignPath):
-            from pyspec.run.search import tla
-
-            model = tla.model(path)
-            return self._ask({"do": "check_tla", "model": [model, model.config, model.libraries], "asked": dict(asked)})
+        if isinstance(path, TlaModel):
+            return self._ask({"do": "check_tla", "model": [path, path.config, path.libraries], "asked": dict(asked)})
         return self._ask({"do": "check", "path": path, "asked": dict(asked), "texts": dict(texts or {})})
 
     def mistakes(self, path: str, texts: Mapping[str, str], folders: Sequence[str] = ()) -> Job:

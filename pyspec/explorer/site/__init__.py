@@ -14,8 +14,8 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.words import plural
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript, plain
-from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
 from pyspec.run.verbs.results import Result, failing_as
 
@@ -51,7 +51,7 @@ def site(
     from pyspec.run.search.warnings import report_warnings_aside
 
     path = locate(spec, folders=False)
-    if tla.is_tla(path):
+    if source_of(path).is_translated:
         raise UsageError("--site needs a .pspec file: translate the TLA+ module with `pyspec import` first")
     if Path(output).exists() and not Path(output).is_dir():
         raise UsageError(f"{output} is not a folder")

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.deadline import OUT_OF_TIME
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.origin import ForeignPath
 from pyspec.run.reports.larger import end_at_violation, join_larger, of_no_hunt
 from pyspec.run.reports.outcomes import unexpected_violations
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.search import cache
 from pyspec.run.search.runner import Request, is_final, load, remember, run, without_checkpoint
+from pyspec.run.search.source import source_of
 
 if TYPE_CHECKING:
     from pyspec.check.larger.rivals import Rivals
@@ -54,7 +54,7 @@ def _begin(
     request: Request, check: Callable[[Request], Report], progress: ProgressLine | None
 ) -> tuple[Report, Request | None]:
     """The report after the first work on a model, and the request that is still to be answered, if any."""
-    if isinstance(request.path, ForeignPath):
+    if source_of(request.path).why_fixed_size:
         return check(request), None
     if request.ranks is not None:
         from pyspec.run.search.larger_ranks import ask_first_rank
@@ -142,8 +142,8 @@ def shows_bug(report: Report) -> bool:
 def _cached_or_hunt(
     request: Request, unfinished: Sequence[str], progress: ProgressLine | None, spec: core.Spec | None
 ) -> LargerReport:
-    if isinstance(request.path, ForeignPath):
-        return of_no_hunt(request.seed, "nothing can grow: a TLA+ module does not say which constants are sizes")
+    if reason := source_of(request.path).why_fixed_size:
+        return of_no_hunt(request.seed, reason)
     if request.ranks is not None:
         return _hunt_on_ranks(request.ranks, request, unfinished, progress)
     # How far a hunt gets in a given time depends on the machine. Its memory decides the size of its tables.

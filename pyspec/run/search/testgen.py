@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from pyspec.base.deadline import phase, refusing_after
-from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.check import driver
@@ -22,8 +22,9 @@ from pyspec.model.instances.instance import Instance, describe_constants, instan
 from pyspec.model.traces.result import CheckResult
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import ContextFields, Report
+from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
-from pyspec.tla.verbs.untyped import generate_generally
+from pyspec.run.search.source import source_of
 
 
 def generate_and_save(
@@ -38,10 +39,8 @@ def generate_and_save(
 ) -> Report:
     """The report on generated tests, which are saved if there is a folder. Raises SpecError or OSError."""
     with refusing_after(max_seconds), phase("generating the tests"):
-        if isinstance(path, ForeignPath):
-            instance, result, tests = generate_generally(path, model, consts, flaws, options)
-        else:
-            instance, result, tests = _generate(path, model, dict(consts), flaws, options)
+        usual = partial(_generate, path, model, dict(consts), flaws, options)
+        instance, result, tests = source_of(path).generate_tests(Request(path, model, consts, flaws), options, usual)
     context: ContextFields = {"constants": describe_constants(instance), "seed": options.seed, "each": True}
     if options.cover:
         result = _reword_evidence(result)

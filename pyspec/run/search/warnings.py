@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.origin import ForeignPath
-from pyspec.base.scope import SkippedClaim
-from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports import outcomes
+from pyspec.run.reports.diagnostics import show, to_json
+from pyspec.run.reports.text import Printer
 from pyspec.run.search.runner import load
+from pyspec.run.search.source import Constants, Warnings, source_of
 
 if TYPE_CHECKING:
     from pyspec.lang import core
@@ -17,13 +18,13 @@ if TYPE_CHECKING:
 
 
 def report_warnings(
-    path: str, models: Iterable[core.Model | str | None] = (), consts: tuple[tuple[str, str], ...] = ()
+    path: str, models: Iterable[core.Model | str | None] = (), consts: Constants = ()
 ) -> list[DiagnosticReport]:
     """The warnings of a file and of some of its models, each once. Raises SpecError."""
     return seek_warnings(path, models, consts)[0]
 
 
-def report_warnings_aside(path: str, model: str | None, consts: tuple[tuple[str, str], ...]) -> list[DiagnosticReport]:
+def report_warnings_aside(path: str, model: str | None, consts: Constants) -> list[DiagnosticReport]:
     """Those of one model, for a command that states no verdict on the file, and may not even need that model."""
     try:
         return report_warnings(path, [model], consts)
@@ -31,18 +32,23 @@ def report_warnings_aside(path: str, model: str | None, consts: tuple[tuple[str,
         return []
 
 
-def seek_warnings(
-    path: str, models: Iterable[core.Model | str | None], consts: tuple[tuple[str, str], ...]
-) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
+def seek_warnings(path: str, models: Iterable[core.Model | str | None], consts: Constants) -> Warnings:
     """Like `report_warnings`, with the checks that had to be given up."""
+    return source_of(path).seek_warnings(consts, lambda: (_list_lints(path, models, consts), []))
+
+
+def report_omissions(out: Printer, path: str) -> tuple[outcomes.Outcome, ...]:
+    """Writes what a translation leaves out or warns of. Returns a failed check for each omission. Raises SpecError."""
+    source = source_of(path)
+    omissions = source.list_omissions()
+    show(out, (*omissions, *source.list_differences()))
+    return tuple(outcomes.of_omissions({"file": path, "warnings": list(map(to_json, omissions))}))
+
+
+def _list_lints(path: str, models: Iterable[core.Model | str | None], consts: Constants) -> list[DiagnosticReport]:
     from pyspec.check.warnings import list_warnings
     from pyspec.model.instances.instance import choose_model
 
-    if isinstance(path, ForeignPath):
-        from pyspec.tla.verbs.verdicts import report_misfits
-
-        misfits, skipped = report_misfits(path, consts, only_claims=True)
-        return [*map(to_json, path.source().origin.warnings), *misfits], skipped
     spec = load(path)
     lists = [list_warnings(spec, choose_model(spec, model), dict(consts)) for model in models] or [list_warnings(spec)]
-    return list(map(to_json, dict.fromkeys(warning for warnings in lists for warning in warnings))), []
+    return list(map(to_json, dict.fromkeys(warning for warnings in lists for warning in warnings)))

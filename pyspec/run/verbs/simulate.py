@@ -14,10 +14,10 @@ from pyspec.run.reports import outcomes, story
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import ContextFields, Report
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import load
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -29,7 +29,6 @@ from pyspec.run.verbs.arguments import (
     positive,
 )
 from pyspec.run.verbs.results import Result, Search, failing_as
-from pyspec.tla.verbs.untyped import walk_either_way
 
 if TYPE_CHECKING:
     pass
@@ -134,11 +133,11 @@ def walk_model(
 ) -> Report:
     """The report on random walks of a model, `without` some of its properties. Raises SpecError."""
     overrides = as_constants(consts)
-    path = tla.fitted(path, "roomy", overrides)
+    path = source_of(path).fit("roomy", overrides)
     request = Request(path, model, overrides, as_names(flaws), engine, without)
     request = replace(request, seed=seed, threads=threads, max_seconds=max_seconds)
     with refusing_after(max_seconds):
-        return walk_either_way(request, partial(_walk_and_report, request, runs, steps), runs, steps)
+        return source_of(path).walk(request, runs, steps, partial(_walk_and_report, request, runs, steps))
 
 
 def _walk_and_report(request: Request, runs: int, steps: int) -> Report:

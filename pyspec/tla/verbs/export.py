@@ -10,10 +10,10 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.text import OnLine, Transcript, plain
-from pyspec.run.search import tla
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.request import Request
 from pyspec.run.search.runner import bounds, load
+from pyspec.run.search.source import source_of
 from pyspec.run.search.warnings import report_warnings
 from pyspec.run.verbs.arguments import Constants, Names, PathLike, UsageError, as_constants, as_names
 from pyspec.run.verbs.results import Result, failing_as
@@ -50,7 +50,7 @@ def export(
 
     if Path(output).exists() and not Path(output).is_dir():
         raise UsageError(f"{output} is not a folder")
-    path = tla.with_constants(locate(spec, folders=False), as_constants(consts))
+    path = source_of(locate(spec, folders=False)).fit(None, as_constants(consts))
     enabled = as_names(flaws)
     loaded = load(path)
     flaw = next((one for one in loaded.flaws if model is None and enabled == (one.name,)), None)

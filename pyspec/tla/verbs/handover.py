@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base import stop
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.search import tla
+from pyspec.tla.verbs import models
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
@@ -78,21 +78,21 @@ def has_time_to_translate(max_seconds: float | None) -> bool:
 def is_translated_whole(path: str) -> bool:
     """Whether a model has a translation that leaves out no property."""
     try:
-        return not tla.imported(path).source("open").origin.omissions
+        return not models.imported(path).source("open").origin.omissions
     except SpecError:
         return False
 
 
 def requiring_keys(path: str) -> AbstractContextManager[None]:
     """For a search that can fall back on the module: an EXCEPT is then no doubt, since one without effect ends it."""
-    return tla.imported(path).requiring_keys() if is_translated_whole(path) else nullcontext()
+    return models.imported(path).requiring_keys() if is_translated_whole(path) else nullcontext()
 
 
 def has_effects(path: str) -> bool:
     """Whether a model that has a translation uses Print, PrintT or TLCSet. There they do nothing."""
     from pyspec.tla.translate.result import PRINTING, SETTING, Bounds
 
-    unapplied = tla.imported(path).translation(Bounds()).unapplied
+    unapplied = models.imported(path).translation(Bounds()).unapplied
     return any(omission.name in (*PRINTING, SETTING) for omission in unapplied)
 
 
@@ -102,7 +102,7 @@ def is_translation_enough(path: str, *, needs_effects: bool = True) -> bool:
 
     if not is_translated_whole(path):
         return False
-    model = tla.imported(path)
+    model = models.imported(path)
     # This much is known before the bounds are guessed, which takes longest.
     if model.translation(Bounds()).mismatches or (needs_effects and has_effects(path)):
         return False
@@ -138,7 +138,7 @@ class HandoverWatch:
             with requiring_keys(self._path):
                 is_enough = is_translation_enough(self._path, needs_effects=self._needs_effects)
             if is_enough:
-                tla.imported(self._path).looks_large = True  # so that no draft is compiled first
+                models.imported(self._path).looks_large = True  # so that no draft is compiled first
                 self.handover = HandOver(generated, seconds)
                 stop.request("interrupt")
 

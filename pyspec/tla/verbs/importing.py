@@ -16,10 +16,12 @@ from pyspec.run.reports import diagnostics, outcomes
 from pyspec.run.reports.schema import JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript, plain
-from pyspec.run.search import runner, tla
+from pyspec.run.search import runner
 from pyspec.run.search.request import Request
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import PathLike, UsageError
 from pyspec.run.verbs.results import Result, failing_as
+from pyspec.tla.verbs import models
 
 if TYPE_CHECKING:
     from pyspec.tla.loading import Imported
@@ -55,14 +57,14 @@ def import_tla(
     """
     from pyspec.tla.loading import Imported
 
-    if not tla.is_tla(spec):
+    if not source_of(os.fspath(spec)).is_translated:
         raise UsageError(f"{os.fspath(spec)} is not a TLA+ module: its name must end in .tla")
     if max_states < 0:
         raise UsageError(f"max_states must not be below 0, not {max_states}")
     target = None if output is None else Path(output)
     if target is not None and target.suffix != ".pspec":
         raise UsageError(f"the name of the output must end in .pspec, not {target.name!r}")
-    model, out = tla.model(spec, config, libraries), Transcript(on_line)
+    model, out = models.model(spec, config, libraries), Transcript(on_line)
     imported = Imported(model)  # without the cache, so that the text does not depend on earlier searches
     if for_proofs:
         coverage = imported.source("proof").origin.coverage

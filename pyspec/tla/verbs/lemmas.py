@@ -12,7 +12,6 @@ from pyspec.lang import core, load
 from pyspec.prove import engine
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.parts import INDUCTIVE
-from pyspec.run.search import tla
 from pyspec.run.verbs.prove.request import Asked
 from pyspec.run.verbs.prove.schema import LemmaReport, SuggestionReport
 from pyspec.tla.config import Name
@@ -20,11 +19,12 @@ from pyspec.tla.formulas import Formulas, NoNotation, unused
 from pyspec.tla.loading import Imported
 from pyspec.tla.translate.result import Bounds
 from pyspec.tla.translate.translator import Translator
+from pyspec.tla.verbs import models
 
 
 def in_tla(report: SuggestionReport, path: str, asked: Asked) -> SuggestionReport:
     """The report with what its proof covers, and with a TLA+ definition `tla` for each lemma if all have one."""
-    model = tla.imported(path)
+    model = models.imported(path)
     coverage = model.for_proofs.coverage
     assert coverage is not None
     assumed = [*report["assumed"], *coverage.assumed]

@@ -23,10 +23,10 @@ from pyspec.run.reports.diagnostics import from_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
 from pyspec.run.reports.report import of_result
 from pyspec.run.reports.schema import DiagnosticReport, EngineReport
-from pyspec.run.search import tla
 from pyspec.run.search.request import Request
 from pyspec.tla.general.checking import Checked
 from pyspec.tla.loading import NO_CAPACITIES, ModelOrigin
+from pyspec.tla.verbs import models
 from pyspec.tla.verbs.untyped import check_without_types, walk_without_types
 from pyspec.tla.verbs.verdicts import TwoSearches
 
@@ -42,14 +42,14 @@ class TlaStateModel(StateModel):
         flaws: tuple[str, ...],
         native: Engine | None,
     ) -> None:
-        path = tla.with_constants(path, overrides.items())
+        path = models.with_constants(path, overrides.items())
         self._path = path
-        self._imported = tla.imported(path)
+        self._imported = models.imported(path)
         self._overrides = overrides
         instance = instantiate(self._imported.spec("open"), model, {**NO_CAPACITIES, **overrides}, flaws)
         super().__init__(instance, native, Asker(self._imported.source("roomy"), model, overrides))
-        for found in tla.omissions(path):
-            warnings.warn(f"{found.span}: {found.message}", stacklevel=3)
+        for found in path.source().origin.omissions:
+            warnings.warn(f"{found.span}: {found.message}", stacklevel=4)
 
     def steps(self, state: State, action: str | Choice, /, **args: Value) -> list[State]:
         """Every outcome of an action. A TLA+ name covers each generated action that has these parameters."""
@@ -74,7 +74,7 @@ class TlaStateModel(StateModel):
         origin = _origin(self.instance.spec)
         if only := options.get("only"):
             options["only"] = origin.generated(only, [prop.name for prop in self.instance.spec.properties])
-        bounded = instantiate(tla.imported(self._path).spec("tight"), None, self._overrides)
+        bounded = instantiate(models.imported(self._path).spec("tight"), None, self._overrides)
         result, instance = plan.decide(bounded, *self._plan_search(engine, options))
         result = origin.in_original_terms(result, with_omissions=not only)
         return instance, result, scope_of_search(self.instance, result)

@@ -6,22 +6,20 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol, cast
+from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports.report import of_result
-from pyspec.run.search import tla
 from pyspec.run.search.request import Request
+from pyspec.run.search.source import Tests
+from pyspec.tla.verbs import models
 from pyspec.tla.verbs.handover import is_translated_whole
 from pyspec.tla.verbs.verdicts import TwoSearches, is_untyped_limit, list_gaps
 
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
-    from pyspec.check.testgen.generating import GeneratedTests, GenerationOptions
-    from pyspec.model.instances.instance import Instance
-    from pyspec.model.traces.result import CheckResult
+    from pyspec.check.testgen.generating import GenerationOptions
     from pyspec.run.reports.schema import ContextFields, DiagnosticReport, Report
     from pyspec.tla.general.checking import Checked
     from pyspec.tla.general.presenting import Outline
@@ -29,12 +27,6 @@ if TYPE_CHECKING:
 #: A step: the number of its source (None before an initial state), its label, the number of its target, and with the
 #: first step to a target the text of its variables.
 Edge = tuple[int | None, str, int, dict[str, str] | None]
-
-
-class TypedSearch(Protocol):
-    """Searches the translation of a model."""
-
-    def __call__(self, *, progress: Progress | None = ...) -> Report: ...
 
 
 @dataclass(frozen=True)
@@ -71,7 +63,7 @@ def check_without_types(request: Request, note: str) -> Checked:
     from pyspec.tla.loading import read_config
 
     require_plain(request.model, request.flaws, request.path)
-    files = tla.model(tla.with_constants(request.path, request.consts))
+    files = models.with_constants(request.path, request.consts)
     notes = [note] if note else []
     is_tlc = isinstance(request, TlcRequest)
     engine = "python" if request.recheck else request.engine  # there is no audit of a sample without types
@@ -96,7 +88,7 @@ def walk_without_types(runs: int, steps: int, request: Request, note: str, with_
     from pyspec.tla.loading import read_config
 
     require_plain(request.model, request.flaws, request.path)
-    files = tla.model(request.path)
+    files = models.model(request.path)
     notes = [note] if note else []
     is_tlc = isinstance(request, TlcRequest)
     plan = WalkPlan(runs, steps, request.seed, with_liveness=with_liveness)
@@ -108,7 +100,7 @@ def report_search(request: Request, note: str) -> Report:
     report = _to_report(check_without_types(request, note), request.path, each=request.keep_going or bool(request.only))
     if request.recheck:
         report["skipped"].append({"claim": "the recheck", "reason": "the interpreter searched", "excused": True})
-    files = list(tla.model(request.path).files())
+    files = list(models.model(request.path).files())
     return {**report, "known_mistakes": [], "asked": list(request.only or ()), "files": files}
 
 
@@ -126,15 +118,13 @@ def _skip(report: Report, skipped: Sequence[SkippedClaim]) -> Report:
     return {**report, "skipped": [*report["skipped"], *VerdictScope(skipped=tuple(skipped)).to_json()["skipped"]]}
 
 
-def search_either_way(request: Request, typed: TypedSearch, progress: Progress | None) -> Report:
+def search_either_way(
+    request: Request, typed: Callable[[Progress | None], Report], progress: Progress | None
+) -> Report:
     """The report of a search without types, or of `typed`, which searches the translation."""
-    if not isinstance(request.path, ForeignPath):
-        return typed()
     request = replace(request, progress=progress)
     is_tlc = isinstance(request, TlcRequest)
-    return TwoSearches(
-        request, lambda watch: typed(progress=watch), report_search, lambda same: same, _amend, is_tlc, skip=_skip
-    ).decide()
+    return TwoSearches(request, typed, report_search, lambda same: same, _amend, is_tlc, skip=_skip).decide()
 
 
 def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:
@@ -150,8 +140,6 @@ def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | 
 
 def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, steps: int) -> Report:
     """Like `search_either_way`, for random walks."""
-    if not isinstance(request.path, ForeignPath):
-        return typed()
     general = partial(report_walks, runs, steps)
     return TwoSearches(request, lambda _: typed(), general, lambda same: same, _amend, skip=_skip).walk()
 
@@ -166,21 +154,15 @@ def list_steps_generally(path: str, report: Report) -> Iterator[Edge]:
     from pyspec.tla.general.checking import list_steps
     from pyspec.tla.loading import read_config
 
-    files = tla.model(path)
+    files = models.model(path)
     return list_steps(files, read_config(files), report["distinct"], is_symmetric=bool(report["symmetry"]))
 
 
-def generate_generally(
-    path: str,
-    model: str | None,
-    consts: tuple[tuple[str, str], ...],
-    flaws: tuple[str, ...],
-    options: GenerationOptions,
-) -> tuple[Instance, CheckResult, GeneratedTests]:
+def generate_without_types(request: Request, options: GenerationOptions) -> Tests:
     """Generates the tests of a module. It is never translated, so that the files do not depend on inferred types."""
     from pyspec.tla.general.checking import generate
     from pyspec.tla.loading import read_config
 
-    require_plain(model, flaws, path)
-    files = tla.model(tla.with_constants(path, consts))
+    require_plain(request.model, request.flaws, request.path)
+    files = models.with_constants(request.path, request.consts)
     return generate(files, read_config(files), options)

@@ -26,8 +26,8 @@ from pyspec.check.options import NativeUnavailable, Progress
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.outcomes import NOT_TRANSLATED
 from pyspec.run.reports.schema import DiagnosticReport, EngineReport, Report
-from pyspec.run.search import tla
 from pyspec.run.search.request import Request
+from pyspec.tla.verbs import models
 from pyspec.tla.verbs.handover import (
     HandoverWatch,
     has_effects,
@@ -107,7 +107,7 @@ def report_misfits(
     from pyspec.tla.loading import read_config
 
     try:
-        files = tla.model(tla.with_constants(path, consts))
+        files = models.with_constants(path, consts)
         with limited(MISFIT_SECONDS), compile_model(files, read_config(files)) as model:
             return list(map(to_json, list_weak_claims(model) if only_claims else list_misfits(model))), []
     except SpecError:
@@ -209,7 +209,7 @@ class TwoSearches(Generic[T]):
 
         if not self.is_tlc:  # `tlc` passes when its time is up, so it must not spend that on compiling
             return True
-        files = tla.model(self.request.path)
+        files = models.model(self.request.path)
         if files.read_config().view and has_liveness(files, "bfs"):
             return False  # the translation would search without the view
         return has_time_to_translate(self.request.max_seconds)
@@ -253,7 +253,7 @@ class TwoSearches(Generic[T]):
                 stop.request("interrupt", at_once=True)
 
         try:
-            model = tla.imported(self.request.path)
+            model = models.imported(self.request.path)
             omitted = {omission.name for omission in model.translation(model.bounds("tight")).omissions}
             if omitted & _list_findings(report):
                 return found
@@ -268,7 +268,7 @@ class TwoSearches(Generic[T]):
         return self.amend(result, [], _unite(typed, report))
 
     def _find_doubt(self) -> DiagnosticReport | None:
-        doubt = tla.imported(self.request.path).find_doubt()
+        doubt = models.imported(self.request.path).find_doubt()
         return to_json(doubt) if doubt else None
 
     def _follow(self, typed: EngineReport) -> Request:
@@ -325,7 +325,7 @@ class TwoSearches(Generic[T]):
         from pyspec.tla.general.checking import find_vacuity
         from pyspec.tla.loading import read_config
 
-        files = tla.model(tla.with_constants(request.path, request.consts))
+        files = models.with_constants(request.path, request.consts)
         holding = [prop["name"] for prop in report["properties"] if prop["verdict"] == "holds"]
         return list(map(to_json, find_vacuity(files, read_config(files), holding, request, request.engine)))
 

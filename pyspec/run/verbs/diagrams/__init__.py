@@ -15,7 +15,7 @@ from pyspec.draw.output.diagram import FORMS, IMAGES, Diagram, form_of
 from pyspec.draw.output.layout import INSTALL, NoGraphviz
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome, RunResult
-from pyspec.run.search import tla
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.diagrams.maker import LONG, SMALL, Maker
 from pyspec.run.verbs.diagrams.options import Wanted, is_folder
 from pyspec.run.verbs.diagrams.searching import BudgetSpent
@@ -83,9 +83,9 @@ class Drawn:
 @ending_at_interrupt()
 def draw(wanted: Wanted) -> Drawn:
     """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
-    wanted = dataclasses.replace(wanted, spec=tla.fitted(wanted.spec, "roomy"))
+    wanted = dataclasses.replace(wanted, spec=source_of(wanted.spec).fit("roomy"))
     drawn = _draw(wanted)
-    omitted = [f"{found.span}: {found.message}" for found in tla.omissions(wanted.spec)]
+    omitted = [f"{found.span}: {found.message}" for found in source_of(wanted.spec).list_omissions()]
     return dataclasses.replace(drawn, notes=[*drawn.notes, *omitted], complete=not omitted)
 
 

@@ -7,9 +7,9 @@ from base64 import b64decode, b64encode
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from pyspec.base.origin import ForeignPath
 from pyspec.draw.output.layout import NoGraphviz, graphviz_program
 from pyspec.run.search import cache
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.diagrams.options import Wanted
 
 
@@ -37,7 +37,7 @@ def make_key(wanted: Wanted) -> cache.Key | None:
     `--check` is not cached either: it is how CI finds out that a new Graphviz or font changes a diagram.
     """
     is_explored = wanted.machine or wanted.graph or wanted.by is not None
-    if not is_explored or wanted.chain or wanted.runs or wanted.check or isinstance(wanted.spec, ForeignPath):
+    if not is_explored or wanted.chain or wanted.runs or wanted.check or source_of(wanted.spec).is_translated:
         return None
     try:
         program = graphviz_program()

@@ -15,10 +15,11 @@ from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.report import of_trace
 from pyspec.run.reports.schema import DiagnosticReport, Report
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import runner, sources, tla
+from pyspec.run.search import runner, sources
 from pyspec.run.search.discovery import locate
 from pyspec.run.search.flaws import Campaign
 from pyspec.run.search.request import Request
+from pyspec.run.search.source import source_of
 from pyspec.run.search.warnings import report_warnings_aside
 from pyspec.run.verbs.arguments import Constants, PathLike, UsageError, as_constants, known_engine, positive
 from pyspec.run.verbs.diff import report as diff_report
@@ -121,7 +122,7 @@ class _Version:
         consts = tuple(pair for pair in self.request.consts if pair[0] not in foreign)
         request = replace(self.request, consts=consts)
         if consts and self.spec.origin is not None:  # a translation fits only the constants that it was made for
-            translated = _load(replace(request, path=tla.with_constants(request.path, consts)))
+            translated = _load(replace(request, path=source_of(request.path).fit(None, consts)))
             return replace(translated, name=self.name)
         return replace(self, request=request)
 
@@ -220,12 +221,10 @@ def _are_same_modules(old: _Version, new: _Version) -> bool:
     if old.spec.origin is None or new.spec.origin is None:
         return False
     from pyspec.check.diff.same_core import have_same_translation
-    from pyspec.tla.same_model import have_same_text
 
     # Neither test is enough. A translation lacks parts of the original, and the text does not show that a local name
     # gives a computed string, such as "a" \o "b", its place in TLC's order.
-    files = (tla.model(version.request.path) for version in (old, new))
-    return have_same_translation(old.spec, new.spec) and have_same_text(*files)
+    return have_same_translation(old.spec, new.spec) and source_of(old.request.path).has_same_text(new.request.path)
 
 
 def _changed_sorts(old: Instance, new: Instance) -> Iterator[str]:

@@ -13,8 +13,8 @@ from pyspec.check.diff.monitors import list_lost_updates
 from pyspec.check.diff.normal_forms import NormalForms
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
-from pyspec.run.search import tla
 from pyspec.run.search.request import Request
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.diff.schema import VerdictChangeReport
 
 #: A specification as it is written, its instance, and how that was asked for.
@@ -164,14 +164,14 @@ def _with_premises(definitions: list[Definition], path: str, spec: core.Spec, ot
     """Takes ASSUMEs, action constraints and properties from a TLA+ model, and fairness unless both have that."""
     has_fairness = all(any(prop.kind in core.LIVENESS for prop in one.properties) for one in (spec, other))
     digests: dict[tuple[str, str], set[str]] = defaultdict(set)
-    for premise in tla.imported(path).list_premises(_variables(spec) - _variables(other)):
-        if premise.kind != "fairness" or not has_fairness:
-            digests[premise.kind, premise.name].add(premise.digest)
+    for kind, name, digest in source_of(path).list_premises(_variables(spec) - _variables(other)):
+        if kind != "fairness" or not has_fairness:
+            digests[kind, name].add(digest)
     kept = []
     for definition in definitions:
         if definition.group == "property" and (formulas := digests.get(("property", definition.name))):
-            kind = definition.aspects["its kind"]
-            kept.append(replace(definition, aspects={"its kind": kind, "its formula": frozenset(formulas)}))
+            aspects = {"its kind": definition.aspects["its kind"], "its formula": frozenset(formulas)}
+            kept.append(replace(definition, aspects=aspects))
         elif has_fairness or definition.group not in ("fairness", "assume"):
             kept.append(definition)
     return kept + [

@@ -15,8 +15,9 @@ from pyspec.base import system
 from pyspec.base.deadline import refusing_after
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.base.library import home, name_in_library
-from pyspec.run.search import tla
+from pyspec.base.parts import SOURCES
 from pyspec.run.search.runner import load
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import UsageError
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
         if not (root / inside).is_file():
             raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
         try:
-            copy = _same_kind(path, root / inside)
+            copy = source_of(path).name_copy(root / inside)
             with refusing_after(max_seconds):
                 spec = load(copy)
             for file in spec.files:  # the linker also looks in the folders above the copy
@@ -65,14 +66,6 @@ def _find_before_move(top: Path, inside: Path) -> Path | None:
 def _is_installed(file: Path, top: Path) -> bool:
     """Whether a file comes with pyspec. In pyspec's own repository it is one of the files that may have changed."""
     return file.resolve().is_relative_to(home() / "specs") and top != home()
-
-
-def _same_kind(path: str, copy: Path) -> str:
-    """The path of a copy. That of a TLA+ model has the configuration of the same name."""
-    if not tla.is_tla(path):
-        return str(copy)
-    config = tla.model(path).config
-    return tla.model(copy, config and copy.with_name(Path(config).name))
 
 
 def _renamed(found: Diagnostic, old: str, new: str) -> Diagnostic:
@@ -97,7 +90,7 @@ def _extract(top: Path, commit: str, main: Path, root: Path) -> None:
         about, _, name = line.partition(b"\t")
         mode, kind, blob = about.split()
         path = Path(os.fsdecode(name))
-        wanted = kind == b"blob" and (mode == _LINK or path.suffix in (".pspec", *tla.SUFFIXES) or path == main)
+        wanted = kind == b"blob" and (mode == _LINK or path.suffix in (".pspec", *SOURCES) or path == main)
         if wanted and not path.is_absolute() and ".." not in path.parts:
             entries.append((mode == _LINK, root / path, blob))
             (root / path).parent.mkdir(parents=True, exist_ok=True)

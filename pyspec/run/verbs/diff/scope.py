@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
 from pyspec.run.reports.schema import JsonObject
-from pyspec.run.search import tla
+from pyspec.run.search.source import source_of
 
 if TYPE_CHECKING:
     from pyspec.check.diff.behaviour import Behaviour
@@ -95,7 +95,7 @@ def _list_undecided(old: Verdicts, new: Verdicts) -> Iterator[SkippedClaim]:
 
 
 def _list_untranslated(path: str, side: str) -> Iterator[SkippedClaim]:
-    for omission in tla.omissions(path):
+    for omission in source_of(path).list_omissions():
         yield SkippedClaim(f"a part of {side} version", omission.message)
 
 

@@ -20,8 +20,8 @@ from pyspec.run.reports import diagnostics, exits, outcomes, table
 from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.text import OnLine, Transcript, plain
-from pyspec.run.search import tla
 from pyspec.run.search.shards import Shard
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.arguments import (
     Constants,
     Names,
@@ -188,8 +188,8 @@ def join_scopes(reports: Sequence[FileReport]) -> VerdictScope:
 def _for(asked: Asked, suggest: bool, path: str) -> str:
     """A TLA+ model with its constants left open, unless the proof is for given sizes. Any other path as it is."""
     if suggest or (asked.model is None and not asked.consts):
-        return tla.fitted(path, "proof")
-    return tla.fitted(path, "open", asked.consts)
+        return source_of(path).fit("proof")
+    return source_of(path).fit("open", asked.consts)
 
 
 def _prepare(paths: Sequence[str], folder: str | None, recheck: bool) -> None:
@@ -323,11 +323,7 @@ def _suggest(request: Asked, path: str, progress: Progress) -> FileReport:
     warnings, unsought = list_proof_warnings(path, request)
     report = suggest_file(path, request, request.max_seconds, on_progress, on_news)
     report["warnings"] = warnings
-    if not tla.is_tla(path):
-        return report
-    from pyspec.tla.verbs.lemmas import in_tla
-
-    return with_omissions(in_tla(report, path, request), path, unsought)
+    return with_omissions(source_of(path).restate_lemmas(report, request), path, unsought)
 
 
 def _explain(request: Asked, path: str, progress: Progress) -> FileReport:

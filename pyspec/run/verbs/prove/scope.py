@@ -9,14 +9,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
 from pyspec.base.diagnostics import error
-from pyspec.base.origin import ForeignPath
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Line, Printer, plain
-from pyspec.run.search import tla
+from pyspec.run.search.source import source_of
 from pyspec.run.search.warnings import seek_warnings
 from pyspec.run.verbs.prove.request import Asked
 from pyspec.run.verbs.prove.schema import FileFields
@@ -97,12 +96,14 @@ def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
 
 def with_omissions(report: AnyReport, path: str, unsought: Sequence[SkippedClaim] = ()) -> AnyReport:
     """The report with the parts of a TLA+ model that are not translated or not used, and its `unsought` warnings."""
-    if not isinstance(path, ForeignPath):
+    source = source_of(path)
+    if not source.is_translated:
         return report
-    warnings, skipped = _list_omissions(path)
+    omissions = source.list_omissions()
+    skipped = [*(SkippedClaim(omission.message, "not translated") for omission in omissions), *source.list_unapplied()]
     scope = VerdictScope.from_json(report)
     report = with_scope(report, replace(scope, skipped=(*scope.skipped, *skipped, *unsought)))
-    report["warnings"] = [*warnings, *report["warnings"]]
+    report["warnings"] = [*map(diagnostics.to_json, omissions), *report["warnings"]]
     return report
 
 
@@ -110,13 +111,6 @@ def list_proof_warnings(path: str, asked: Asked) -> tuple[list[DiagnosticReport]
     """The warnings of a file, and of the model of the proof; and those that could not be looked for."""
     is_for_model = asked.model is not None or asked.consts
     return seek_warnings(path, [asked.model] if is_for_model else [], asked.consts)
-
-
-def _list_omissions(path: ForeignPath) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
-    omissions = tla.omissions(path)
-    warnings = list(map(diagnostics.to_json, omissions))
-    skipped = [SkippedClaim(omission.message, "not translated") for omission in omissions]
-    return warnings, [*skipped, *tla.unapplied_without_search(path)]
 
 
 def unexcused_claims(report: FileFields) -> list[str]:

@@ -13,7 +13,7 @@ from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.scope import omit_off
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.reports.untried import write_check_command
-from pyspec.run.search import tla
+from pyspec.run.search.source import source_of
 from pyspec.run.verbs.prove import explaining, exporting, needed
 from pyspec.run.verbs.prove.falsifying import break_line
 from pyspec.run.verbs.prove.open_claims import list_open, name_place, write_open
@@ -205,7 +205,7 @@ def _may_have_bug(report: ProofReport) -> bool:
     if any(prop["verdict"] == "false" or prop["reachable"] == "yes" for prop in claims):
         return False
     is_open = any(prop["verdict"] in ("not inductive", "undecided") for prop in claims)
-    return is_open and not tla.is_tla(report["file"])
+    return is_open and not source_of(report["file"]).is_translated
 
 
 def _lacks_only_refinement(report: ProofReport) -> bool:

@@ -19,9 +19,9 @@ from pyspec.run.reports.report import of_spec_error
 from pyspec.run.reports.schema import Report
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Transcript
-from pyspec.run.search import tla
 from pyspec.run.verbs.arguments import UsageError
 from pyspec.run.verbs.results import Result, Search
+from pyspec.tla.verbs import models
 from pyspec.tla.verbs.tlc import searches
 from pyspec.tla.verbs.tlc.arguments import TlcOptions, parse_arguments
 from pyspec.tla.verbs.tlc.findings import WARNINGS, TlcFindings, describe_diagnostic, describe_place, report_refusal
@@ -77,7 +77,7 @@ def _translate(run: TlcRun, code: TlcExit) -> TlcRun:
 def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report, TlcExit]:
     from pyspec.tla.validity.modules import require_valid
 
-    path = tla.model(options.module, options.config, options.libraries)
+    path = models.model(options.module, options.config, options.libraries)
     require_valid(path)
     progress = _Progress(printer)
     report = _simulate(printer, options, path) if options.simulates else _check(printer, options, path, progress)
@@ -208,7 +208,7 @@ def _write_files(options: TlcOptions, path: str, findings: TlcFindings) -> None:
             for kind, file in options.trace_files:
                 dumps.write_trace(file, kind, trace, findings.report)
         if options.dump:
-            dumps.write_states(options.dump, options.dot, tla.fitted(path, "tight"), findings.report)
+            dumps.write_states(options.dump, options.dot, models.model(path).fitted("tight"), findings.report)
     except OSError as wrong:
         raise error("E0000", f"cannot write the file: {wrong.strerror}", Span(str(wrong.filename))) from None
 

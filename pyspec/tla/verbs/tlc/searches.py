@@ -15,8 +15,9 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.run.reports.outcomes import RunResult, of_simulation
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.reports.schema import Report
-from pyspec.run.search import runner, tla
+from pyspec.run.search import runner
 from pyspec.run.verbs.simulate import walk_model
+from pyspec.tla.verbs import models
 from pyspec.tla.verbs.handover import has_time_to_translate, is_translation_enough
 from pyspec.tla.verbs.tlc.arguments import TlcOptions
 from pyspec.tla.verbs.untyped import TlcRequest, report_walks, try_without_types
@@ -55,7 +56,7 @@ def choose_checkpoint_folder(options: TlcOptions) -> str | None:
 def search_states(options: TlcOptions, path: str, progress: ProgressLine, folder: str | None) -> Report:
     """The report of a breadth-first search, which is saved in a folder if there is one. Raises SpecError."""
     request = replace(
-        _make_request(options, tla.fitted(path, "tight")),
+        _make_request(options, models.model(path).fitted("tight")),
         checkpoint=folder,
         resume=options.recover is not None,
         checkpoint_seconds=60 * (options.checkpoint_minutes or USUAL_CHECKPOINT_MINUTES),
@@ -69,7 +70,7 @@ def search_states(options: TlcOptions, path: str, progress: ProgressLine, folder
 
 def _may_walk_translation(path: str) -> bool:
     """Its walks end at a step beyond a constraint, where TLC's take another."""
-    config = tla.model(path).read_config()
+    config = models.model(path).read_config()
     if config.constraints or config.action_constraints:
         return False
     return has_time_to_translate(seconds_left(None)) and is_translation_enough(path)
@@ -85,7 +86,7 @@ def simulate_behaviours(options: TlcOptions, path: str, seed: int, show: Callabl
 
     request = _make_request(options, path)
     # The walks of a translation do not check liveness.
-    is_lively = cache(lambda: has_liveness(tla.model(path)))
+    is_lively = cache(lambda: has_liveness(models.model(path)))
 
     def walk_without_types(runs: int, seed: int) -> Report | None:
         def take_walks(count: int) -> Report:

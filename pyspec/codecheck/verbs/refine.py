@@ -1,0 +1,181 @@
+"""`pyspec.run.refine`: checks a user's program against a specification, in the simulator."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shlex
+import sys
+import tempfile
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from pyspec.base import user_modules
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.files import write_whole
+from pyspec.base.fixed_hash import ProcessDied, with_fixed_hash
+from pyspec.base.resources import processors
+from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
+from pyspec.base.user_modules import LoadError, Reference
+from pyspec.codecheck.aborts import AbortedRun
+from pyspec.codecheck.findings import Findings
+from pyspec.codecheck.fixtures.places import FixtureEffects
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
+from pyspec.codecheck.verbs.code_search import Job
+from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.paths import shown
+from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.verbs.arguments import PathLike, UsageError, positive
+from pyspec.run.verbs.results import Result, failing_as
+from pyspec.sim.simulation import parent_folder
+
+FOLDER = ".pyspec"  # beside the test file, for failing schedules
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class RefineRun(Result):
+    """The result of `refine`."""
+
+    checks: tuple[AdapterCheck, ...] = ()  # one for each class
+
+
+@failing_as(RefineRun)
+def refine(
+    target: PathLike | type,
+    *,
+    seconds: float | None = None,
+    runs: int | None = None,
+    seed: int = 0,
+    jobs: int | None = None,
+    replay: PathLike | None = None,
+    progress: bool = False,
+    on_line: OnLine | None = None,
+) -> RefineRun:
+    """Runs the classes that are decorated with `pyspec.implements`, as `pyspec refine FILE` does.
+
+    `target` is a file, "FILE::CLASS" or a class. The search ends at the first failure, after `seconds` or after `runs`;
+    without either, after the runs that the decorator names. `replay` runs one saved schedule instead.
+    """
+    positive(seconds=seconds, runs=runs, jobs=jobs)
+    if replay is not None and (seconds or runs or seed):
+        raise UsageError("--replay runs one schedule: leave out --seconds, --runs and --seed")
+    file, module, name = _located(target)
+    saved = None if replay is None else os.fspath(replay)
+    job = Job(file, module, name, seed, runs, seconds, jobs or processors(), saved)
+    return _check_classes(job, progress, on_line)
+
+
+@failing_as(RefineRun)
+def refine_for_pytest(
+    cls: type,
+    fixtures: FixtureEffects | None,
+    *,
+    seed: int,
+    runs: int | None,
+    seconds: float | None,
+    replay: str | None,
+) -> RefineRun:
+    """Like `refine`, with what fixtures have changed. A replay ignores the limits, which pytest.ini may give."""
+    positive(seconds=seconds, runs=runs)
+    job = Job(*_located(cls), seed, runs, seconds, processors(), replay, fixtures)
+    return _check_classes(job, progress=False, on_line=None)
+
+
+def _check_classes(job: Job, progress: bool, on_line: OnLine | None) -> RefineRun:
+    checks = tuple(_reported(job, name, found) for name, found in _carry_out(job, progress).items())
+    out = Transcript(on_line)
+    for number, check in enumerate(checks):
+        for line in [""] * bool(number) + list(check.lines()):
+            out.print(line)
+    named = [(check.name, check.findings.scope) for check in checks]
+    scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
+    warnings = dict.fromkeys(warning for check in checks for warning in check.findings.spec_warnings)
+    data = {"file": job.file, "checks": [check.to_json() for check in checks], "warnings": [*map(to_json, warnings)]}
+    return RefineRun.conclude((check.outcome() for check in checks), scope, out.text, data, checks=checks)
+
+
+def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:
+    """The file, how to import it, and the name of the class."""
+    if isinstance(target, type):
+        file = getattr(sys.modules.get(target.__module__), "__file__", None)
+        if file is None or "<locals>" in target.__qualname__:
+            message = f"another process cannot import {target.__qualname__}"
+            raise error("E0870", message, hint="define it at the top level of a file")
+        path, name = shown(file), target.__qualname__
+    else:
+        path, _, name = os.fspath(target).partition("::")
+    if not (path.endswith(".py") and os.path.isfile(path)):
+        problem = "not a Python file" if os.path.exists(path) else "there is no such file"
+        raise error("E0870", problem, Span(path), "name the file with your adapter; docs/your-code.md shows one")
+    try:
+        return path, user_modules.parse(os.path.abspath(path), "__name__"), name or None
+    except LoadError as wrong:
+        raise error("E0870", str(wrong), Span(path)) from None
+
+
+def _carry_out(job: Job, progress: bool) -> dict[str, Findings]:
+    line = progress_line(quiet=not progress or job.replay is not None)
+    try:
+        # Workers are ended in the middle of a run, so they cannot remove the files of their nodes.
+        with tempfile.TemporaryDirectory(prefix="pyspec-", dir=parent_folder(), ignore_cleanup_errors=True) as folder:
+            show = line.show if line else lambda text: None
+            return with_fixed_hash(job, show, temporary=folder, interactive=job.replay is not None)
+    except AbortedRun as aborted:
+        raise _add_replay(job, aborted) from None
+    except ProcessDied as died:
+        raise error("E0876", f"the process that ran the program died ({died})", Span(job.file)) from None
+    finally:
+        if line is not None:
+            line.close()
+
+
+def _add_replay(job: Job, aborted: AbortedRun) -> SpecError:
+    first, *others = aborted.diagnostics
+    if job.replay is None and (saved := _saved(job.file, aborted.adapter_name, aborted.schedule.to_text())):
+        replay = f"see it with: {_format_replay(job, aborted.adapter_name, saved)}"
+        first = replace(first, hint=f"{first.hint}; {replay}" if first.hint else replay)
+    return SpecError([first, *others])
+
+
+def _reported(job: Job, name: str, findings: Findings) -> AdapterCheck:
+    """Saves the schedule of a failure, and those of warnings."""
+    if job.replay is None:
+        findings = _add_replays(job, name, findings)
+    found, seed = findings.counterexample, None if job.replay else job.seed
+    saved = job.replay or (found and _saved(job.file, name, found.schedule.to_text()))
+    if found is None or not saved:
+        return AdapterCheck(name, job.file, seed, findings)
+    return AdapterCheck(name, job.file, seed, findings, saved, _format_replay(job, name, saved))
+
+
+def _add_replays(job: Job, name: str, findings: Findings) -> Findings:
+    warnings = list(findings.warnings)
+    for index, schedule in enumerate(findings.warning_schedules):
+        if saved := _saved(job.file, name, schedule.to_text()):
+            hints = (warnings[index].hint, f"see it with: {_format_replay(job, name, saved)}")
+            warnings[index] = replace(warnings[index], hint="; ".join(filter(None, hints)))
+    return replace(findings, warnings=tuple(warnings))
+
+
+def _format_replay(job: Job, name: str, saved: str) -> str:
+    if job.fixtures is not None:
+        return shlex.join(["pytest", job.fixtures.test, f"--pspec-replay={saved}"])
+    return shlex.join(["pyspec", "refine", f"{job.file}::{name}", "--replay", saved])
+
+
+def _saved(file: str, name: str, text: str) -> str | None:
+    """Writes a schedule beside the test file, or else into a temporary folder; None if neither can be written."""
+    base = f"{name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}.json"
+    with suppress(OSError):
+        folder = Path(file).parent / FOLDER
+        if not folder.exists():
+            write_whole(folder / ".gitignore", "*\n")
+        write_whole(folder / base, text)
+        return str(folder / base)
+    with suppress(OSError):
+        write_whole(path := Path(tempfile.mkdtemp(prefix="pyspec-")) / base, text)
+        return str(path)
+    return None
