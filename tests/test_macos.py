@@ -19,7 +19,7 @@ from pyspec.check.options import SearchOptions
 from pyspec.native.search import build, engine
 from pyspec.runtime.processes import cluster
 from pyspec.runtime.storage.disk import FileDisk
-from pyspec.sim import socket_module
+from pyspec.sim.net import socket_module
 from tests.library import library_path
 
 ROOT = Path(__file__).resolve().parent.parent

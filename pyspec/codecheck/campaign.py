@@ -11,19 +11,20 @@ from typing import NamedTuple
 
 from pyspec.base.processes import ChildDied
 from pyspec.base.user_modules import is_user_module
-from pyspec.codecheck import determinism, earlier_runs
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.execution import Run
-from pyspec.codecheck.findings import Counterexample, Findings, counterexample, findings
-from pyspec.codecheck.finished import execute_apart
 from pyspec.codecheck.isolation import call_in_fork
-from pyspec.codecheck.record import RunRecord
+from pyspec.codecheck.recording.execution import Run
+from pyspec.codecheck.recording.record import RunRecord
+from pyspec.codecheck.recording.shared_state import noting_changed_variables
+from pyspec.codecheck.recording.tracing import Tracer
+from pyspec.codecheck.reporting import earlier_runs
+from pyspec.codecheck.reporting.findings import Counterexample, Findings, counterexample, findings
 from pyspec.codecheck.schedule import FORM, Schedule
-from pyspec.codecheck.search import Totals, Trial
-from pyspec.codecheck.shared_state import noting_changed_variables
-from pyspec.codecheck.shrinking import shrink
-from pyspec.codecheck.timescale import Probe
-from pyspec.codecheck.tracing import Tracer
+from pyspec.codecheck.searching import determinism
+from pyspec.codecheck.searching.finished import execute_apart
+from pyspec.codecheck.searching.search import Totals, Trial
+from pyspec.codecheck.searching.shrinking import shrink
+from pyspec.codecheck.searching.timescale import Probe
 from pyspec.sim import Host, SimulationError
 from pyspec.sim.preloading import ImportLog, ImportWatch, preload, try_preloading
 

@@ -25,9 +25,9 @@ from pyspec.base.processes import ChildDied, describe_exit, forking
 from pyspec.codecheck.aborts import RunJournal
 from pyspec.codecheck.fixtures.applying import AppliedFixtures
 from pyspec.codecheck.unrun import LinesRun
-from pyspec.sim.preemption import SPINNING
+from pyspec.sim.concurrency.preemption import SPINNING
+from pyspec.sim.hooks.replacing import prepare_patches
 from pyspec.sim.preloading import ReadyCopies
-from pyspec.sim.replacing import prepare_patches
 
 T = TypeVar("T")
 

@@ -7,9 +7,9 @@ require_posix("the simulator")  # or the next import would fail for lack of `fcn
 
 from pyspec.sim.host import Host
 from pyspec.sim.process import outside
-from pyspec.sim.randomness import hash_seed_is_fixed
 from pyspec.sim.records import Conditions, Deadlock, EndlessStep, Kind, ProgramError, SimulationError, Step, Unsupported
 from pyspec.sim.simulation import Simulation
+from pyspec.sim.system.randomness import hash_seed_is_fixed
 
 __all__ = [
     "Conditions",

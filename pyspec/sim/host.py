@@ -11,13 +11,13 @@ from functools import partial
 from types import ModuleType
 from typing import Any, NoReturn
 
-from pyspec.sim.fork_hooks import OwnGlobals
+from pyspec.sim.concurrency.threads import start_as_main
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network, Packet
-from pyspec.sim.packages import PrivatePackages
 from pyspec.sim.process import Machine, Process
 from pyspec.sim.records import DatagramRead, Kind, SimulationError
-from pyspec.sim.threads import start_as_main
+from pyspec.sim.system.fork_hooks import OwnGlobals
+from pyspec.sim.system.packages import PrivatePackages
 
 
 class Node(Process):

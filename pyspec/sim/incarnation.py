@@ -17,19 +17,19 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from pyspec.sim.cleanup import close_coroutine, drop_frames, muted
-from pyspec.sim.environment import exchange_environment
+from pyspec.sim.concurrency.preemption import SPINNING, Preemptor
+from pyspec.sim.concurrency.thread_locals import note_locals_of_start
+from pyspec.sim.concurrency.threads import call_in_own_thread
 from pyspec.sim.fibers import Stalls, Threads
-from pyspec.sim.files import close_all
-from pyspec.sim.fork_hooks import RENEWALS
 from pyspec.sim.host import Host, Node, Unopened
-from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.loop import Loop
 from pyspec.sim.network import Network
-from pyspec.sim.preemption import SPINNING, Preemptor
 from pyspec.sim.process import CURRENT, Halt, Machine, outside
 from pyspec.sim.records import Kind, Origin, ProgramError, Step
-from pyspec.sim.thread_locals import note_locals_of_start
-from pyspec.sim.threads import call_in_own_thread
+from pyspec.sim.storage.files import close_all
+from pyspec.sim.storage.kernel_waits import close_pipes
+from pyspec.sim.system.environment import exchange_environment
+from pyspec.sim.system.fork_hooks import RENEWALS
 
 _BLOCKING_SECONDS = 0.001  #: a step that took longer keeps the node's next events back
 _GENERATIONS = 3  #: `finally` blocks can create tasks, which need closing too

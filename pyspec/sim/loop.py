@@ -18,9 +18,9 @@ from types import FrameType
 from typing import Any, NoReturn
 
 from pyspec.sim.process import Halt, Process, awaiting_frames
-from pyspec.sim.randomness import stable_hash
 from pyspec.sim.records import EndlessStep
-from pyspec.sim.signals import check_loop_handler
+from pyspec.sim.system.randomness import stable_hash
+from pyspec.sim.system.signals import check_loop_handler
 
 _MOST_ROUNDS = 100_000  #: of the loop in one step
 _WORKERS = 16  #: of the default executor; Python's number depends on the computer

@@ -18,9 +18,9 @@ from typing import Any
 
 from pyspec.base.user_modules import is_user_module
 from pyspec.sim.host import Host, Node
-from pyspec.sim.packages import PrivatePackages, list_copied_packages
 from pyspec.sim.process import CURRENT
 from pyspec.sim.simulation import Simulation
+from pyspec.sim.system.packages import PrivatePackages, list_copied_packages
 
 
 @dataclass(frozen=True)

@@ -21,12 +21,12 @@ from typing import Any, Self
 
 from pyspec.sim.addresses import Directory, is_local
 from pyspec.sim.cleanup import COLLECTOR, muted, stop_tracing_nothing
-from pyspec.sim.deadlocks import LongWait, find_long_waits
+from pyspec.sim.concurrency.deadlocks import LongWait, find_long_waits
 from pyspec.sim.disk import Disk, Elsewhere
-from pyspec.sim.generator_hooks import closing_async_generators
+from pyspec.sim.hooks.generator_hooks import closing_async_generators
+from pyspec.sim.hooks.replacing import replacing_functions
 from pyspec.sim.host import Host
 from pyspec.sim.incarnation import Incarnation, Run
-from pyspec.sim.kernel_waits import close_pipes
 from pyspec.sim.network import Link, Network
 from pyspec.sim.process import CURRENT, Machine, Process, locate
 from pyspec.sim.records import (
@@ -42,8 +42,8 @@ from pyspec.sim.records import (
     StreamRead,
     Transmission,
 )
-from pyspec.sim.replacing import replacing_functions
 from pyspec.sim.scheduler import Scheduler
+from pyspec.sim.storage.kernel_waits import close_pipes
 from pyspec.sim.watchdog import watchdog
 
 STEP_SECONDS = 5.0

@@ -20,8 +20,8 @@ from pyspec.base.fixed_hash import with_fixed_hash
 from pyspec.codecheck import campaign
 from pyspec.codecheck.isolation import read_cpu_seconds
 from pyspec.codecheck.schedule import FORM
-from pyspec.codecheck.search import attempt, prepared, search
-from pyspec.sim.replacing import binding_simulated_functions
+from pyspec.codecheck.searching.search import attempt, prepared, search
+from pyspec.sim.hooks.replacing import binding_simulated_functions
 from pyspec.sim.simulation import parent_folder
 from tests.bench.peers import ROOT, measured, side_by_side
 

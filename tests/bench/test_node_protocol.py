@@ -14,7 +14,7 @@ import pytest
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
 from pyspec.codecheck.processes import Command
-from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.codecheck.searching.search import attempt, prepared, search
 
 pytestmark = pytest.mark.bench
 

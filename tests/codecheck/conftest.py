@@ -12,10 +12,10 @@ import pytest
 import pyspec
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.codecheck import campaign
-from pyspec.codecheck.findings import Findings
-from pyspec.codecheck.search import attempt, prepared, search
-from pyspec.sim import imports
-from pyspec.sim.fork_hooks import RENEWALS
+from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.searching.search import attempt, prepared, search
+from pyspec.sim.hooks import imports
+from pyspec.sim.system.fork_hooks import RENEWALS
 from tests.codecheck.planted import EXAMPLE
 
 SPEC = EXAMPLE / "primary_backup.pspec"

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pyspec
 from pyspec.codecheck.adapter import prepare
-from pyspec.codecheck.execution import Run
-from pyspec.codecheck.nemesis import Nemesis
+from pyspec.codecheck.injecting.nemesis import Nemesis
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Schedule
 
 

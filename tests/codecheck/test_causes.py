@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 import pyspec
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event
-from pyspec.codecheck.search import Totals, prepared
+from pyspec.codecheck.searching.search import Totals, prepared
 from tests.codecheck.voting import ManyBoxes, OneBox, Voter, adapt, make_schedule, read_reason, replay
 
 #: n3 hears only n1, whose vote it gets after n2 has voted.

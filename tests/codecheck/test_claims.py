@@ -18,9 +18,9 @@ import pytest
 
 from pyspec import run
 from pyspec.codecheck import campaign
-from pyspec.codecheck.excerpts import describe_change, excerpt_message
+from pyspec.codecheck.reporting.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from tests.codecheck.conftest import LATCH, checked, error_of, plain
 from tests.codecheck.latch import adapter

@@ -8,7 +8,7 @@ import pytest
 
 import pyspec
 from pyspec.codecheck import campaign
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.orders import Orders, orders
 

@@ -3,10 +3,11 @@
 import pytest
 
 import pyspec
-from pyspec.codecheck import campaign, shrinking
-from pyspec.codecheck.arrivals import WireContents
+from pyspec.codecheck import campaign
+from pyspec.codecheck.recording.arrivals import WireContents
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching import shrinking
+from pyspec.codecheck.searching.search import prepared
 from pyspec.sim.records import StreamRead
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.event_programs import (

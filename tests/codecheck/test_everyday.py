@@ -3,7 +3,7 @@
 import pytest
 
 from pyspec.codecheck.adapter import is_adapter
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.programs import everyday_servers, everyday_workers
 

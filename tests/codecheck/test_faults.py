@@ -13,7 +13,7 @@ import redis
 from kazoo.client import KazooClient
 
 from pyspec.codecheck.faults import FAULT_ROWS, NODE_FAULTS
-from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.codecheck.searching.search import attempt, prepared, search
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from tests.codecheck.conftest import plain
 from tests.codecheck.planted import EXAMPLE

@@ -12,12 +12,13 @@ from unittest import mock
 import pytest
 
 import pyspec.run
-from pyspec.codecheck import campaign, execution
+from pyspec.codecheck import campaign
 from pyspec.codecheck.aborts import AbortedRun
+from pyspec.codecheck.recording import execution
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from pyspec.sim import watchdog
-from pyspec.sim.preemption import SPINNING
+from pyspec.sim.concurrency.preemption import SPINNING
 from tests.codecheck.conftest import checked, line_of, plain
 
 SHOP = """

@@ -9,7 +9,7 @@ from functools import cache
 
 import pytest
 
-from pyspec.sim import sqlite, sqlite_api
+from pyspec.sim.storage import sqlite, sqlite_api
 from tests.codecheck.conftest import checked, plain
 
 

@@ -8,10 +8,10 @@ from textwrap import dedent
 import pytest
 
 import pyspec.run
-from pyspec.codecheck.execution import Run
-from pyspec.codecheck.finished import measure_run
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Schedule
-from pyspec.codecheck.search import Trial, prepared
+from pyspec.codecheck.searching.finished import measure_run
+from pyspec.codecheck.searching.search import Trial, prepared
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.orders import orders
 

@@ -5,9 +5,9 @@ import itertools
 import pytest
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from pyspec.inference import Checker
 from tests.codecheck.conftest import checked
 from tests.codecheck.voting import ManyBoxes, OneBox, Voter, adapt, make_schedule, read_reason, replay

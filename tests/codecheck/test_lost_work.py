@@ -12,7 +12,7 @@ import pytest
 
 from pyspec.codecheck import campaign
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import LATCH, checked, plain
 from tests.codecheck.latch import adapter
 

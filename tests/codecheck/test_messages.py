@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 import pyspec
-from pyspec.codecheck.messages import WrittenStream
+from pyspec.codecheck.recording.messages import WrittenStream
 from pyspec.inference import Checker, Observation
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.orders import SPEC, Orders, orders

@@ -14,8 +14,8 @@ from textwrap import dedent
 import pytest
 
 import pyspec.run
+from pyspec.codecheck.recording.tracing import read_attributes
 from pyspec.codecheck.schedule import Schedule
-from pyspec.codecheck.tracing import read_attributes
 from pyspec.sim import Simulation
 from tests.codecheck.conftest import checked, plain
 

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from pyspec.codecheck.adapter import prepare
-from pyspec.codecheck.timescale import Probe
+from pyspec.codecheck.searching.timescale import Probe
 from tests.codecheck.conftest import checked, error_of, line_of
 from tests.codecheck.gossip import Gossip, gossip
 

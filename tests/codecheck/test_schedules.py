@@ -13,13 +13,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from pyspec.codecheck import campaign, determinism, timescale
-from pyspec.codecheck.execution import Run
-from pyspec.codecheck.handovers import Handovers
-from pyspec.codecheck.rare_delays import RareDelays
+from pyspec.codecheck import campaign
+from pyspec.codecheck.injecting.handovers import Handovers
+from pyspec.codecheck.injecting.rare_delays import RareDelays
+from pyspec.codecheck.injecting.single_faults import LongFault, SingleFault
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
-from pyspec.codecheck.single_faults import LongFault, SingleFault
+from pyspec.codecheck.searching import determinism, timescale
+from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.orders import orders
 

@@ -10,11 +10,11 @@ import pytest
 from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.processes import ChildDied
-from pyspec.codecheck import batches, coverage
-from pyspec.codecheck.execution import Run
 from pyspec.codecheck.faults import NODE_FAULTS
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import ACTIONS, SERVICE_ACTIONS, Event, Schedule, read_schedule
-from pyspec.codecheck.search import LAG, Totals, attempt, prepared, search
+from pyspec.codecheck.searching import batches, coverage
+from pyspec.codecheck.searching.search import LAG, Totals, attempt, prepared, search
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from pyspec.inference import Checker, Outcome
 from tests.codecheck.conftest import checked, plain

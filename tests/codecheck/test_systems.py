@@ -10,7 +10,7 @@ import pytest
 
 import pyspec
 from pyspec.base.library import library
-from pyspec.codecheck.alternatives import ALTERNATIVES, WITHOUT_ALTERNATIVE
+from pyspec.codecheck.reporting.alternatives import ALTERNATIVES, WITHOUT_ALTERNATIVE
 from pyspec.inference import Checker, Observation
 from pyspec.inference.access import Analysis
 from pyspec.inference.rewrite import for_inference

@@ -10,9 +10,9 @@ import pytest
 import pyspec
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, plain
 from tests.codecheck.latch import adapter as latch
 from tests.codecheck.planted import EXAMPLE

@@ -6,7 +6,7 @@ from pathlib import Path
 import pyspec
 from pyspec.codecheck import campaign
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import prepared
+from pyspec.codecheck.searching.search import prepared
 
 VOTES = Path(__file__).parent / "programs" / "votes.pspec"
 

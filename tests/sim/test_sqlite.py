@@ -14,7 +14,8 @@ from typing import Any
 
 import pytest
 
-from pyspec.sim import Host, Simulation, sqlite
+from pyspec.sim import Host, Simulation
+from pyspec.sim.storage import sqlite
 from tests.sim.helpers import simulated, together
 
 pytestmark = pytest.mark.skipif(sqlite._make_shim() is None, reason="this Python hides SQLite's functions")
@@ -163,7 +164,8 @@ def free_in_the_worst_order():
     sqlite._make_shim.cache_clear()
     gc.collect()
     database.close()
-from pyspec.sim import Simulation, sqlite
+from pyspec.sim.storage import sqlite
+from pyspec.sim import Simulation
 with Simulation(["a"], lambda me: sqlite3.connect(f"{me.folder}/db"), 0) as sim:
     sim.run(1)
     database = sim.program("a")

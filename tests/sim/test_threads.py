@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from pyspec.sim import Conditions, Deadlock, Host, Simulation
-from pyspec.sim.preemption import SPINNING
+from pyspec.sim.concurrency.preemption import SPINNING
 from tests.sim.helpers import simulated, together
 
 SHARED_LOCK = threading.Lock()

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, overload
 
 from pyspec.codecheck.processes.child import Child
-from pyspec.codecheck.transcript import Transcript
+from pyspec.codecheck.recording.transcript import Transcript
 from pyspec.sim import Host
 
 MOST_MESSAGES = 100_000  #: in one step

@@ -11,7 +11,7 @@ from typing import Any
 
 from pyspec.codecheck.processes.child import Body, Child, Message, NodeExited, ProtocolError, wait
 from pyspec.codecheck.processes.node import MOST_MESSAGES, REQUESTS_PER_START, ProcessNode
-from pyspec.codecheck.transcript import Exchange, Transcript
+from pyspec.codecheck.recording.transcript import Exchange, Transcript
 from pyspec.sim import Host, outside
 
 SIMULATOR = "c0"

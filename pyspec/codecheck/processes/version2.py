@@ -15,7 +15,7 @@ from pyspec.codecheck.processes.child import Body, Child, NodeExited, ProtocolEr
 from pyspec.codecheck.processes.node import REQUESTS_PER_START, ProcessNode
 from pyspec.codecheck.processes.pool import Pool
 from pyspec.codecheck.processes.storage import InvalidEffect, Storage
-from pyspec.codecheck.transcript import Exchange, Transcript
+from pyspec.codecheck.recording.transcript import Exchange, Transcript
 from pyspec.sim import Host
 
 

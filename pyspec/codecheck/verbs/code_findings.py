@@ -11,7 +11,7 @@ from typing import Any
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
-from pyspec.codecheck.findings import CodeLine, Counterexample, Findings
+from pyspec.codecheck.reporting.findings import CodeLine, Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown

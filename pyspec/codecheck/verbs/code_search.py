@@ -20,18 +20,19 @@ from pyspec.base.processes import ChildDied, call_with_progress, worker_pool
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.base.words import count, duration, plural
-from pyspec.codecheck import campaign, earlier_runs
+from pyspec.codecheck import campaign
 from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter, asks_for_isolation, is_adapter
-from pyspec.codecheck.batches import RunBatches
-from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.fixtures.applying import AppliedFixtures
 from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.isolation import has_real_threads
+from pyspec.codecheck.reporting import earlier_runs
+from pyspec.codecheck.reporting.findings import Findings
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
-from pyspec.codecheck.search import LAG, Plan, Totals, Trial, attempt, prepared, search
+from pyspec.codecheck.searching.batches import RunBatches
+from pyspec.codecheck.searching.search import LAG, Plan, Totals, Trial, attempt, prepared, search
 from pyspec.lang.queries.phrases import load_vocabulary
-from pyspec.sim.replacing import binding_simulated_functions
+from pyspec.sim.hooks.replacing import binding_simulated_functions
 
 GRACE = 5.0  # seconds after the time limit, in which the checker may still decide the last run
 #: Libraries that were imported ahead can cause these errors: a method raises, or a run differs from its repetition,

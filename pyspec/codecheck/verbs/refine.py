@@ -20,8 +20,8 @@ from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.aborts import AbortedRun
-from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.fixtures.places import FixtureEffects
+from pyspec.codecheck.reporting.findings import Findings
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from pyspec.codecheck.verbs.code_search import Job
 from pyspec.run.reports.diagnostics import to_json

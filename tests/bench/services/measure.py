@@ -8,7 +8,7 @@ from functools import partial
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck import campaign
-from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.codecheck.searching.search import attempt, prepared, search
 from tests.bench.services.libraries import WORK
 
 

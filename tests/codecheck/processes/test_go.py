@@ -14,7 +14,7 @@ import pytest
 import pyspec
 from pyspec import run
 from pyspec.codecheck.processes import Command
-from pyspec.codecheck.search import Plan, Trial, attempt, prepared, search
+from pyspec.codecheck.searching.search import Plan, Trial, attempt, prepared, search
 from tests.repository import ROOT
 
 pytestmark = [pytest.mark.processes, pytest.mark.skipif(shutil.which("go") is None, reason="go is not installed")]

@@ -15,9 +15,9 @@ import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.processes import call_in_child
 from pyspec.codecheck import campaign
-from pyspec.codecheck.findings import Findings
 from pyspec.codecheck.processes import Command, NodeExited
-from pyspec.codecheck.search import attempt, prepared, search
+from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.searching.search import attempt, prepared, search
 from pyspec.run.reports.diagnostics import rendered
 from pyspec.sim import Host, Simulation, SimulationError
 

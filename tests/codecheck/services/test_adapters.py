@@ -21,10 +21,10 @@ import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.user_modules import Reference
 from pyspec.codecheck import campaign
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.injecting.service_faults import ServiceNemesis
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import SERVICE_ACTIONS, Event, Schedule, read_schedule
-from pyspec.codecheck.search import prepared
-from pyspec.codecheck.service_faults import ServiceNemesis
+from pyspec.codecheck.searching.search import prepared
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
 from pyspec.services import MongoDB, Redis, ZooKeeper
 from pyspec.sim.process import EPOCH

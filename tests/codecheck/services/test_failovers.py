@@ -12,9 +12,9 @@ import pytest
 import redis
 
 from pyspec.codecheck import campaign
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event, Schedule
-from pyspec.codecheck.search import Plan, Totals, attempt, prepared
+from pyspec.codecheck.searching.search import Plan, Totals, attempt, prepared
 from pyspec.services import MongoDB, Redis
 from tests.codecheck.conftest import plain
 from tests.codecheck.services.driving import drive, driven, inject

@@ -17,11 +17,11 @@ from pymongo.errors import DuplicateKeyError
 
 import pyspec.run
 from pyspec.codecheck import campaign
-from pyspec.codecheck.execution import Run
+from pyspec.codecheck.injecting.service_faults import CommandFaults
+from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import FORM, Event, Schedule
-from pyspec.codecheck.search import prepared
-from pyspec.codecheck.service_faults import CommandFaults
-from pyspec.codecheck.shrinking import shrink
+from pyspec.codecheck.searching.search import prepared
+from pyspec.codecheck.searching.shrinking import shrink
 from tests.codecheck.conftest import checked, plain
 
 CACHE = {"cache": "redis"}

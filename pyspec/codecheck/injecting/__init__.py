@@ -1,0 +1,1 @@
+"""Chooses the faults and client calls of a run."""

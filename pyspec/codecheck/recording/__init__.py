@@ -1,0 +1,1 @@
+"""Runs one schedule, and records what the program does."""

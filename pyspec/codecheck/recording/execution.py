@@ -1,0 +1,629 @@
+"""Runs one schedule in the simulator, and records each step."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections import Counter
+from collections.abc import Awaitable, Callable, Hashable, Mapping
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import replace
+from functools import partial
+from random import Random
+from typing import Any
+
+from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.source import Span
+from pyspec.codecheck.aborts import AbortedRun
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.recording.arrivals import WireContents
+from pyspec.codecheck.recording.breakpoints import handling_breakpoints
+from pyspec.codecheck.recording.event_counts import EventCounter
+from pyspec.codecheck.recording.exceptions import (
+    describe,
+    format_frames,
+    uncover_assertion,
+    uncover_bug,
+)
+from pyspec.codecheck.recording.keyed_views import KEY, KeyChange, KeyedViews
+from pyspec.codecheck.recording.logged import noting_logged_exceptions
+from pyspec.codecheck.recording.messages import MessageReader
+from pyspec.codecheck.recording.mocks import MockCarrier
+from pyspec.codecheck.recording.open_calls import OpenCalls
+from pyspec.codecheck.recording.record import INSTANT, Failure, RunRecord, Signature
+from pyspec.codecheck.recording.requests import RequestReader
+from pyspec.codecheck.recording.services import LONGEST_AWAITED_LEASE, RunningServices
+from pyspec.codecheck.recording.shared_state import SharedVariables, find_real_times, noting_changed_variables
+from pyspec.codecheck.recording.timer_steps import TimerSteps
+from pyspec.codecheck.recording.tracing import Tracer
+from pyspec.codecheck.recording.unawaited import noting_unawaited
+from pyspec.codecheck.recording.unhandled import ExceptionJudge
+from pyspec.codecheck.recording.views import View, copy_changes, direction
+from pyspec.codecheck.recording.work import WorkDone
+from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
+from pyspec.codecheck.unrun import LineWatch
+from pyspec.inference import Observation
+from pyspec.inference.stepper import ENVIRONMENT
+from pyspec.services.clients import separating_clients
+from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step
+from pyspec.sim.process import CURRENT
+from pyspec.sim.simulation import STEP_SECONDS
+
+IDLE_STEPS = 20  # the limit on all steps of a run, as a multiple of that on steps that do something
+STALL = 0.04  # of the time scale: two latencies, so that requests which were sent together can overlap
+SETTLING = 20  # the fault-free period before `finish`, in time scales
+STUCK = "a thread waits without end for a lock whose holder"  # begins the text of a warning
+LATE = "`finish` held only after several minutes"
+LAST_PERIOD = 600.0  # in seconds; with those before, less than the quarter of an hour after which TCP gives up
+MOMENT = 1e-3  # in seconds; less than a request and its reply take
+TRACING_SLOWDOWN = 5
+LONG_WAIT = 5  # in time scales
+
+
+class Run(RunRecord):
+    """Runs a schedule in this process, and fills in its record."""
+
+    def __init__(
+        self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None, line_watch: LineWatch | None = None
+    ) -> None:
+        super().__init__(adapter, schedule, settles=adapter.has("finish"))
+        self.tracer = tracer
+        self.line_watch = line_watch
+        self.stops_at_breakpoints = False
+        self.open_calls = OpenCalls()
+        self.mocks = MockCarrier(adapter.cls)
+        self.transcript.may_reuse = not adapter.isolation.forks  # a fork would leave its idle processes behind
+        self.takes_ready_copies = True  # of libraries, which were imported ahead
+        self.work = WorkDone()
+        self.fault_lengths: dict[str, float] = {}  # the longest of each action
+        self.judged: Counter[str] = Counter()  # calls of `check` and `finish`, and "unsettled" runs
+        self.waits_for_tasks = True  # whether such a period follows if the program holds a task that failed
+        self.awaits_long_leases = True
+        self.on_step: Callable[[Step, Signature | None], None] | None = None
+        conditions = Conditions(_latencies(schedule.latency), unreliable_messages="unreliable_send" in adapter.faults)
+        conditions = replace(conditions, stall=STALL * schedule.timescale)
+        self.sim = Simulation(
+            (*adapter.services, *adapter.nodes),  # the services start first
+            self._start,
+            schedule.seed,
+            self._observe,
+            conditions=conditions,
+            step_seconds=STEP_SECONDS * TRACING_SLOWDOWN if tracer or line_watch else STEP_SECONDS,
+            version=schedule.form,
+            unpreempted=adapter.own_code,
+            sqlite_rollback="sqlite_rollback" in adapter.faults,
+        )
+        if not adapter.isolate:
+            self.sim.share_interpreter()
+        self.sim.record_transmissions()
+        self.sim.watch_copies(self.mocks.carry)
+        if tracer is not None and adapter.services:
+            self.sim.record_sending_lines()
+        self.services = RunningServices(adapter, self.sim)
+        self.remarks = self.services.remarks
+        self.losses = self.sim.losses
+        self.shared: SharedVariables | None = None
+        self.real_times: set[str] = set()
+        self.changed_variables: set[str] = set()  # which the next run will not see
+        self.collecting_variables: set[str] = set()  # those that `finish` or `close` has changed
+        self._views: dict[str, View] = {node: {} for node in adapter.nodes}
+        self._snapshots: dict[str, Any] = {}
+        self._times: set[float] = set()
+        self._dormant: Event | None = None
+        self._busy = 0
+        self._exceptions = ExceptionJudge(self, self.sim, self.services)
+        self._ended = False
+        self._operations: dict[str, int] = {}  # on the files of each node, up to its latest step
+        self._answered = -1  # the latest step in which a call of a client returned
+        self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
+        # Their disks may differ from their views: a thread can undo a saved change, and stall before it saves again.
+        self._stalled_after_write: set[str] = set()
+        self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
+        self._is_application = bool(adapter.services) and schedule.form >= 5  # earlier forms lack its rules
+        self._step_limit = adapter.steps
+        self._view = self._check = None
+        self.messages: MessageReader | None = None
+        self._view_place = adapter.place_of(adapter.view_method)
+        self.keyed = KeyedViews(self._views, self._snapshot, self._view_place) if adapter.has_keys else None
+        self._requests = RequestReader(adapter)
+        self._timers = TimerSteps(adapter.timer_only, self.sim)
+        self._events = EventCounter(self.sim, self._views)
+        # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
+        self._stalls_hide_views = adapter.checker is None
+        if not self._stalls_hide_views:
+            self.sim.stall_only_while(self._is_unchanged)
+
+    def execute(self, attach: Callable[[], None] | None = None) -> Run:
+        """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
+        journal = self.adapter.isolation.journal
+        if journal is not None:
+            journal.begin(self.schedule)
+        with (
+            self._noting_variables(self.changed_variables),
+            handling_breakpoints(stops=self.stops_at_breakpoints and journal is None),
+            self._watching_lines(),
+        ):
+            if not self.adapter.services:
+                return self._execute(attach)
+            with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
+                return self._execute(attach)
+
+    def _watching_lines(self) -> AbstractContextManager[None]:
+        return nullcontext() if self.line_watch is None else self.line_watch.watching()
+
+    def _noting_variables(self, changed: set[str]) -> AbstractContextManager[None]:
+        is_watched = self.tracer is not None and self.adapter.isolation.forks
+        return noting_changed_variables(changed) if is_watched else nullcontext()
+
+    def _execute(self, attach: Callable[[], None] | None) -> Run:
+        self._instance = self._call("__init__", self.adapter.cls)
+        if self.adapter.isolation.fixtures is not None:
+            self.adapter.isolation.fixtures.set_up(self._instance)
+        if self.adapter.services and not hasattr(self._instance, "services"):
+            self._call("__init__", partial(setattr, self._instance, "services", self.services.by_name))
+        watches_modules = self.tracer is not None and self.adapter.isolation.has_own_interpreter  # which is slow
+        if watches_modules:
+            self.real_times = set(find_real_times(self._instance))
+        self._view = getattr(self._instance, self.adapter.view_method, None)
+        self._check = getattr(self._instance, "check", None)
+        if self.adapter.checker is not None and self.adapter.has("view_message"):
+            self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
+        if self.adapter.checker is not None and self.adapter.checker.then is not None and self._view is not None:
+            self._events.watch_turns(self._view)
+        try:
+            with (
+                noting_unawaited(self.tolerated, self.adapter.place),
+                noting_logged_exceptions(self._exceptions.note_logged),
+                self.sim,
+                self.tracer or nullcontext(),
+            ):
+                if watches_modules:  # only now, since the simulator's patches change variables too
+                    self.shared = SharedVariables(self.adapter.cls)
+                for event in self.schedule.events:
+                    self._enqueue(event)
+                if attach is not None:
+                    attach()
+                self._advance(self.schedule.until)
+                self._refuse_spinning()
+                self._finish()
+                self._refuse_spinning()
+                self._note_long_waits()
+                self.open_calls.conclude(self.sim.now, self.schedule.timescale)
+                self._note_ended_workers()
+                self.services.add_unanswered()
+        except SimulationError as wrong:
+            place = Span(wrong.file, wrong.line or 0, 1) if wrong.file else self.adapter.place
+            problem = error("E0876", f"{wrong.node}: {wrong.message}" if wrong.node else wrong.message, place)
+            events = tuple(event for _, event in self.applied)
+            raise AbortedRun(problem.diagnostics, replace(self.schedule, events=events)) from None
+        finally:
+            if self.adapter.has("close"):
+                with self._noting_variables(self.collecting_variables):
+                    self._call("close", self._instance.close)
+        if self.messages is not None:
+            self.messages.add_beginnings(self.observations)
+            self.completed_at = self.messages.completed_at
+        if self.adapter.checker is not None:
+            self._events.complete(self.observations, self.messages.contents if self.messages else WireContents())
+        self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
+        return self
+
+    def add(self, delay: float, action: str, *arguments: Any) -> None:
+        """Adds an event to the running schedule."""
+        # No two events share a time, nor does an event share one with the current step. The order of a replay then
+        # does not depend on when each was put into the simulator's queue.
+        instant = INSTANT * self.schedule.timescale
+        time = self.sim.now + delay + instant
+        while time in self._times:
+            time += instant
+        self._enqueue(Event(time, action, arguments))
+
+    def preempt_from_start(self, share: float) -> None:
+        """Turns preemption on before the first step. That becomes an event at time 0 once a thread is started."""
+        self.sim.conditions = replace(self.sim.conditions, preemption=share)
+        self._dormant = Event(0.0, "preemption", (share,))
+
+    def _advance(self, until: float) -> None:
+        self.sim.run(until, report_held=self._is_released_form)
+        self._exceptions.read_errors()
+
+    def _enqueue(self, event: Event) -> None:
+        if (event.time, event.action) == (0, "preemption") and self.schedule.form >= 3:
+            self.preempt_from_start(*event.arguments)
+            return
+        self._times.add(event.time)
+        self.sim.at(event.time, partial(self._apply, event))
+
+    def _apply(self, event: Event) -> None:
+        if self._ended:
+            return
+        self.applied.append((len(self.steps), event))
+        self._note_event(event)
+        sim, action, arguments = self.sim, event.action, event.arguments
+        if action == "client":
+            if self.adapter.has("client"):
+                sim.call(arguments[0], partial(self._client, *arguments))
+        elif action in ("kill", "power_loss"):
+            if arguments[1] is None and arguments[0] not in self._stalled_after_write:
+                self._killed_idle.add(arguments[0])
+            sim.kill(arguments[0], power_loss=action == "power_loss", after_writes=arguments[1])
+        elif action in SERVICE_ACTIONS:
+            self.services.inject(event)
+        elif action == "latency":
+            sim.conditions = replace(sim.conditions, delay=_latencies(arguments[0]))
+        elif action == "late_stall":
+            sim.conditions = replace(sim.conditions, stall=arguments[0])
+            self._allow_late_stalls()
+        elif hasattr(sim.conditions, action):
+            sim.conditions = replace(sim.conditions, **{action: arguments[0]})
+        else:
+            getattr(sim, action)(*arguments)
+
+    def _note_event(self, event: Event) -> None:
+        self.open_calls.note_event(event)
+        if self.adapter.isolation.journal is not None:
+            self.adapter.isolation.journal.note(event)
+
+    def _allow_late_stalls(self) -> None:
+        """A view may now show half of an action, so only exceptions, deadlocks and assertions are judged."""
+        if not self._stalls_hide_views:
+            self._stalls_hide_views = True
+            self.compared_steps = len(self.steps)
+            self.sim.stall_only_while(None)
+
+    def _finish(self) -> None:
+        self._ended, self.on_step = True, None
+        self.fault_lengths = measure_faults((event for _, event in self.applied), self.sim.now)
+        is_open = any(map(self._exceptions.must_be_read, self.sim.held_errors))
+        if self.failure is None and (self.settles or (is_open and self.waits_for_tasks)):
+            self._settle()
+        self._read_held_errors()
+
+    def _read_held_errors(self) -> None:
+        self.sim.report_held_errors()
+        self._exceptions.read_errors()
+
+    def _refuse_spinning(self) -> None:
+        if self.failure is None:
+            is_exhausted = len(self.steps) >= IDLE_STEPS * self._step_limit
+            may_poll = self.sim.has_threads or bool(self.sim.transmissions)
+            self.open_calls.refuse_spinning(
+                self.sim.now, self.schedule.timescale, is_exhausted=is_exhausted, may_poll=may_poll
+            )
+
+    def _note_long_waits(self) -> None:
+        limit = self.sim.now - LONG_WAIT * self.schedule.timescale
+        waits = [wait for wait in self.sim.long_waits if wait.since < limit]
+        self.tolerated.update(
+            list(dict.fromkeys((f"{STUCK} {one.reason}", Span(one.file, one.line, 1)) for one in waits))
+        )
+
+    def _note_ended_workers(self) -> None:
+        for node, time in self.sim.ended_workers.items():
+            self.tolerated[f"the worker of {node} ended", self.adapter.place_of("start")] += 1
+            self._add_reason(f"the worker of {node} ended at {time:.3f} s")
+
+    def _add_reason(self, line: str) -> None:
+        if self.failure is not None:
+            self.failure = replace(self.failure, reason=(*self.failure.reason, line))
+
+    def _settle(self) -> None:
+        """Ends all faults, lets the program settle, and calls `finish`."""
+        for action, arguments in dict.fromkeys(filter(None, (event.ending() for _, event in self.applied))):
+            getattr(self.sim, action)(*arguments)
+        if not self._is_released_form:
+            for node in self.adapter.nodes:
+                self.sim.restart(node)  # it may have exited by itself
+            for node in dict.fromkeys(event.arguments[0] for _, event in self.applied if event.action == "drift"):
+                self.sim.drift(node, 1.0)
+        self.sim.conditions = Conditions(_latencies(self.schedule.latency), stall=0.0)
+        began = self.sim.now
+        self.open_calls.end_faults(began)
+        settled = began + SETTLING * self.schedule.timescale
+        # The limit on steps can end the period early. A pass then stands, but a failure needs the whole period.
+        lease = self.services.end_faults()
+        if self._is_application:
+            # A lease may be a time in any value, or in a node's memory, where no service can tell it from other data.
+            lease = max(lease, LONGEST_AWAITED_LEASE * self.schedule.timescale)
+        periods = [(10, settled), (100, settled + lease)]
+        longest = max(self.fault_lengths.values(), default=0)
+        if self.schedule.form >= 4 and began + longest > settled:
+            # Retries that double their delay can wait for as long again as the fault has lasted.
+            periods[1] = (100, settled + lease + 2 * longest)
+        for factor, end in periods:
+            self._step_limit += factor * self.adapter.steps
+            self._advance(end)
+            if self.failure is None and self.sim.now >= settled:
+                self._exceptions.unread_until = began
+                self._read_held_errors()
+            if self.failure is not None or not self.settles:
+                return
+            with self._noting_variables(self.collecting_variables), self._watching_lines():
+                self._assert("finish", self._instance.finish)
+            if self.failure is None or self._is_released_form:
+                return
+            if self.sim.now >= periods[-1][1]:
+                if self._is_application and self.awaits_long_leases:
+                    self._await_long_leases(began)
+                return
+            self.failure = None
+            self.judged["finish"] -= 1
+        self.judged["unsettled"] += 1
+
+    def _await_long_leases(self, began: float) -> None:
+        """Gives a `finish` that has failed a last period, as far as a run's usual steps reach."""
+        sim, failure = self.sim, self.failure
+        self.failure = None
+        self._step_limit = max(self._busy, len(self.steps) // IDLE_STEPS) + self.adapter.steps
+        expiries = sorted({sim.now + seconds for seconds in self.services.list_leases() if seconds < LAST_PERIOD})
+        # A stale value in a cache is a bug although it expires. So `finish` must hold through what the program does,
+        # and not just because a key has gone.
+        moments = [(time + offset, offset > 0) for time in expiries for offset in (-MOMENT, MOMENT)]
+        for time, follows_expiry in [*moments, (sim.now + LAST_PERIOD, False)]:
+            self._advance(time)
+            if self.failure is not None:
+                return
+            self.judged["finish"] -= 1
+            self._assert("finish", self._instance.finish)
+            if self.failure is None and not follows_expiry:
+                self.tolerated[LATE, self.adapter.place_of("finish")] += 1
+                return
+            if self.failure is None or sim.now < time:
+                break
+            self.failure = None
+        self.failure = failure
+        self._add_reason(f"this lasted for at least {sim.now - began:.0f} s after the last fault")
+
+    def _start(self, host: Host) -> Any:
+        if host.name in self.adapter.services:
+            return self.services.start(host.name)
+        self.services.introduce(host)
+        host.role = self.adapter.roles[host.name]
+        host.context = self.transcript
+        host.on_request = self._requests.note
+        if self.takes_ready_copies:
+            self.adapter.isolation.ready_copies.offer(host)
+        return self._instance.start(host)
+
+    def _client(self, node: str, seed: int, program: Any) -> None:
+        self.work.calls += 1
+        index = len(self.steps)
+        self.open_calls.begin(index, node, self.sim.now)
+        try:
+            result = self._instance.client(program, Random(seed))
+        except SystemExit:
+            self._end_call(index)
+            raise
+        except Exception as problem:  # noqa: BLE001 - the user's code
+            self._client_raised(index, problem)
+            return
+        if inspect.iscoroutine(result):
+            self.open_calls.follow(index, result)
+            task = asyncio.ensure_future(self._await_client(index, result))
+            task.add_done_callback(lambda _: result.close())  # a task that is cancelled early never awaits it
+        else:
+            self._answered = len(self.steps)
+            self._end_call(index)
+
+    async def _await_client(self, index: int, call: Awaitable[Any]) -> None:
+        try:
+            await call
+        except asyncio.CancelledError:
+            self.open_calls.end(index, self.sim.now)
+            raise
+        except Exception as problem:  # noqa: BLE001 - the user's code
+            self._client_raised(index, problem)
+        else:
+            self._answered = len(self.steps)
+            self._end_call(index)
+
+    def _end_call(self, index: int, problem: Exception | None = None) -> None:
+        self.open_calls.end(index, self.sim.now)
+        self.work.end_call(index in self.sim.dialed, problem)
+
+    def _client_raised(self, index: int, problem: Exception) -> None:
+        if CURRENT.process is not None and CURRENT.process.dead:
+            return  # closing the coroutine of a killed node raised it
+        if self.adapter.services and (assertion := uncover_assertion(problem)) is not problem:
+            raise assertion from None
+        if self._is_application:
+            problem = uncover_bug(problem)
+        self._end_call(index, problem)
+        self.work.has_unprovoked_error |= all(event.action in HARMLESS for _, event in self.applied)
+        self._exceptions.judge_call(problem)
+
+    def _observe(self, step: Step) -> None:
+        if self.tracer is not None:
+            self.lines.append(self.tracer.pause(self.line_watch.on_call if self.line_watch else None))
+        if self.shared is not None and step.node in self.adapter.roles:
+            self.shared.note_step(step.node, self.lines[-1])
+        if self._dormant is not None and self.sim.has_threads:
+            self.applied.insert(0, (0, self._dormant))
+            self._note_event(self._dormant)
+            self._dormant = None
+        program = self.sim.program(step.node)
+        signature = None
+        if step.node in self.adapter.services:
+            self._record_service_step(step)
+        else:
+            signature = self._record_step(step, program)
+        if self._exceptions.logged:
+            self._exceptions.judge_logged(step)
+        if self._check is not None or program is None or self._exceptions.has_new_errors:
+            self._check_step(step, program)
+        self._busy += signature is not None
+        if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
+            self.sim.stop()
+        elif self.on_step is not None:
+            self.on_step(step, signature)
+        if self.tracer is not None:
+            self.tracer.resume()
+
+    def _record_service_step(self, step: Step) -> None:
+        self.services.record(step)
+        # A fault reaches a service as a call, but is no request.
+        self.steps.append(step._replace(kind="network") if step.kind == "client" else step)
+        self.changes.append(None)
+        self.disk_marks.append(self.sim.mark_disk(step.node))
+        self.signatures.append(None)
+        self.observations.append(Observation(ENVIRONMENT, None))
+        if self.tracer is not None:
+            self.lines[-1].clear()
+
+    def _record_step(self, step: Step, program: Any) -> Signature | None:
+        node = step.node
+        view = change = signature = None
+        if program is not None and self._view is not None:
+            view, change, signature = self._read_view(step, program)
+        if signature is None and (step.sent_to or step.kind in ("start", "crash")):
+            signature = Signature(self.adapter.roles[node], step.kind, ())
+        if step.kind == "crash":
+            self.open_calls.note_crash(node)
+            self.sent_before_crash[step.index] = len(self.sim.transmissions.get(step.index, ()))
+        self.steps.append(step)
+        self.changes.append(change)
+        self.disk_marks.append(self.sim.mark_disk(node))
+        self.signatures.append(signature)
+        messages = (
+            self.messages.read(step, self.sim.transmissions[step.index]) if self.messages and step.sent_to else ()
+        )
+        self._events.note_step(step, has_changed=change is not None, has_view=view is not None)
+        barred = self._timers.list_barred(step, has_view=view is not None)
+        observation = Observation(
+            node,
+            view,
+            step.kind,
+            step.causes,
+            bool(step.sent_to),
+            step.sent_to,
+            messages,
+            barred,
+            answered=self._answered == step.index,
+            between_steps=node in self._killed_idle,
+            wrote=self.disk_marks[-1].operations != self._operations.get(node, 0),
+            requests=self._requests.take(node),
+        )
+        self._operations[node] = self.disk_marks[-1].operations
+        self._killed_idle.discard(node)
+        if not (self.sim.has_threads and self.sim.is_midway(node)):
+            self._stalled_after_write.discard(node)
+        elif observation.wrote:
+            self._stalled_after_write.add(node)
+        self.observations.append(self.services.bypass(observation))
+        return signature
+
+    def _check_step(self, step: Step, program: Any) -> None:
+        self._exceptions.read_errors()
+        if self.failure is not None:
+            return
+        if step.node in self.adapter.services and not self.services.remarks[step.index]:
+            return  # its data is unchanged, and the other services may not have started
+        if step.kind == "start" and program is None:
+            raise error("E0872", "`start` returned None", self.adapter.place_of("start"), "return the node")
+        if self._check is not None and not self._is_any_midway():
+            self._assert("check", self._check)
+            if self.failure is not None and self._is_any_midway():  # it took a lock that a thread holds
+                self.failure = None
+
+    def _is_unchanged(self, node: str) -> bool:
+        program = self.sim.program(node)
+        try:
+            return program is not None and self._view is not None and self._view(program) == self._views[node]
+        except Exception:  # noqa: BLE001 - the user's code, on a change that is half done
+            return False
+
+    def _is_any_midway(self) -> bool:
+        return self.sim.has_threads and any(map(self.sim.is_midway, self._views))
+
+    def _read_view(self, step: Step, program: Any) -> tuple[Any, View | None, Signature | None]:
+        """Returns the checker's snapshot of the node's view, the variables that changed, and the signature."""
+        node, old = step.node, self._views[step.node]
+        has_threads = self.sim.has_threads
+        if has_threads and self.sim.is_midway(node, self._stalls_hide_views):
+            return None, None, None
+        try:
+            new = self._view(program)  # type: ignore[misc]
+        except SimulationError:
+            raise
+        except Exception as problem:  # noqa: BLE001 - the user's code
+            raise self.adapter.raised(self.adapter.view_method, problem) from None
+        if new is None or (
+            has_threads and self.sim.is_midway(node, stalls=False)
+        ):  # it took a lock that a thread holds
+            return None, None, None
+        if new == old and node in self._snapshots:
+            return self._snapshots[node], None, None
+        if self.keyed is not None:
+            return self._record_keys(step, self.keyed.read(node, new))
+        self._snapshots[node] = self._snapshot(node, new)
+        change = copy_changes(new, old, self._view_place)
+        if not change:
+            return self._snapshots[node], None, None
+        self._views[node] = {name: change[name] if name in change else old[name] for name in new}
+        directions = tuple((name, direction(old[name], value)) for name, value in change.items() if name in old)
+        return self._snapshots[node], change, Signature(self.adapter.roles[node], step.kind, directions)
+
+    def _record_keys(self, step: Step, changed: dict[Hashable, KeyChange]) -> tuple[Any, View | None, Signature | None]:
+        """Like `_read_view`. What steers the search sees one instance: the last key that the step has changed."""
+        node = step.node
+        self._snapshots.setdefault(node, ())
+        if changed:
+            self.key_views[step.index] = {key: change.snapshot for key, change in changed.items()}
+            self.key_changes[step.index] = {key: change.new for key, change in changed.items()}
+        key = next((key for key in reversed(changed) if changed[key].new), None)
+        if key is None:
+            return self._snapshots[node], None, None
+        self._snapshots[node], old, new = changed[key]
+        # A key's first view is a change too, unless the node has just started.
+        names = () if step.kind == "start" and not old else new
+        directions = tuple((name, direction(old.get(name), new[name])) for name in names)
+        return self._snapshots[node], {KEY: key, **new}, Signature(self.adapter.roles[node], step.kind, directions)
+
+    def _snapshot(self, node: str, view: Any) -> Any:
+        if not isinstance(view, Mapping):
+            message = f"`view` returned a {type(view).__name__}"
+            raise error("E0874", message, self._view_place, "return a dict of variables")
+        try:
+            return None if self.adapter.checker is None else self.adapter.checker.snapshot(node, view)
+        except SpecError as wrong:
+            first = wrong.diagnostics[0]
+            raise error(first.code, first.message, self._view_place, first.hint) from None
+
+    def _call(self, name: str, method: Callable[[], Any]) -> Any:
+        try:
+            return method()
+        except Exception as problem:  # noqa: BLE001 - the user's code
+            raise self.adapter.raised(name, problem) from None
+
+    def _assert(self, name: str, method: Callable[[dict[str, Any]], object]) -> None:
+        programs = {node: program for node in self._views if (program := self.sim.program(node)) is not None}
+        self.judged[name] += 1
+        self.services.attribute_reads(name)
+        try:
+            if name == "finish" and not self.adapter.services:  # it may wait for real processes, by the real clock
+                result = method(programs)
+            else:
+                result = self.sim.call_with_clock(partial(method, programs))
+        except BaseException as problem:
+            if isinstance(problem, SimulationError):
+                raise
+            # `pytest.fail` raises a BaseException called Failed.
+            if isinstance(problem, AssertionError) or type(problem).__name__ == "Failed":
+                reason = describe(problem, format_frames(problem))
+                self.failure = Failure("assertion", len(self.steps) - 1, reason, in_finish=name == "finish")
+            elif isinstance(problem, Exception) and self.services.has_unasked_demotion:
+                # It may have missed a refused write. If the method is wrong, it also raises without the demotion.
+                reason = describe(problem, format_frames(problem))
+                self.failure = Failure("exception", len(self.steps) - 1, reason, in_finish=name == "finish")
+            elif isinstance(problem, Exception | SystemExit):
+                raise self.adapter.raised(name, problem) from None
+            else:
+                raise
+        else:
+            if result is False or inspect.isgenerator(result) or inspect.isawaitable(result):
+                message = f"`{name}` returned {'False' if result is False else 'code that has not run'}"
+                raise error("E0887", message, self.adapter.place_of(name), "its result is not used: write `assert`")
+
+
+def _latencies(greatest: float) -> tuple[float, float]:
+    return greatest / 10, greatest

@@ -1,0 +1,1 @@
+"""Explains a failure, or says what a pass covers."""

@@ -1,0 +1,355 @@
+"""What a check found: a counterexample with its explanation, or the coverage and warnings of a pass."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from random import Random
+from typing import Literal
+
+from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
+from pyspec.base.user_modules import is_user_code
+from pyspec.base.words import plural
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.faults import DISK_FAULTS
+from pyspec.codecheck.recording.execution import LATE, STUCK, Run
+from pyspec.codecheck.recording.record import Failure, RunRecord
+from pyspec.codecheck.recording.tracing import SourceLine
+from pyspec.codecheck.recording.unhandled import LOGGED
+from pyspec.codecheck.reporting.alternatives import describe_unplayed_roles, suggest_alternative
+from pyspec.codecheck.reporting.chart import describe_service_faults, message_chart
+from pyspec.codecheck.reporting.claims import find_scope, list_unchecked_properties, name_files
+from pyspec.codecheck.reporting.crashes import explain_with_early_send, lost_writes, torn_step
+from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.searching.finished import execute_apart
+from pyspec.codecheck.searching.search import UNARRIVED, Totals
+from pyspec.codecheck.searching.strength import list_flaws
+from pyspec.codecheck.unrun import UnrunLine, list_unrun
+from pyspec.inference import Observation
+from pyspec.inference.caveats import warn_of_leaps
+from pyspec.inference.gaps import describe_missing_keys
+from pyspec.sim.program_files import is_program_file
+
+MOST_LINES = 40
+MOST_ASSERTIONS = 2  # that get a warning each
+CORRUPTIONS = 12
+CORRUPTION_TRIES = 1_000  # of the checker for a step; a failing search costs all of them
+FLAW_SECONDS, SETTING_SECONDS = 6, 3  # of CPU time, to find those that would explain a rejected step
+UNARRIVED_HINT = 'is a duplicate counted, or the quorum too small? rule_out=["unarrived_messages"] makes this a failure'
+
+
+@dataclass(frozen=True)
+class CodeLine:
+    """A line of the program that ran in the failing step."""
+
+    file: str
+    line: int
+    function: str
+    text: str
+
+
+@dataclass(frozen=True)
+class Counterexample:
+    """A failing run, or one that the checker could not decide."""
+
+    kind: str  # as in `Failure`
+    node: str
+    time: float
+    step: int
+    reason: tuple[str, ...]
+    schedule: Schedule
+    original_events: int  # before shrinking
+    code: tuple[CodeLine, ...]
+    chart: tuple[str, ...]
+    flaws: tuple[str, ...]  # with any of these declared flaws, the specification allows the run
+    settings: tuple[str, ...]  # and with any of these, such as "LATE_TERMS=True"
+    in_finish: bool = False  # then `node`, `time` and `step` are only those of the last step
+    # The earlier step of another node that may be the cause, as "n3 at 1.356 s", and the lines that ran in it.
+    earlier_step: str | None = None
+    earlier_code: tuple[CodeLine, ...] = ()
+
+
+CodeVerdict = Literal["passed", "failed", "unknown"]
+
+
+@dataclass(frozen=True)
+class Findings:
+    """The result of a search or a replay. The verdict is "passed", "failed" or "unknown".
+
+    It is "unknown" without a counterexample if something that was asked for was skipped.
+    """
+
+    verdict: CodeVerdict
+    spec: str | None
+    runs: int
+    steps: int
+    undecided: int
+    timescales: tuple[float, ...]
+    faults: tuple[str, ...]  # those that took effect
+    never_taken: tuple[str, ...]  # actions of the specification
+    goals: tuple[str, ...]  # the `reachable` goals that some run reached
+    hidden: tuple[str, ...]  # variables that the views leave out
+    not_evaluated: tuple[str, ...]  # properties of the specification that runs are not checked against
+    warnings: tuple[Diagnostic, ...]
+    counterexample: Counterexample | None
+    scope: VerdictScope
+    fault_counts: dict[str, int]  # how often each of `faults` took effect
+    longest_pause: float = 0.0  # in seconds
+    # After a search that passed: the declared flaws that it would have found, the others, and the guards of handlers
+    # that no message was seen to make false.
+    exposed_flaws: tuple[str, ...] = ()
+    unexposed_flaws: tuple[str, ...] = ()
+    guards_never_false: tuple[str, ...] = ()
+    compares_messages: bool = False
+    # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
+    possibly_exposed_flaws: tuple[str, ...] = ()
+    warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
+    spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
+    never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
+    calls_never_returned: int = field(default=0, kw_only=True)
+    infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
+
+
+def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:
+    """Explains the failure of a run that was traced and checked."""
+    run = run.narrow(failure.key)
+    step, checker = run.failing_step(failure), run.adapter.checker
+    rejected = checker is not None and failure.kind == "rejected"
+    alternative: tuple[str, ...] = ()
+    if checker is not None and failure.kind in ("rejected", "unknown"):
+        alternative = suggest_alternative(checker.spec, has_services=bool(run.adapter.services))
+        alternative = alternative or (describe_unplayed_roles(run.adapter) if failure.kind == "unknown" else ())
+    earlier = None if failure.cause is None else run.steps[failure.cause]
+    return Counterexample(
+        kind=failure.kind,
+        node=step.node,
+        time=step.time,
+        step=step.index,
+        reason=(
+            *explain_with_early_send(run, failure),
+            *lost_writes(run, step.index),
+            *describe_service_faults(run, step.index),
+            *(torn_step(run, failure.index) if rejected else ()),
+            *alternative,
+        ),
+        schedule=run.failing_schedule(failure),
+        original_events=original_events,
+        code=() if failure.in_finish else _code(run.lines[step.index], failure),
+        chart=tuple(message_chart(run, step.index, is_blamed=not failure.in_finish)),
+        flaws=tuple(checker.explaining_flaws(run.compared, failure.index, FLAW_SECONDS))
+        if checker and rejected
+        else (),
+        settings=tuple(checker.explaining_settings(run.compared, failure.index, SETTING_SECONDS))
+        if checker and rejected
+        else (),
+        in_finish=failure.in_finish,
+        earlier_step=None if earlier is None else f"{earlier.node} at {earlier.time:.3f} s",
+        earlier_code=() if earlier is None else _code(run.lines[earlier.index], failure),
+    )
+
+
+def _code(lines: list[SourceLine], failure: Failure) -> tuple[CodeLine, ...]:
+    """Each line once. If there are too many, those of installed packages go first, then the earliest."""
+    distinct = list(dict.fromkeys(lines))
+    if len(distinct) > MOST_LINES:
+        kept = [line for line in distinct if is_user_code(line.file)][-MOST_LINES:]
+        if not kept and failure.kind == "exception":  # the last lines are a library's cleanup
+            return ()
+        # A package may be the program, so its lines fill the room that is left. A traceback has the telling ones.
+        has_traceback = any(f"{line.file}:{line.line} " in text for line in kept for text in failure.reason)
+        if not has_traceback and 2 * len(kept) < len(distinct):
+            installed = [line for line in distinct if not is_user_code(line.file) and is_program_file(line.file)]
+            kept += installed[::-1][: MOST_LINES - len(kept)]
+        distinct = [line for line in distinct if line in kept] or distinct
+    return tuple(CodeLine(line.file, line.line, line.function, line.text) for line in distinct[-MOST_LINES:])
+
+
+def findings(
+    adapter: Adapter,
+    totals: Totals,
+    timescales: tuple[float, ...],
+    found: Counterexample | None,
+    *,
+    is_replay: bool = False,
+) -> Findings:
+    """Sums up a search."""
+    checker = adapter.checker
+    if checker is not None:  # workers may have read all the views
+        checker.add_view_notes((totals.reach.shown, set(), totals.reach.gaps))
+    tolerated = totals.tolerated.most_common(5)
+    warnings = [
+        Diagnostic(
+            _choose_code(what),
+            f"{what} ({times:,} times)" if times > 1 else what,
+            place,
+            UNARRIVED_HINT if what.endswith(UNARRIVED) else None,
+            severity="warning",
+        )
+        for (what, place), times in tolerated
+    ]
+    schedules = [totals.tolerated_in[warning] for warning, _ in tolerated]
+    if totals.demoted is not None:
+        reason = totals.demoted.failure.reason[0] if totals.demoted.failure else "`finish` did not hold"
+        message = f"the program does not survive the demotion of a Redis master: {reason}"
+        warnings.append(Diagnostic("W0883", message, adapter.place, severity="warning"))
+        schedules.append(totals.demoted.schedule)
+    waits = totals.reach.waits
+    if found is None and waits.is_suspicious and waits.schedule is not None:
+        message = (
+            f"{plural(waits.unreturned, 'call')} never returned; one waited {waits.longest_wait:.3g} s without a fault"
+        )
+        warnings.append(Diagnostic("W0889", message, waits.place or adapter.place_of("client"), severity="warning"))
+        schedules.append(waits.schedule)
+    unrun = list_unrun(adapter.cls, totals.reach.lines_run) if found is None else []
+    weak = _weakness(adapter, totals) if found is None else None
+    if weak:
+        warnings.append(Diagnostic("W0871", weak[0], adapter.place_of(adapter.view_method), weak[1], "warning"))
+    if found is None:
+        warnings += _warn_of_inferred(adapter, totals)
+        warnings += _warn_of_idle_test(adapter, totals, unrun)
+    warnings += _warn_of_unreached_files(adapter, totals)
+    for name, why in totals.reach.missed_patches.items():
+        message = f"the runs do not see a fixture's change of {name}: {why}"
+        warnings.append(Diagnostic("W0885", message, adapter.place, severity="warning"))
+    if found is None and totals.reach.contested:
+        message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
+        hint = "import the program only in `start`, with me.load"
+        warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
+    if found is None and totals.reach.collecting_variables:
+        message = (
+            f"a run ends by changing {name_files(sorted(totals.reach.collecting_variables))}, which no later run sees"
+        )
+        hint = "to collect results across runs, use a file, or pass isolate=False to `implements`"
+        warnings.append(Diagnostic("W0884", message, adapter.place, hint, "warning"))
+    if found is None and totals.reach.real_times:
+        message = f"{name_files(sorted(totals.reach.real_times))} came from the real clock, which is years ahead"
+        warnings.append(Diagnostic("W0882", message, adapter.place, "read the clock in `start`", "warning"))
+    if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
+        hint = "write `restart action` for one that stands for a crash"
+        warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))
+    scope = find_scope(adapter, totals, is_replay=is_replay, weakness=weak[0] if weak else None)
+    checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
+    counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}
+    if found is None:
+        verdict: CodeVerdict = "passed" if scope.is_complete else "unknown"
+    else:
+        verdict = "unknown" if found.kind == "unknown" else "failed"
+    result = Findings(
+        verdict=verdict,
+        spec=adapter.spec,
+        runs=totals.runs,
+        steps=totals.steps,
+        undecided=totals.undecided,
+        timescales=timescales,
+        faults=tuple(counts),
+        never_taken=tuple(name for name in checker.actions if name not in totals.actions) if checker else (),
+        goals=tuple(sorted(totals.goals)),
+        hidden=tuple(checker.hidden) if checker else (),
+        not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
+        warnings=tuple(warnings),
+        warning_schedules=tuple(schedules),
+        counterexample=found,
+        scope=scope,
+        fault_counts=counts,
+        compares_messages=bool(totals.reach.messages),
+        infers_messages=bool(checker and checker.spec.messages and not totals.reach.messages),
+        never_ran=tuple(line for line in unrun if adapter.has_lines or line.is_assertion),
+        calls_never_returned=waits.unreturned,
+        longest_pause=totals.reach.longest_pause,
+    )
+    if verdict != "passed" or is_replay:
+        return result
+    exposed = totals.sightings.confirm_flaws(adapter, totals.steps, reaches_files=not totals.reach.out_of_reach)
+    return replace(
+        result,
+        exposed_flaws=tuple(flaw for flaw in exposed if exposed[flaw]),
+        possibly_exposed_flaws=tuple(flaw for flaw in exposed if not exposed[flaw]),
+        unexposed_flaws=tuple(flaw for flaw in list_flaws(adapter) if flaw not in exposed),
+        guards_never_false=totals.sightings.describe_true_guards(adapter),
+    )
+
+
+def _choose_code(warning: str) -> str:
+    if warning == LATE:
+        return "W0881"
+    if warning.endswith(UNARRIVED):
+        return "W0891"
+    if warning.endswith(LOGGED):
+        return "W0877"
+    return "W0878" if warning.startswith(STUCK) else "W0872"
+
+
+def _warn_of_idle_test(adapter: Adapter, totals: Totals, unrun: list[UnrunLine]) -> Iterator[Diagnostic]:
+    for line in [line for line in unrun if line.is_assertion][:MOST_ASSERTIONS]:
+        yield Diagnostic("W0888", "this assertion never ran", Span(line.file, line.line, 1), severity="warning")
+    for package in sorted(totals.reach.bypassed_packages):
+        message = f"the test imports {package} itself, and so uses another copy of it than the nodes do"
+        yield Diagnostic("W0890", message, adapter.place, "reach it through a node, or use a mock", "warning")
+
+
+def _warn_of_inferred(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
+    if adapter.checker is None:
+        return
+    for message in warn_of_leaps(adapter.checker, totals.reach.leaps):
+        yield Diagnostic("W0886", message, adapter.place, "pass then=[], so that one event is one step", "warning")
+    if missing := describe_missing_keys(totals.reach.gaps):
+        hint = "show every key, with ... for a value that is not known"
+        if adapter.checker.then is None:
+            hint += "; with then=[], a missing key of a map to an option is none"
+        yield Diagnostic("W0887", missing, adapter.place_of(adapter.view_method), hint, "warning")
+
+
+def _warn_of_unreached_files(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
+    faults = " and ".join(fault for fault in DISK_FAULTS if fault in adapter.faults)
+    files = totals.reach.out_of_reach
+    if not faults:
+        return
+    for reason in sorted(set(files.values())):
+        names = name_files(sorted(name for name in files if files[name] == reason))
+        yield Diagnostic("W0876", f"{faults} cannot reach {names}: {reason}", adapter.place, severity="warning")
+
+
+def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
+    """Why a pass says little, and what to do about it."""
+    if adapter.checker is None and not (adapter.has("check") or adapter.has("finish")):
+        return "only the program's own exceptions are checked", "give a specification, or add a method `check`"
+    if adapter.has(adapter.view_method) and not totals.changes and not totals.reach.messages:
+        return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
+    if unplayed := describe_unplayed_roles(adapter):
+        return unplayed[0], unplayed[1].strip()
+    if adapter.checker is not None and (unshown := totals.reach.keys.describe_weakness()):
+        return unshown
+    if adapter.checker is None or totals.liveliest is None or totals.runs == 1 or totals.reach.messages:
+        return None
+    run = execute_apart(Run(adapter, totals.liveliest.schedule))
+    changes = Counter(key for changed in run.key_views.values() for key in changed)
+    observations = run.narrow(max(changes, key=changes.__getitem__, default=None)).compared
+    for corrupted in _corrupted(observations):
+        if adapter.checker.check(corrupted, effort=0, goals=False, tries=CORRUPTION_TRIES).verdict != "accepted":
+            return None
+    evidence = "runs that were corrupted on purpose were all accepted"
+    if adapter.checker.hidden:
+        return f"the view shows too little: {evidence}", "show more variables"
+    if adapter.checker.gaps:
+        return f"the view shows too little: {evidence}", "show each variable whole"
+    if adapter.checker.then is None:
+        return f"some steps lead from any view to any other: {evidence}", "pass then=[], so that one event is one step"
+    return None
+
+
+def _corrupted(observations: list[Observation]) -> Iterator[list[Observation]]:
+    """Short runs in which a node takes on some other view of the run, without having received anything."""
+    random = Random(0)
+    shown = [index for index, one in enumerate(observations) if one.view]
+    views = list(
+        {(observations[index].node, id(observations[index].view)): observations[index] for index in shown}.values()
+    )
+    for _ in range(CORRUPTIONS if shown else 0):
+        index = random.choice(shown[:200])
+        node = observations[index].node
+        own = [one.view for one in views if one.node == node][:20]
+        extra = [Observation(node, random.choice(own), "timer") for _ in range(3)]
+        yield observations[: index + 1] + extra

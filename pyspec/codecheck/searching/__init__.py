@@ -1,0 +1,1 @@
+"""Searches for a failing run, and shrinks it."""

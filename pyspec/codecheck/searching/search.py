@@ -1,0 +1,366 @@
+"""The search for a failing run: plans runs, hands them to workers, and learns from their coverage."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import math
+from collections import Counter, deque
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from random import Random
+
+from pyspec.base.source import NOWHERE, Span
+from pyspec.codecheck.adapter import Adapter, prepare
+from pyspec.codecheck.faults import LEASE_FAULTS
+from pyspec.codecheck.injecting.durability import Suspicions
+from pyspec.codecheck.injecting.handovers import LENGTH, Handovers
+from pyspec.codecheck.injecting.nemesis import Nemesis
+from pyspec.codecheck.injecting.rare_delays import RareDelays
+from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
+from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
+from pyspec.codecheck.recording.execution import Run
+from pyspec.codecheck.recording.record import Failure
+from pyspec.codecheck.recording.requests import ActionCauses
+from pyspec.codecheck.recording.tracing import Tracer
+from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.codecheck.searching import determinism
+from pyspec.codecheck.searching.coverage import Corpus, Features, actions_taken, covered_lines, features
+from pyspec.codecheck.searching.finished import FinishedRun, execute_apart, execute_unread
+from pyspec.codecheck.searching.reach import Reach
+from pyspec.codecheck.searching.shrinking import decided
+from pyspec.codecheck.searching.strength import Sightings, Sought, find_sightings, select_sought
+from pyspec.codecheck.unrun import LineWatch, add_lines, list_unrun
+
+#: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
+#: workers, and so many can be busy.
+LAG = 32
+PATIENCE = 24  # runs after an incidental failure; each kind of fault gets its turn in them
+TRACED = 24  # one run in so many records its lines, which takes three times as long
+WATCHED = 16  # the first runs note which lines ran; each kind of run comes twice in them
+EFFORT = 30_000  # of the checker in a worker: a small part of its full effort
+MOST_UNDECIDED = 3  # see `Totals.is_futile`
+REPEATED = 50  # the first runs and one in so many are run twice, to detect nondeterminism
+#: Of so many runs, one has a long fault, one a single fault, and one a few. Two more have handovers if
+#: the program can have any, and later one delays rare messages; or else, early on, a single fault.
+CYCLE, EARLY_CYCLES = 8, 6
+#: By default a search has so many runs, and more if they are too short to reach so many steps.
+LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
+UNARRIVED = "counted a message that had not reached its node"  # ends the text of a warning
+
+
+@dataclass(frozen=True)
+class Plan:
+    """A run that follows a schedule up to `start`, and gets new faults from then on."""
+
+    number: int
+    schedule: Schedule
+    start: float
+    seed: int  # of the new faults
+    budget: float = math.inf  # the most new faults
+    is_aimed: bool = False  # it ends another run, whose number it has, with a crash after a suspicious send
+    #: What injects the faults, and its turn.
+    single: tuple[type[SingleFault | Handovers | RareDelays | CommandFaults], int] | None = None
+    sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
+
+
+@dataclass(frozen=True)
+class Trial:
+    """What a worker reports of one run."""
+
+    schedule: Schedule
+    failure: Failure | None
+    steps: int
+    changes: int  # steps that changed a view, apart from the first of each node
+    features: Features
+    lines: Features
+    actions: frozenset[str]
+    goals: frozenset[str]
+    tolerated: Counter[tuple[str, Span]]
+    reach: Reach
+    crashes: dict[Hashable, Event]  # that would test its suspicious sends
+    sightings: dict[Sought, float] = field(default_factory=dict)
+    demoted: Trial | None = None  # the same run with demotions that the test has not asked for, if that failed
+
+    @property
+    def has_trouble(self) -> bool:
+        """Whether the run stands in the way of a pass."""
+        return self.failure is not None or self.reach.judged["unsettled"] > 0
+
+    @classmethod
+    def of(cls, run: FinishedRun) -> Trial:
+        """Summarizes a checked run."""
+        reach, tolerated = run.reach, run.tolerated
+        if (outcome := run.outcome) is not None:
+            reach = replace(reach, leniencies=outcome.leniencies, guesses=outcome.guesses, leaps=dict(outcome.leaps))
+            reach.causes = ActionCauses.of(run)
+            unarrived = sorted(outcome.leniencies.unarrived, key=str)
+            tolerated = tolerated + Counter((f"{action} {UNARRIVED}", place) for action, place in unarrived)
+        return cls(
+            schedule=run.schedule,
+            failure=run.failure,
+            steps=len(run.steps),
+            changes=sum(bool(signature and signature.changes) for signature in run.signatures[: len(run.compared)]),
+            features=features(run),
+            lines=covered_lines(run),
+            actions=frozenset(action for _, action in actions_taken(run)),
+            goals=frozenset(run.outcome.goals if run.outcome else ()),
+            tolerated=tolerated,
+            reach=reach,
+            crashes=run.crashes,
+        )
+
+
+@dataclass
+class Totals:
+    """What all runs so far add up to."""
+
+    runs: int = 0
+    steps: int = 0
+    changes: int = 0
+    undecided: int = 0
+    features: int = 0
+    actions: set[str] = field(default_factory=set)
+    goals: set[str] = field(default_factory=set)
+    tolerated: Counter[tuple[str, Span]] = field(default_factory=Counter)
+    tolerated_in: dict[tuple[str, Span], Schedule] = field(default_factory=dict)  # the shortest for each
+    reach: Reach = field(default_factory=Reach)
+    sightings: Sightings = field(default_factory=Sightings)
+    failed: Trial | None = None
+    last_run: float = math.inf  # after a failure: the number of runs with which the search ends
+    shortest_undecided: Trial | None = None
+    demoted: Trial | None = None  # the first, as in `Trial`
+    liveliest: Trial | None = None  # the accepted run in which the views changed most
+
+    @property
+    def is_enough(self) -> bool:
+        """Whether a search of the default length ends here."""
+        return self.runs >= (LEAST_RUNS if self.steps >= LEAST_STEPS else MOST_RUNS)
+
+    @property
+    def is_futile(self) -> bool:
+        """Whether hardly any run is decided. The search can no longer pass, and each further run would take long."""
+        return self.undecided >= max(MOST_UNDECIDED, self.runs * 3 / 4)
+
+    def add(self, trial: Trial) -> None:
+        """Counts one run."""
+        self.runs += 1
+        self.steps += trial.steps
+        self.changes += trial.changes
+        self.actions |= trial.actions
+        self.goals |= trial.goals
+        self.tolerated += trial.tolerated
+        for warning in trial.tolerated:
+            known = self.tolerated_in.get(warning)
+            if known is None or len(trial.schedule.events) < len(known.events):
+                self.tolerated_in[warning] = trial.schedule
+        self.reach.add(trial.reach)
+        self.demoted = self.demoted or trial.demoted
+        if trial.failure is None:
+            if self.liveliest is None or trial.changes > self.liveliest.changes:
+                self.liveliest = trial
+        elif trial.failure.kind != "unknown":
+            self._add_failure(trial, trial.failure)
+        else:
+            self.undecided += 1
+            if self.shortest_undecided is None or trial.schedule.until < self.shortest_undecided.schedule.until:
+                self.shortest_undecided = trial
+
+    def _add_failure(self, trial: Trial, failure: Failure) -> None:
+        """An incidental failure is reported only if the next few runs find no other. Otherwise it gives a warning."""
+        earlier = self.failed
+        if earlier is None:
+            self.failed = trial
+            self.last_run = self.runs + (PATIENCE if failure.is_incidental else 0)
+        elif not failure.is_incidental:
+            assert earlier.failure is not None
+            warning = (f"another run failed inside a library: {earlier.failure.reason[0]}", NOWHERE)
+            self.tolerated[warning] += 1
+            self.tolerated_in[warning] = earlier.schedule
+            self.failed = trial
+            self.last_run = self.runs
+
+
+@functools.lru_cache(maxsize=1)
+def prepared(cls: type) -> Adapter:
+    """Returns the adapter of a class, once for each process."""
+    return prepare(cls)
+
+
+def attempt(cls: type, plan: Plan) -> Trial:
+    """Carries out a plan. Raises SpecError."""
+    return execute_plan(cls, plan)()
+
+
+def execute_plan(cls: type, plan: Plan) -> Callable[[], Trial]:
+    """Runs the program, and returns a function that checks that run. Both raise SpecError."""
+    adapter = prepared(cls)
+    is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
+    run = Run(
+        adapter,
+        plan.schedule,
+        Tracer(without_libraries=True) if is_traced else None,
+        _choose_watch(adapter, plan, is_traced),
+    )
+    if plan.single is None:
+        mixed = ServiceNemesis if adapter.services else Nemesis
+        nemesis = mixed(run, plan.seed, plan.start, plan.budget)
+    else:
+        kind, turn = plan.single
+        nemesis = kind(run, plan.seed, turn)
+    return functools.partial(_check_run, plan, run, execute_unread(run, nemesis.attach))
+
+
+def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
+    finished = read()
+    add_lines(run.adapter.isolation.lines_run, finished.reach.lines_run)
+    if (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed:
+        determinism.require_repeatable(finished)
+    trial = Trial.of(finished.check(effort=EFFORT))
+    if trial.has_trouble and trial.reach.effects["demotion"]:
+        return _judge_without_demotions(run, trial)
+    return replace(trial, sightings=find_sightings(finished, select_sought(plan.sought, plan.number)))
+
+
+def _choose_watch(adapter: Adapter, plan: Plan, is_traced: bool) -> LineWatch | None:
+    """Returns a watch if the lines of a run are wanted."""
+    if not LineWatch.is_possible():
+        return None
+    known = adapter.isolation.lines_run
+    unrun = list_unrun(adapter.cls, known)
+    is_sampled = adapter.has_lines and (plan.number < WATCHED or is_traced)
+    lacks_assertion = any(line.is_assertion for line in unrun)
+    return LineWatch() if not known or lacks_assertion or (unrun and is_sampled) else None
+
+
+def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
+    """Repeats a run without the demotions that the test has not asked for. A failure that needs one only warns."""
+    # Staying with the old master stops a program's progress. It is no excuse for doing what the test forbids.
+    if trial.failure and trial.failure.kind in ("assertion", "rejected", "violated") and not trial.failure.in_finish:
+        return trial
+    events = tuple(
+        event
+        for event in trial.schedule.events
+        if event.action != "demote" or run.services.must_survive_demotion(*event.arguments)
+    )
+    if events == trial.schedule.events:
+        return trial
+    again = Trial.of(execute_apart(Run(run.adapter, replace(trial.schedule, events=events))).check(effort=EFFORT))
+    again.reach.lines_run = trial.reach.lines_run
+    return again if again.has_trouble else replace(again, demoted=trial)
+
+
+def search(
+    adapter: Adapter,
+    start: Callable[[Plan], Callable[[], Trial]],
+    seed: int,
+    timescales: Sequence[float],
+    go_on: Callable[[Totals], bool],
+    deadline: float = math.inf,
+    ahead: Callable[[Totals], int] = lambda totals: LAG,
+) -> Totals:
+    """Searches until a run fails or `go_on` says no. `start` begins a run, and returns a function that waits for it.
+
+    A run that is not decided when `time.monotonic()` passes the deadline stays undecided. `ahead` says how many of
+    the next runs to begin, which does not affect the result.
+    """
+    random, corpus, totals = Random(seed), Corpus(), Totals()
+    pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
+    adapter.isolation.lines_run.clear()
+    suspicions = Suspicions()
+    numbers = itertools.count()
+    turns = itertools.count()
+    aimed_turns = itertools.count()
+    handovers = itertools.count() if _can_hand_over(adapter) else None
+    # What a service has answered is not compared with the role that it stands for, whose state is thus wholly open.
+    is_hopeless = bool(adapter.services and adapter.checker and adapter.checker.unplayed_servers)
+    while True:
+        while len(pending) < LAG:
+            missing = totals.sightings.list_missing(adapter)
+            plan = _plan(next(numbers), random, corpus, timescales, missing)
+            plan = _vary_density(plan, turns, handovers)
+            if adapter.services:
+                plan = _aim_at_services(plan, adapter, aimed_turns)
+            plan = replace(plan, sought=missing)
+            pending.append((plan, None))
+        for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
+            pending[position] = (plan, result or start(plan))
+        plan, result = pending.popleft()
+        trial = (result or start(plan))()
+        # Deciding takes long where it fails, so it is tried less and less often.
+        is_its_turn = totals.undecided & (totals.undecided + 1) == 0 and not is_hopeless
+        if trial.failure and trial.failure.kind == "unknown" and is_its_turn:
+            add_lines(totals.reach.lines_run, trial.reach.lines_run)
+            trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
+        totals.add(trial)
+        if trial.failure is None:
+            corpus.add(trial.schedule, trial.features, plan.start)
+            corpus.add(trial.schedule, trial.lines, plan.start, weight=TRACED)
+            corpus.add_sightings(trial.schedule, trial.sightings, plan.start)
+            totals.sightings.add(trial.schedule, trial.sightings, plan.start)
+        totals.features = len(corpus.hits)
+        if totals.runs >= totals.last_run or (is_hopeless and totals.undecided) or not go_on(totals):
+            return totals
+        # An aimed run goes before those that are planned already. It leads to no other, so at most half are aimed.
+        if not plan.is_aimed:
+            suspicions.add(trial.schedule, trial.crashes, plan.start)
+            if (prefix := suspicions.pop()) is not None:
+                schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
+                aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
+                aimed = replace(aimed, sought=totals.sightings.list_missing(adapter))
+                pending.appendleft((aimed, None))
+
+
+def _can_hand_over(adapter: Adapter) -> bool:
+    """Whether a node can be cut off from two others of its role, which may then replace it."""
+    if adapter.services:  # the leader is then not the node that broadcasts
+        return False
+    return max(Counter(adapter.roles.values()).values()) >= 3 and not adapter.faults.isdisjoint(("partition", "delay"))
+
+
+def _vary_density(plan: Plan, turns: Iterator[int], handovers: Iterator[int] | None) -> Plan:
+    """Returns the plan, or one with fewer faults in its place. The iterators count the runs of each kind."""
+    cycle, place = divmod(plan.number, CYCLE)
+    timescale = plan.schedule.timescale
+    fresh = replace(plan, start=0.0, schedule=Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)))
+    # The places alternate, because the time scales do.
+    place ^= cycle % 2
+    if handovers is not None and place in (3, 5):
+        schedule = replace(fresh.schedule, until=timescale * LENGTH)
+        return replace(fresh, schedule=schedule, single=(Handovers, next(handovers)))
+    if handovers is not None and place == 4 and plan.number >= LAG:
+        return replace(fresh, schedule=replace(fresh.schedule, until=timescale * LENGTH), single=(RareDelays, cycle))
+    if place == 2 or (place in (3, 5) and cycle < EARLY_CYCLES):
+        return replace(fresh, single=(SingleFault, next(turns)))
+    if place == 6:
+        return replace(fresh, single=(LongFault, cycle))
+    if place == 7:
+        return replace(plan, budget=2 + cycle % 3)
+    return plan
+
+
+def _aim_at_services(plan: Plan, adapter: Adapter, turns: Iterator[int]) -> Plan:
+    """Returns the plan, or in its place one in which a lease expires, or one with faults after commands."""
+    cycle, place = divmod(plan.number, CYCLE)
+    place ^= cycle % 2  # as in `_vary_density`
+    timescale = plan.schedule.timescale
+    fresh = Plan(plan.number, Schedule(plan.seed, timescale, timescale * (PRELUDE + AFTERMATH)), 0.0, plan.seed)
+    if place == 3 and not adapter.faults.isdisjoint(LEASE_FAULTS):
+        return replace(fresh, single=(LeaseExpiry, cycle))
+    # A whole application gets only a few dozen runs in a minute, so the aimed ones come first.
+    if place in (4, 5) or (place in (1, 2) and cycle < EARLY_CYCLES // 2):
+        return replace(fresh, single=(CommandFaults, next(turns)))
+    return plan
+
+
+def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[float], missing: Sequence[Sought]) -> Plan:
+    # Early on, fresh runs find as much as continued ones, and need not repeat a prefix.
+    entry = corpus.pick(random, missing) if random.random() < (0.2 if number < 200 else 0.5) else None
+    timescale = timescales[number % len(timescales)] if entry is None else entry.schedule.timescale
+    if entry is None:
+        schedule = Schedule(random.getrandbits(30), timescale, timescale * random.choice((8, 12, 20, 30)))
+        return Plan(number, schedule, 0.0, random.getrandbits(30))
+    # Just before the rare step, so that a rule can react to it; or earlier, to vary what led to it.
+    start = max(0.0, entry.time - timescale * random.choice((1e-4, 1e-4, random.random(), 3 * random.random())))
+    until = entry.time + timescale * random.choice((4, 8, 12))
+    return Plan(number, replace(entry.schedule.up_to(start), until=until), start, random.getrandbits(30))

@@ -1,0 +1,1 @@
+"""Simulated threads, locks and thread pools."""

@@ -1,0 +1,1 @@
+"""Simulated sockets, and the calls that wait for them."""

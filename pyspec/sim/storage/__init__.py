@@ -1,0 +1,1 @@
+"""Files and SQLite on a node's disk."""

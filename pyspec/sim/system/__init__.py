@@ -1,0 +1,1 @@
+"""What each process has for itself: clocks, environment, randomness, signals and modules."""
