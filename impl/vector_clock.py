@@ -158,10 +158,10 @@ class Stored:
 
 @dataclass(frozen=True, slots=True)
 class Options(joined.Options):
-    """The read quorum R, the write quorum W, and the client timeout in milliseconds."""
+    """The read quorum R, the write quorum W, and the client timeout in milliseconds. A quorum of 0 is a majority."""
 
-    reads: int = 2
-    writes: int = 2
+    reads: int = 0
+    writes: int = 0
     patience_ms: int = 3000
 
 
@@ -197,6 +197,16 @@ class State(joined.State):
         """All other nodes."""
         return frozenset(self.members) - {self.me}
 
+    @property
+    def read_quorum(self) -> int:
+        """R, which counts this node."""
+        return min(self.options.reads or len(self.members) // 2 + 1, len(self.members))
+
+    @property
+    def write_quorum(self) -> int:
+        """W, which counts this node."""
+        return min(self.options.writes or len(self.members) // 2 + 1, len(self.members))
+
 
 class Quorums(Joined):
     """The gossip core, extended with read and write quorums."""
@@ -209,14 +219,14 @@ class Quorums(Joined):
         parts = [part for command in reading for part in self.kind.parts(command, turn.s.items)[0]]
         keys = tuple(dict.fromkeys([part[1] for part in parts]))
         ask = Ask(event.ticket, event.commands, keys, turn.s.others, event.wall, turn.s.clock)
-        if keys and not self.enough(turn.s, turn.s.options.reads, ask.left):
+        if keys and not self.enough(turn.s, turn.s.read_quorum, ask.left):
             self.begin(turn, ask)
         else:
             self.perform(turn, ask)
 
     def enough(self, s: State, quorum: int, left: frozenset[str]) -> bool:
         """Whether a quorum has replied, counting this node. `left` has the nodes that have not."""
-        return len(s.members) - len(left) >= min(quorum, len(s.members))
+        return len(s.members) - len(left) >= quorum
 
     def known(self, s: State, keys: Iterable[bytes]) -> tuple[Item, ...]:
         """Return this node's versions of some keys."""
@@ -238,7 +248,7 @@ class Quorums(Joined):
         results, changes = self.run(turn, ask.commands, ask.wall)
         if changes:
             keys, ticket = tuple(dict.fromkeys([key for key, _ in changes])), ask.ticket
-            if self.enough(turn.s, turn.s.options.writes, turn.s.others):
+            if self.enough(turn.s, turn.s.write_quorum, turn.s.others):
                 turn.reply(ask.ticket or 0, results, held=True)
                 ticket = None
             self.begin(turn, replace(ask, ticket=ticket, keys=keys, left=turn.s.others, replies=(), results=results))
@@ -257,7 +267,7 @@ class Quorums(Joined):
         if ask is None or sender not in ask.left:
             return
         ask = replace(ask, left=ask.left - {sender}, replies=(*ask.replies, (sender, message.items)))
-        if ask.ticket is not None and self.enough(turn.s, turn.s.options.reads, ask.left):
+        if ask.ticket is not None and self.enough(turn.s, turn.s.read_quorum, ask.left):
             self.perform(turn, ask)
             ask = replace(ask, ticket=None)
         if ask.ticket is None:
@@ -283,7 +293,7 @@ class Quorums(Joined):
         if ask is None or sender not in ask.left:
             return
         ask = replace(ask, left=ask.left - {sender})
-        if ask.ticket is not None and self.enough(turn.s, turn.s.options.writes, ask.left):
+        if ask.ticket is not None and self.enough(turn.s, turn.s.write_quorum, ask.left):
             turn.reply(ask.ticket, ask.results or (), held=True)
             ask = replace(ask, ticket=None)
         self.put(turn.s, message.number, ask)

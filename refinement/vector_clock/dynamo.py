@@ -32,10 +32,10 @@ class Quorums(WholeRunMapping):
 
     def follow(self, steps: list[Step]) -> None:
         """Checks the replies that have left their nodes."""
-        options = steps[0].after.options if steps else None
-        if options is None or options.reads + options.writes <= len(self.nodes):
+        first = steps[0].after if steps else None
+        if first is None or first.read_quorum + first.write_quorum <= len(self.nodes):
             raise OutOfBounds("the specification assumes that quorums intersect")
-        self.begin({"Spare": 1, "MAX": 1, "R": options.reads, "W": options.writes}, sloppy=False, written=1)
+        self.begin({"Spare": 1, "MAX": 1, "R": first.read_quorum, "W": first.write_quorum}, sloppy=False, written=1)
         self._states: dict[str, Any] = {}
         ended: Writes = {}
         asked: dict[object, tuple[Request, Writes, Writes, list[str]]] = {}
@@ -54,7 +54,7 @@ class Quorums(WholeRunMapping):
             for reply in filter(served, replies(step)):
                 for command, result in zip(event.commands, reply.results, strict=True):
                     if command[0] in (b"GET", b"GETSET"):
-                        self._read(command, result, earlier, list(dict.fromkeys(readers))[: options.reads])
+                        self._read(command, result, earlier, list(dict.fromkeys(readers))[: first.read_quorum])
                 for write, count in sorted(made.items()):
                     holders = self._assume_write(write, count)
                     self.subject = f"{step.node} acknowledges a write of {write[0]!r} that only {holders} have"

@@ -146,7 +146,7 @@ class QuorumMapping(JoinedMapping):
                 yield f"{step.node} does not hand its hints to {event.sender}, once"
         elif type(event.message).__name__ == "Fetched" and (ask := before.asks.get(event.message.number)):
             stale = [key for key in ask.keys if after.held(key) != dict(event.message.items).get(key)]
-            read = len(self.nodes) - len(ask.left) + 1 >= after.options.reads
+            read = len(self.nodes) - len(ask.left) + 1 >= after.read_quorum
             if read and stale and event.sender in ask.left - updated:
                 yield f"{step.node} has read that {event.sender} knows less of {stale}, and does not repair it"
 
@@ -155,7 +155,7 @@ class QuorumMapping(JoinedMapping):
         name = step.node, step.after.life, reply.ticket
         for key, write in spec.facts.get(("wrote", *name), ()):
             holders = [node for node in self.nodes if self.has(spec, node, key, write)]
-            if len(holders) < step.after.options.writes:
+            if len(holders) < step.after.write_quorum:
                 yield f"{step.node} acknowledges a write of {key!r} that only {holders} have"
             spec.facts = spec.facts.set(("kept",), spec.facts.get(("kept",), NOBODY) | {(key, write)})
         commands = spec.facts["asked", *name]
