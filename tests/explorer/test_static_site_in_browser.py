@@ -202,6 +202,10 @@ def test_pyodide_loads_from_another_origin(browser: Any, root: Path, monkeypatch
         monkeypatch.setattr(runtime, "PYODIDE_URL", f"{distribution}{PYODIDE.name}/")
         monkeypatch.setattr(editor, "ACE_URL", f"{distribution}ace-builds/")
         assert pyspec.run.site(root / "votes.pspec", root / "remote")
+        with visit(browser, f"{host}remote/", host) as page:  # a request to the distribution fails the test
+            step_through_stored_runs(page)
+            assert distribution.split("/")[2] in page.locator("#python").inner_text()
+            assert not page.workers
         with visit(browser, f"{host}remote/#m=ci&c=Node%3D2&p=0.1", host, distribution) as page:
             page.wait_for_selector("#position:has-text('Step 1: Node2.ask(Node1)')")
             page.click("nav >> text=Edit")

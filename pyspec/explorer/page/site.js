@@ -24,7 +24,8 @@ globalThis.static_site = (() => {
     distinct = 0;
 
     constructor(place) {
-      find("python").textContent = "Python is loading. The stored runs work meanwhile.";
+      const from = SITE.pyodide.host ? ` from ${SITE.pyodide.host}` : "";
+      find("python").textContent = `Python is loading${from}. The stored runs work meanwhile.`;
       this.ready = this.start(place).then(() => {
         this.loaded = true;
         find("python").textContent = "";
@@ -60,7 +61,7 @@ globalThis.static_site = (() => {
 
   // A busy worker hears no message, and shared memory needs headers that many hosts cannot send. So it is replaced.
   function stop() {
-    if (!python.loaded || !queued) return {};
+    if (!python?.loaded || !queued) return {};
     python.worker.terminate();
     python.reply.reject(new Error("The search was stopped. Python starts again, at the current step."));
     python = new Python(stored ? "" : last_place);
@@ -68,6 +69,7 @@ globalThis.static_site = (() => {
   }
 
   async function ask_python(verb, asked) {
+    python ??= new Python("");
     await python.ready;
     if (stored && verb !== "stored") await python.call("stored", { ...stored.run.path, at: stored.at });
     stored = null;
@@ -97,7 +99,7 @@ globalThis.static_site = (() => {
   // The response for a step of a stored run; null if Python is to answer.
   function show_stored(run, at, asked) {
     const frame = run.frames[at];
-    if (python.loaded || !frame || asked.filter) return null;
+    if (python?.loaded || !frame || asked.filter) return null;
     stored = { run, at };
     const parts = Object.fromEntries(Object.entries(frame.parts).map(([name, number]) => [name, run.fragments[number]]));
     return { ...frame, parts: { ...parts, chart: run.chart } };
@@ -113,7 +115,7 @@ globalThis.static_site = (() => {
 
   async function send(verb, asked) {
     if (verb === "stop") return stop();
-    if (verb === "progress") return { distinct: python.distinct, loading: !python.loaded };
+    if (verb === "progress") return { distinct: python?.distinct ?? 0, loading: !python?.loaded };
     if (verb === "stored") return open_stored(Number(asked.run), Number(asked.at), asked);
     if (verb === "restore" && applied === ORIGINAL) {
       const number = SITE.places.findIndex((places) => places.includes(asked.place));
@@ -177,7 +179,10 @@ globalThis.static_site = (() => {
   // --------------------------------------------------------------------------------- used by explorer.js
 
   async function begin(place) {
-    python = new Python("");
+    // Another host's code gets the whole specification, so it is fetched only when the reader asks for it.
+    const { host } = SITE.pyodide;
+    if (host) find("python").textContent = `To take your own steps or to edit, this page loads Python and an editor from ${host}.`;
+    else python = new Python("");
     put("overview", SITE.overview);
     put("fields", SITE.fields);
     set_up_editor();

@@ -10,6 +10,7 @@ from importlib import metadata, resources
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlsplit
 
 from pyspec.base.library import home
 from pyspec.base.program import PACKAGE
@@ -46,10 +47,10 @@ def make_runtime(pyodide: Path | None = None) -> dict[str, bytes]:
 
 
 def locate_pyodide(is_copied: bool) -> dict[str, str]:
-    """The addresses of Pyodide's folder and its two modules, as seen from the runtime's folder."""
+    """The addresses of Pyodide's folder and its two modules, as seen from the runtime's folder, and a foreign host."""
     folder = "./pyodide/" if is_copied else PYODIDE_URL
     loader, engine = (PYODIDE_FILES[name] if is_copied else name for name in ("pyodide.mjs", "pyodide.asm.mjs"))
-    return {"folder": folder, "loader": folder + loader, "engine": folder + engine}
+    return {"folder": folder, "loader": folder + loader, "engine": folder + engine, "host": urlsplit(folder).netloc}
 
 
 def _read_pyodide(folder: Path) -> dict[str, bytes]:
