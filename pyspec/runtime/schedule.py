@@ -131,16 +131,6 @@ def _from_row(row: dict[str, Any]) -> tuple[float, Fault]:
     return at, fault
 
 
-def random_weather(random: Random) -> Weather:
-    """Return good, bad or very bad network conditions at random."""
-    kind = random.randrange(3)
-    if kind == 0:
-        return Weather()
-    if kind == 1:
-        return Weather(loss=0.02, duplication=0.02, slowest=20.0, late=0.01)
-    return Weather(loss=random.uniform(0.05, 0.3), duplication=0.1, slowest=random.uniform(5, 200), late=0.05)
-
-
 def random_partition(random: Random, nodes: tuple[str, ...]) -> Fault:
     """Return a random partition into two groups, or the loss of one direction of one link."""
     if random.random() < 0.3:
@@ -149,54 +139,3 @@ def random_partition(random: Random, nodes: tuple[str, ...]) -> Fault:
     shuffled = random.sample(nodes, len(nodes))
     cut = random.randrange(1, len(nodes))
     return Partition((tuple(sorted(shuffled[:cut])), tuple(sorted(shuffled[cut:]))))
-
-
-def random_schedule(random: Random, nodes: tuple[str, ...], seconds: float, every: float = 4.0) -> Schedule:
-    """Return random faults, about one per `every` seconds. The last fifth is left for recovery.
-
-    Partitions, crashes, bad network conditions and slow disks are each undone after a random time.
-    """
-    events: list[tuple[float, Fault]] = []
-    now = random.uniform(0.5, every)
-    while now < 0.8 * seconds:
-        fault = _random_fault(random, nodes)
-        events.append((round(now, 3), fault))
-        until = round(now + random.uniform(0.1, 2 * every), 3)
-        events.extend((until, remedy) for remedy in _remedies(fault))
-        now += random.expovariate(1 / every)
-    recovery = round(0.8 * seconds, 3)
-    healing: list[tuple[float, Fault]] = [(recovery, Heal()), (recovery, Weather())]
-    healing += [(recovery, Restart(node)) for node in nodes]
-    healing += [(recovery, Skew(node, 1.0)) for node in nodes]
-    events = [(at, fault) for at, fault in events if at < recovery] + healing
-    return tuple(sorted(events, key=lambda pair: pair[0]))
-
-
-def _random_fault(random: Random, nodes: tuple[str, ...]) -> Fault:
-    node = random.choice(nodes)
-    makers = (
-        lambda: random_weather(random),
-        lambda: random_partition(random, nodes),
-        lambda: random_partition(random, nodes),
-        lambda: Crash(node, torn=random.random() < 0.7),
-        lambda: Crash(node, torn=random.random() < 0.7),
-        lambda: Pause(node, random.randrange(50, 6000)),
-        lambda: Jump(node, random.randrange(-5000, 5000)),
-        lambda: Skew(node, round(random.uniform(0.7, 1.4), 3)),
-        lambda: SlowDisk(node, round(random.uniform(1, 300), 1)),
-        lambda: Order(node, random.choice(("campaign", "resign", "compact"))),
-    )
-    fault: Fault = random.choice(makers)()
-    return fault
-
-
-def _remedies(fault: Fault) -> tuple[Fault, ...]:
-    if isinstance(fault, Partition | OneWay):
-        return (Heal(),)
-    if isinstance(fault, Crash):
-        return (Restart(fault.node),)
-    if isinstance(fault, Weather):
-        return (Weather(),)
-    if isinstance(fault, SlowDisk):
-        return (SlowDisk(fault.node, 2.0),)
-    return ()

@@ -59,12 +59,11 @@ def test_counters_count_each_call_once_while_leaders_change(tmp_path: Path) -> N
             assert client.get("n") == b"300"
 
 
-@pytest.mark.parametrize("verb", ["admin", "order"])
-def test_admin_commands_are_checked_under_both_names(tmp_path: Path, verb: str) -> None:
+def test_admin_commands_are_checked(tmp_path: Path) -> None:
     with running(tmp_path, "crdt_counter", nodes=1) as live:
         with pytest.raises(plan.PlanError, match="crdt_counter has no admin command 'nonsense'; there are: gossip, "):
-            cluster.order(tmp_path, "n1", "FAULT", verb, "nonsense")
-        assert cluster.order(tmp_path, "n1", "FAULT", verb, "gossip") == "OK"
+            cluster.order(tmp_path, "n1", "FAULT", "admin", "nonsense")
+        assert cluster.order(tmp_path, "n1", "FAULT", "admin", "gossip") == "OK"
         with live.client("n1") as client:
             assert client.incrby("n", 5) == 5 and client.decr("n") == 4 and client.get("n") == b"4"
             with pytest.raises(redis.ResponseError, match="not an integer"):

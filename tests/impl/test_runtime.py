@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 
 from impl.raft import PROTOCOL as RAFT
 from impl.raft.messages import CODEC, Hard
-from pyspec.runtime import schedule
+from pyspec.refine.loading import find
+from pyspec.refine.strategies import chaos
 from pyspec.runtime.core import protocol
 from pyspec.runtime.core.codec import CodecError
 from pyspec.runtime.core.effects import Receive
@@ -202,8 +203,7 @@ def test_damage_in_the_middle_is_not_taken_for_a_torn_write(tmp_path: Path) -> N
 
 def traces(folder: Path, name: str, seed: int) -> dict[str, str]:
     """The hash of each node's trace of a run with faults and clients."""
-    random = Random(seed)
-    faults = schedule.random_schedule(random, NODES, 6.0)
+    faults = chaos.random_schedule(find(name), Random(seed), 5.0, 1.0)
     simulation = Simulation(protocol.find(name), NODES, seed, faults, traces=folder)
     for client in range(2):
         simulation.add_client(client, 100, 5)

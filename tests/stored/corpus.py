@@ -1,6 +1,6 @@
 """Runs recorded commands and describes the bytes that they lead to, in this release or in f3dd30c.
 
-It imports modules by their names in f3dd30c, which still work. `write_data` runs it there as a script.
+`write_data` runs it there as a script, with the names that its imports had then.
 """
 
 import dataclasses
@@ -12,18 +12,18 @@ from pathlib import Path
 from typing import Any
 
 from impl.galera import CERTIFIED
+from impl.pbft.signed import replica as signed
 from impl.raft import machine as raft
 from impl.redis_lock import stream
 from impl.redis_lock.state import Options, State
-from impl.runtime.core import protocol
-from impl.runtime.core.effects import Nudge, Persist, Request, Rewrite
-from impl.runtime.core.packing import pack, unpack
-from impl.runtime.services import sessions
-from impl.runtime.services.documents.store import DOCUMENTS
-from impl.runtime.services.keys import KEYS
-from impl.runtime.services.machine import beside
-from impl.runtime.services.signed import replica as signed
-from impl.runtime.services.tree import ZNODES
+from impl.replica_set.documents.store import DOCUMENTS
+from impl.shared import sessions
+from impl.shared.keys import KEYS
+from impl.shared.machine import beside
+from impl.zab.tree import ZNODES
+from pyspec.runtime.core import protocol
+from pyspec.runtime.core.effects import AdminCommand, Persist, Request, Rewrite
+from pyspec.runtime.core.packing import pack, unpack
 
 MACHINES = {"keys": KEYS, "znodes": ZNODES, "documents": DOCUMENTS, "certified": CERTIFIED}
 CRDTS = ("causal_crdt", "crdt_counter", "crdt_map", "crdt_op", "crdt_register", "crdt_set", "vector_clock", "xdcr")
@@ -69,7 +69,7 @@ def records(name: str, commands: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
         effects: tuple[Any, ...] = ()
         if number % 20 == 0:
             state, effects = core.boot(setup, disk, 0, 1)
-        for event in (Request(1, (command,), wall=number * STEP), *[Nudge("compact")] * (number % 7 == 0)):
+        for event in (Request(1, (command,), wall=number * STEP), *[AdminCommand("compact")] * (number % 7 == 0)):
             state, more = core.step(state, event)
             effects += more
         written = [effect for effect in effects if isinstance(effect, Persist | Rewrite)]

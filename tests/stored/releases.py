@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from pyspec.runtime.processes import cluster
+from pyspec.runtime.processes.plan import PlanError
 from tests.archives import unpack
 from tests.impl.live import Live
 
@@ -50,6 +51,13 @@ class Rolling(Live):
             )
         self.children.append(process)
         cluster.record_process(self.folder, node, process)
+
+    def administer(self, node: str, command: str) -> None:
+        """Send a node an admin command, which the first releases call an order."""
+        try:
+            cluster.order(self.folder, node, "FAULT", "ADMIN", command)
+        except PlanError:
+            cluster.order(self.folder, node, "FAULT", "ORDER", command)
 
     def change(self, node: str, old: bool, kill: bool = False) -> None:
         """Stop or kill a node if it runs, start it in one of the versions, and wait until it answers."""

@@ -38,7 +38,7 @@ def elect_the_first(live: Rolling) -> bool:
     """Whether n1 leads. If another node won, which happens when the nodes start slowly, start a new election."""
     leader = live.leader()
     if leader != "n1":
-        cluster.order(live.folder, leader, "FAULT", "ORDER", "resign")  # the release does not know ADMIN
+        live.administer(leader, "resign")
         cluster.order(live.folder, "n1", "FAULT", "ADMIN", "campaign")
     return leader == "n1"
 

@@ -31,6 +31,17 @@ from impl.runtime.processes import cluster
 cluster.create(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), 0, options=json.loads(sys.argv[4]))
 """
 
+OLD_NAMES = {
+    "pyspec.runtime.core": "impl.runtime.core",
+    "from impl.shared import": "from impl.runtime.services import",
+    "impl.replica_set.documents": "impl.runtime.services.documents",
+    "impl.pbft.signed": "impl.runtime.services.signed",
+    "impl.zab.tree": "impl.runtime.services.tree",
+    "impl.shared.": "impl.runtime.services.",
+    "AdminCommand": "Nudge",
+}
+"""The names in `corpus.py`, and what they were in f3dd30c."""
+
 OPTIONS = {"zab": '{"small_bytes": 1}', "pbft": '{"checkpoint": 8}', "xdcr": '{"purge_ticks": 10}'}
 """Options with which a folder gets volumes, a stable checkpoint, or a purge."""
 
@@ -109,7 +120,10 @@ def write_corpus(source: Path, scratch: Path) -> None:
         commands[name] = [command for command in commands[name] if machine.command_version(command) == 1]
     commands |= {name: [protocol.find(name).workload(random) for _ in range(100)] for name in corpus.CRDTS}
     (scratch / "corpus").write_bytes(pack(commands))
-    releases.run_in(source, "-P", corpus.__file__, str(scratch / "corpus"))
+    script = Path(corpus.__file__).read_text(encoding="utf-8")
+    for name, old in OLD_NAMES.items():
+        script = script.replace(name, old)
+    releases.run_in(source, "-c", script, str(scratch / "corpus"))
     (files.V2 / "corpus.xz").write_bytes(lzma.compress((scratch / "corpus").read_bytes()))
 
 

@@ -441,7 +441,7 @@ class Host:
             self.wire.delay = min(60.0, max(0.0, float(words[0])))
         elif verb == "HEAL":
             self.wire.blocked, self.wire.loss, self.wire.delay = frozenset(), 0.0, 0.0
-        elif verb in ("ADMIN", "ORDER"):  # ORDER is the older name
+        elif verb == "ADMIN":
             known = self._protocol.admin_commands
             if known and words[0] not in known:
                 return f"{self._protocol.name} has no admin command {words[0]!r}; there are: {', '.join(known)}"
