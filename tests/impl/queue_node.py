@@ -2,7 +2,9 @@
 
 import asyncio
 import json
+import subprocess
 import sys
+from contextlib import AsyncExitStack
 from itertools import count
 from pathlib import Path
 
@@ -34,6 +36,20 @@ def choose_members(names: str) -> dict[str, str]:
 
 def read_files(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def list_untracked(folder: Path) -> list[str]:
+    """What `git add .` would take."""
+    subprocess.run(["git", "init", "-q"], cwd=folder, check=True)
+    return subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], cwd=folder, text=True).split()
+
+
+async def found_cluster(members: dict[str, str], folder: Path) -> None:
+    """Let all members meet, so that any majority of them serves."""
+    async with AsyncExitStack() as stack:
+        nodes = [await stack.enter_async_context(RaftNode(QUEUE, name, members, folder)) for name in members]
+        for node in nodes:
+            await node.read(listed, timeout=None)
 
 
 async def push_forever(name: str, members: str, folder: str, prefix: str) -> None:

@@ -12,6 +12,7 @@ from cryptography.x509.oid import NameOID
 
 from pyspec.base.lazy import cached_property
 from pyspec.runtime.core.signing import Keys, PrivateKey, PublicKey, name_of
+from pyspec.runtime.storage.private import CERTIFICATES, keep_private
 
 YEARS = 10
 
@@ -49,7 +50,7 @@ def _builder(subject: str, issuer: x509.Name, key: ec.EllipticCurvePrivateKey) -
 
 def make_authority(folder: Path) -> None:
     """Write `ca.key` and `ca.pem`, unless they are there."""
-    folder.mkdir(parents=True, exist_ok=True)
+    keep_private(folder, *CERTIFICATES)
     if (folder / "ca.pem").exists():
         return
     key = ec.generate_private_key(ec.SECP256R1())

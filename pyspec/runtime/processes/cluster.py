@@ -19,7 +19,8 @@ from typing import Any
 from pyspec.base.user_modules import Reference
 from pyspec.runtime.fronts.resp import encode
 from pyspec.runtime.processes import certs, plan
-from pyspec.runtime.processes.plan import ClusterPlan, PlanError
+from pyspec.runtime.processes.plan import ClusterPlan, NodePlan, PlanError
+from pyspec.runtime.storage.claim import claim
 
 NODE = "pyspec.runtime.processes.node"
 EXEC_SECONDS = 10  # the longest wait for a new process to show its command line
@@ -47,10 +48,11 @@ def taken(cluster: ClusterPlan) -> list[str]:
     """Return the cluster's addresses that are already in use."""
     found = []
     for address in (*cluster.clients.values(), *cluster.peers.values()):
-        with socket.socket() as item:
+        host, port = plan.parse_address(address)
+        with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as item:
             item.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
-                item.bind(plan.parse_address(address))
+                item.bind((host, port))
             except OSError:
                 found.append(address)
     return found
@@ -68,7 +70,7 @@ def create(
     tick_ms: int = 50,
     source: Reference | None = None,
 ) -> ClusterPlan:
-    """Write the plan and certificates of a new cluster. Ports count up from `port`; 0 picks free ones.
+    """Write the plan, certificates and folders of a new cluster. Ports count up from `port`; 0 picks free ones.
 
     `source` is where the nodes import the protocol from, if it is not bundled.
     """
@@ -88,9 +90,20 @@ def create(
         source=str(source) if source else "",
         source_folder=source.folder if source else "",
     )
+    plans = [made.node(folder, name) for name in names]
+    # If only the plan was lost, the cluster is not new, and a node without data has lost them.
+    if not any((node.data.parent / "log.jsonl").exists() for node in plans):
+        for node in plans:
+            _make_folder(node, protocol)
     certs.make(folder / "certs", names)
     plan.save(made, folder)
     return made
+
+
+def _make_folder(node: NodePlan, protocol: str) -> None:
+    """Give a new member its empty data folder, without which it cannot start."""
+    node.keep_private()
+    os.close(claim(node.data, protocol, node.name))
 
 
 def grow(folder: Path, member: bool = False) -> str:
@@ -107,6 +120,7 @@ def grow(folder: Path, member: bool = False) -> str:
         peers={**old.peers, name: f"127.0.0.1:{peer}"},
         members=(*old.members, name) if member else old.members,
     )
+    _make_folder(made.node(folder, name), made.protocol)
     plan.save(made, folder)
     return name
 
@@ -124,11 +138,12 @@ def drop(folder: Path, name: str, member: bool = False) -> None:
 
 def start(folder: Path, name: str, program: str = NODE) -> subprocess.Popen[bytes]:
     """Start one node's process. Tests may pass another `program` that takes the same arguments."""
-    plan.load(folder).node(folder, name).check_exposure()
+    node = plan.load(folder).node(folder, name)
+    node.check_exposure()
     if pid_of(folder, name) is not None:
         raise PlanError(f"{name} is running already")
+    node.check_data()
     home = folder / name
-    home.mkdir(parents=True, exist_ok=True)
     root = Path(__file__).resolve().parents[3]
     search = filter(None, [str(root), os.environ.get("PYTHONPATH")])
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(search)}

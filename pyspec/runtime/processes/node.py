@@ -15,6 +15,8 @@ def run(name: str, folder: Path) -> int:
     cluster_plan = plan.load(folder)
     journal = Journal(name, sys.stdout)
     node_plan = cluster_plan.node(folder, name)
+    node_plan.check_data()
+    node_plan.keep_private()
     try:
         asyncio.run(serve(Host(cluster_plan.core(), node_plan, journal)))
     except Exception as problem:  # noqa: BLE001  # the last line of the log says why the node ended

@@ -15,6 +15,8 @@ from typing import Any
 
 from pyspec.base.user_modules import Reference
 from pyspec.runtime.core import protocol as protocols
+from pyspec.runtime.storage.claim import was_created
+from pyspec.runtime.storage.private import CERTIFICATES, keep_private
 
 FORM = 1
 """The format version of `cluster.json`. Later versions state theirs in the field `form`."""
@@ -58,6 +60,24 @@ class NodePlan:
             if not self.password and not is_loopback(parse_address(address)[0]):
                 advice = "give `up` a --password, or set `password` in cluster.json"
                 raise PlanError(f"{self.name} would listen on {address}, beyond loopback, without a password: {advice}")
+
+    def check_data(self) -> None:
+        """Raise PlanError if the node's folder was emptied. The node would have forgotten its votes and its writes."""
+        if was_created(self.data):
+            return
+        advice = f"start the other nodes with `restart`, then run `pyspec cluster replace {self.name}`"
+        if len(self.peers) == 1:
+            advice = "restore it from a backup"
+        raise PlanError(f"{self.name} could undo acknowledged writes, since {self.data} has lost its data: {advice}")
+
+    def keep_private(self) -> None:
+        """Keep all that this node stores from git and from other users."""
+        own = ("cluster.json*", "certs", "traces") if self.client_address else ("certs", "*.created")
+        keep_private(self.certs.parent, *own, *self.peers)
+        keep_private(self.certs, *CERTIFICATES)
+        keep_private(self.data.parent, "*")
+        if self.trace is not None:
+            keep_private(self.trace.parent, "*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,11 +131,11 @@ class ClusterPlan:
 
 
 def parse_address(address: str) -> tuple[str, int]:
-    """`host:port` as a pair."""
+    """`host:port` as a pair. An IPv6 address may stand in brackets."""
     host, _, port = address.rpartition(":")
     if not host or not port.isdigit() or int(port) > LAST_PORT:
         raise PlanError(f"{address!r} is not host:port")
-    return host, int(port)
+    return host.removeprefix("[").removesuffix("]"), int(port)
 
 
 def is_loopback(host: str) -> bool:

@@ -28,6 +28,8 @@ class Wanted:
 def prepare(folder: Path, wanted: Wanted) -> ClusterPlan:
     """Create a cluster, or update the stopped one in the folder. Return its plan. Raises PlanError."""
     made = _update(folder, wanted) if (folder / "cluster.json").exists() else _create(folder, wanted)
+    for node in made.clients:
+        made.node(folder, node).check_data()
     if taken := cluster.taken(made):
         advice = "stop the program that listens there, or start with --port 0 (free ports) in another --folder"
         raise PlanError(f"{', '.join(taken)} is in use: {advice}")

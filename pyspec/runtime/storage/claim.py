@@ -18,6 +18,11 @@ class Taken(Exception):
     """The folder is in use, or belongs to another node."""
 
 
+def was_created(folder: Path) -> bool:
+    """Whether a folder has an owner or records. A new disk has neither, though it may have other entries."""
+    return any(any(folder.glob(pattern)) for pattern in (OWNER, "log-*", "snapshot-*"))
+
+
 def claim(folder: Path, protocol: str, node: str) -> int:
     """Lock a folder until this process exits. Return the file descriptor that holds the lock."""
     folder.mkdir(parents=True, exist_ok=True)
