@@ -7,27 +7,24 @@ import os
 import secrets
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, replace
-from typing import Any
+from pathlib import Path
 
 from impl.raft import identity
 from impl.raft.identity import ADOPTED, Identity
 from impl.raft.state import State
-from impl.shared import chunks
-from impl.shared.functions import Replicated
 from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.processes.host import Host
 from pyspec.runtime.processes.plan import NodePlan
-from pyspec.runtime.storage.claim import claim
+from pyspec.runtime.storage.claim import IDENTITY, claim
 from pyspec.runtime.storage.volumes import Volumes
 
 NEWS_SECONDS = 1.0
 """How often a busy node stores and tells how far the logs have come. A more recent backup may go unnoticed."""
 
 
-def open_identity(plan: NodePlan, protocol: Protocol, replicated: Replicated[Any]) -> Identity:
+def open_identity(plan: NodePlan, protocol: Protocol, initial: bytes) -> Identity:
     """Return the identity of a node's folder, giving it one if need be. Raises ValueError for another cluster's."""
-    initial = hashlib.sha256(chunks.flatten(replicated.machine.empty.data)).hexdigest()
-    wanted = Identity(list(plan.members), initial)
+    wanted = Identity(list(plan.members), hashlib.sha256(initial).hexdigest())
     with ExitStack() as held:
         held.callback(os.close, claim(plan.data, protocol.name, plan.name))
         found = identity.load(plan.data)
@@ -44,35 +41,58 @@ def open_identity(plan: NodePlan, protocol: Protocol, replicated: Replicated[Any
             difference = wanted.compare_setup(found) if records or len(found.folders) > 1 else None
         if difference is not None:
             raise ValueError(f"{plan.data.parent} belongs to a cluster with {difference}; these cannot be changed")
+        if found is None and not records and _find_receipt(plan).exists():
+            advice = f"restore it from a backup, or delete {_find_receipt(plan)} to begin again with the initial state"
+            raise ValueError(f"{plan.data.parent} was emptied, and no other node has its data: {advice}")
         made = replace(wanted, folders={plan.name: ADOPTED if records else secrets.token_hex(8)})
         identity.save(made, plan.data)
         return made
 
 
-class Admission:
-    """The greetings of one running node. A greeting has its identity, and the writes that its program has."""
+def _find_receipt(plan: NodePlan) -> Path:
+    """Return the file that shows that the only member of a cluster has had a folder. No peer could say so."""
+    return plan.data.parent.with_suffix(".created")
 
-    def __init__(self, plan: NodePlan, known: Identity, replicated: Replicated[Any], host: Host) -> None:
+
+class Admission:
+    """The greetings of one running node, which have its identity.
+
+    A node with an empty log may have been emptied. So it exchanges only greetings until all members are witnesses.
+    """
+
+    def __init__(self, plan: NodePlan, known: Identity, host: Host) -> None:
         self.host = host
         self._plan = plan
-        self._known = self._saved = known
-        self._writes = {name.decode(): [arity.start, arity.stop] for name, arity in replicated.arities.items()}
-        self._peer_writes: dict[str, dict[bytes, range]] = {}
+        self._saved = known
+        self._known = known.learn(plan.name, known)
+        host.wire.blocked = frozenset(plan.members)
+
+    def begin(self) -> str | None:
+        """Check the log that the node has loaded. Return the reason if it must stop."""
+        if len(self._plan.members) == 1:
+            _find_receipt(self._plan).touch()
+        self._admit()
+        return self._check_log(self._known)
+
+    def list_problems(self) -> list[str]:
+        """Say why this node does not talk to some peers."""
+        awaited = ", ".join(self._known.list_awaited())
+        waits = [f"a new node serves once all members have met, so start {awaited}"] if self.host.wire.blocked else []
+        return self.host.wire.list_problems() or waits
+
+    def _admit(self) -> None:
+        if self.host.state.log.last or not self._known.list_awaited():
+            self.host.wire.blocked = frozenset()
 
     def greet(self) -> bytes:
         """Return this node's greeting."""
         self._note_progress()
-        return json.dumps({**asdict(self._known), "writes": self._writes}).encode()
+        return json.dumps(asdict(self._known)).encode()
 
     def judge(self, peer: str, greeting: bytes) -> str | None:
         """Return why a peer's messages must be ignored, or None. Stops this node if it has lost data."""
-        self._peer_writes.pop(peer, None)
         try:
-            data = json.loads(greeting)
-            theirs, writes = (
-                identity.parse(data),
-                {name.encode(): range(*ends) for name, ends in data["writes"].items()},
-            )
+            theirs = identity.parse(json.loads(greeting))
         except (ValueError, LookupError, TypeError, AttributeError):
             return "its greeting cannot be read"
         if difference := self._known.compare_setup(theirs):
@@ -85,17 +105,19 @@ class Admission:
             return self._stop(f"{peer} knows it by another folder")
         if disputed:
             return f"it knows {', '.join(disputed)} by another folder, so the two may have different histories"
-        if problem := self.check_log(theirs):
+        if problem := self._check_log(theirs):
             return problem
-        self._peer_writes[peer] = writes
-        has_met = theirs.folders.keys() - self._known.folders.keys()
-        self._known = self._known.learn(theirs.folders, theirs.stored)
-        if has_met:
+        before, self._known = self._known, self._known.learn(self._plan.name, theirs)
+        if (self._known.folders, self._known.witnesses) != (before.folders, before.witnesses):
+            # Before the peer's vote or acknowledgement counts, and before this node is called a witness.
+            if problem := self._save_now():
+                self._known = before
+                return problem
             self.host.wire.greet_all()
-            return self._save_now()  # before the peer's vote or acknowledgement counts
+            self._admit()
         return None
 
-    def check_log(self, known: Identity) -> str | None:
+    def _check_log(self, known: Identity) -> str | None:
         """Stop this node if its log is shorter than it is known to have been. Return the reason."""
         has, had = self.host.state.log.last, known.stored.get(self._plan.name, 0)
         return self._stop(f"it had stored {had} entries, and now has {has}") if has < had else None
@@ -103,17 +125,15 @@ class Admission:
     def _stop(self, evidence: str) -> str:
         lost = f"{self._plan.data.parent} was emptied, replaced or restored from a backup: {evidence}"
         advice = f"{self._plan.name} could undo acknowledged writes, so it has stopped"
-        self.host.fail(RuntimeError(f"{lost}. {advice}"))
+        steps = f"stop all nodes, and delete its folder and data/{IDENTITY} in each of the others"
+        then = "start those, submit one write, and then start this node"
+        self.host.fail(RuntimeError(f"{lost}. {advice}. To replace it, {steps}; {then}"))
         return "this node has lost data"
-
-    def list_lacking(self, name: bytes, count: int) -> list[str]:
-        """Return the connected peers whose programs cannot run a write with `count` arguments."""
-        lacking = [peer for peer, writes in self._peer_writes.items() if count not in writes.get(name, ())]
-        return sorted(self.host.wire.greeted.intersection(lacking))
 
     def _note_progress(self) -> None:
         s: State = self.host.state
-        self._known = self._known.learn({}, {node: min(one.match, s.commit) for node, one in s.progress.items()})
+        stored = {node: min(one.match, s.commit) for node, one in s.progress.items()}
+        self._known = self._known.learn(self._plan.name, replace(self._known, stored=stored))
 
     def _save_now(self) -> str | None:
         try:

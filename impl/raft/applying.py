@@ -4,7 +4,6 @@ from impl.raft import compaction, machine
 from impl.raft.gateway import GATEWAY
 from impl.raft.state import Turn
 from impl.shared import sessions
-from impl.shared.machine import Lacking
 
 
 def commit(turn: Turn, index: int) -> None:
@@ -22,13 +21,9 @@ def go_on(turn: Turn) -> None:
     """Apply committed entries up to `step_bytes`. Later steps apply the rest, so that heartbeats are not delayed."""
     s = turn.s
     size = 0
-    while s.applied < s.commit and size < s.options.step_bytes and not s.stalled:
+    while s.applied < s.commit and size < s.options.step_bytes:
         size += len(s.log.entry(s.applied + 1).data)
-        try:
-            apply_next(turn)
-        except Lacking as problem:  # skipping the entry would make this node diverge
-            s.stalled = str(problem)
-            turn.note("stalled", index=s.applied + 1, why=s.stalled)
+        apply_next(turn)
     compaction.compact_if_long(turn)
 
 

@@ -12,6 +12,7 @@ from impl.raft import (
     machine,
     membership,
     messages,
+    preparing,
     reads,
     replication,
     snapshots,
@@ -159,6 +160,7 @@ class Raft(Core):
         GATEWAY.serve(turn)
         if turn.resend:
             GATEWAY.resend(turn)
+        preparing.go_on(turn)
         if turn.spread and turn.s.role == LEADER:
             spreading.spread(turn)
 

@@ -5,7 +5,7 @@ that its own folder was emptied or restored from a backup, so the others remembe
 """
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,7 @@ from pyspec.runtime.core.packing import unpack
 from pyspec.runtime.storage.claim import IDENTITY
 from pyspec.runtime.storage.disk import replace_file
 
-FORM = 1
+FORM = 2
 ADOPTED = "adopted"
 """The id of a folder that had records before it had an identity."""
 
@@ -26,12 +26,15 @@ class Identity:
 
     For each node, as far as is known, `folders` has the random id of its folder, and `stored` a number of committed
     entries that it has had on its disk. No correct node ever has fewer, because committed entries are not truncated.
+
+    The `witnesses` have stored the ids of all folders. Once all members have, any of them recognises an emptied one.
     """
 
     members: list[str]
     initial: str
     folders: dict[str, str] = field(default_factory=dict)
     stored: dict[str, int] = field(default_factory=dict)
+    witnesses: list[str] = field(default_factory=list)
 
     def compare_setup(self, other: "Identity") -> str | None:
         """Say which members or initial state `other` has instead of these, if any."""
@@ -46,17 +49,25 @@ class Identity:
         """Return the nodes that the two know by different folders."""
         return [node for node, folder in self.folders.items() if other.folders.get(node, folder) != folder]
 
-    def learn(self, folders: Mapping[str, str], stored: Mapping[str, int]) -> "Identity":
-        """Add what another node knows."""
-        most = {node: max(self.stored.get(node, 0), stored.get(node, 0)) for node in self.members}
-        return replace(self, folders={**folders, **self.folders}, stored=most)
+    def learn(self, me: str, other: "Identity") -> "Identity":
+        """Return what the node `me` knows after it has heard from another."""
+        folders = other.folders | self.folders
+        stored = {node: max(self.stored.get(node, 0), other.stored.get(node, 0)) for node in self.members}
+        witnesses = {*self.witnesses, *other.witnesses, *([me] if len(folders) == len(self.members) else [])}
+        return replace(self, folders=folders, stored=stored, witnesses=sorted(witnesses))
+
+    def list_awaited(self) -> list[str]:
+        """Return the members for which a node with an empty log waits."""
+        unknown = [node for node in self.members if node not in self.folders]
+        return unknown or [node for node in self.members if node not in self.witnesses]
 
 
 def parse(data: Any) -> Identity:
     """Return the identity in decoded JSON. Raises ValueError, LookupError, TypeError or AttributeError."""
     folders = {node: str(folder) for node, folder in data["folders"].items()}
     stored = {node: int(count) for node, count in data["stored"].items()}
-    return Identity([str(node) for node in data["members"]], str(data["initial"]), folders, stored)
+    witnesses = [str(node) for node in data.get("witnesses", ())]  # form 1 has none
+    return Identity([str(node) for node in data["members"]], str(data["initial"]), folders, stored, witnesses)
 
 
 def load(folder: Path) -> Identity | None:
@@ -64,7 +75,7 @@ def load(folder: Path) -> Identity | None:
     path = folder / IDENTITY
     try:
         data = json.loads(path.read_bytes())
-        if data["form"] == FORM:
+        if data["form"] <= FORM:
             return parse(data)
     except FileNotFoundError:
         return None

@@ -51,7 +51,7 @@ def install(turn: Turn, snapshot: Snapshot) -> None:
     s.snapshot, s.pieces, s.saving = snapshot, NO_PIECES, None
     s.replica = machine.format_of(s.machine).load(snapshot.data, snapshot.index, snapshot.time)
     s.commit = snapshot.index
-    s.applied_bytes, s.stalled = 0, ""
+    s.applied_bytes = 0
     if s.ahead is not None:  # otherwise log time would stand still until our clock caught up
         s.ahead = max(s.ahead, s.log.last_time - s.clock)
     config.refresh(turn)

@@ -8,6 +8,16 @@ from impl.raft.state import Impossible, Progress, State, Turn, log_time, pieces_
 
 
 def propose(turn: Turn, kind: int, data: bytes) -> int:
+    """As leader, append an entry, or queue a batch that the machine must prepare first. Return the last index."""
+    s = turn.s
+    if kind != Kind.BATCH or s.machine.prepare is None:
+        return append(turn, kind, data)
+    if data not in s.unprepared:
+        s.unprepared += (data,)
+    return s.log.last
+
+
+def append(turn: Turn, kind: int, data: bytes) -> int:
     """As leader, append an entry and return its index. It is sent to the followers at the end of the step."""
     s = turn.s
     entry = Entry(s.log.last + 1, s.term, log_time(s), int(kind), data)

@@ -100,8 +100,8 @@ class State:
     the leader knows the log time.
 
     A large snapshot's data is in `pieces`, not in `snapshot`; `saving` describes the one being written. `admin` has the
-    ticket and age of each MEMBER command that a local client waits for. `stalled` says why the next committed entry
-    cannot be applied; the node still stores entries and votes.
+    ticket and age of each MEMBER command that a local client waits for. A leader's `unprepared` batches wait for the
+    machine's `prepare`, and `tip` is a replica of its log that may be ahead of the committed entries.
     """
 
     me: str
@@ -136,7 +136,8 @@ class State:
     received: tuple[Snapshot, tuple[bytes, ...]] | None = None
     saving: Snapshot | None = None
     pieces: Pieces = NO_PIECES
-    stalled: str = ""
+    unprepared: tuple[bytes, ...] = ()
+    tip: Replica | None = field(default=None, compare=False, repr=False)
     machine: StateMachine = field(default=KEYS, compare=False, repr=False)
 
     @property

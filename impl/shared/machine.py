@@ -12,10 +12,6 @@ from pyspec.runtime.core.protocol import no_check, no_workload
 Results = tuple[Result, ...]
 
 
-class Lacking(LookupError):
-    """Raised by `execute` for a command that other nodes may have executed, and that this node's program cannot."""
-
-
 def unmeasured(value: Any) -> int | None:
     """The default `size`: it is not known."""
     return None
@@ -70,6 +66,10 @@ class StateMachine:
     `elected(value)` returns a command that a new Zab leader orders before any that is due. `size(value)`
     estimates the bytes of a dump, so that Raft can replace a snapshot once the value has shrunk.
 
+    With `prepare(value, commands)`, a Raft leader logs what that returns in place of a batch of writes, each command in
+    an entry of its own. The last one must give the batch's results. It need not be deterministic, and may return None
+    to be asked again later.
+
     `version` is the machine's latest data version. `command_version(command)` is the lowest version that gives a
     replicated command the same effect, and `value_version(value)` the lowest that loads a value's dump. A command keeps
     its effect in all later versions, because logs are replayed; a new effect needs a new command. A change takes a
@@ -96,6 +96,7 @@ class StateMachine:
     value_version: Callable[[Any], int] = unchanged
     elected: Callable[[Any], Command | None] = no_command
     size: Callable[[Any], int | None] = unmeasured
+    prepare: Callable[[Any, tuple[Command, ...]], tuple[Command, ...] | None] | None = None
 
     def needed(self, commands: Iterable[Command]) -> int:
         """Return the data version that a node needs to execute these commands."""

@@ -12,7 +12,8 @@ from typing import Any
 from impl.raft import machine
 from impl.raft.core import Raft
 from impl.shared import sessions
-from impl.shared.functions import NOTHING, Replicated, decode
+from impl.shared.functions import Replicated
+from impl.shared.plain import decode
 from pyspec.base.user_modules import LoadError
 from pyspec.model.data.domains import member
 from pyspec.refine.mapping import ProtocolMapping, Step
@@ -41,17 +42,22 @@ class OwnResults(RaftFeature):
         self.begin({"capacity seq": 1 << 16})
         self._results: dict[str, Any] = {}
         self._done: list[Command] = []
-        states, replica = [self.cursor.state], sessions.Replica(None)
+        states, replica = [self.cursor.state], None
         asked: dict[tuple[str, int], Request] = {}
+        writes: dict[str, Command] = {}  # by request id, which is all that the log has of a call
         for step in self.replay(steps):
             s = step.after
-            for entry in self.decided[replica.applied :]:
-                self.cursor.state = states[-1]
-                specified = replace(s.machine, execute=self._execute)
-                replica, _ = sessions.apply(specified, replica, machine.ordered(entry), s.options.most_sessions)
-                states.append(self.cursor.state)
             if isinstance(step.event, Request):
                 asked[step.node, step.event.ticket] = step.event
+                writes |= {command[2]: command for command in step.event.commands}
+            replica = replica or sessions.Replica(s.machine.empty)
+            for entry in self.decided[replica.applied :]:
+                self.cursor.state = states[-1]
+                replica, _ = sessions.apply(s.machine, replica, machine.ordered(entry), s.options.most_sessions)
+                for number in range(len(self._done) + 1, replica.value.done.count + 1):
+                    self._done.append(write := writes[replica.value.done.keys[number]])
+                    self._results[write[2]] = self._call(write)
+                states.append(self.cursor.state)
             for reply in replies(step):
                 request = asked[step.node, reply.ticket]
                 for command, result in zip(request.commands, reply.results, strict=True):
@@ -59,16 +65,9 @@ class OwnResults(RaftFeature):
                         continue
                     self.cursor.state = states[s.applied]
                     wanted = self._call(command) if request.reads else self._results[command[2]]
-                    writes = ", ".join(map(describe_call, self._done[-8:])) or "none"
-                    self.subject = f"{describe_call(command)} at {step.node}; the last writes: {writes}"
+                    last = ", ".join(map(describe_call, self._done[-8:])) or "none"
+                    self.subject = f"{describe_call(command)} at {step.node}; the last writes: {last}"
                     self.same_reply(wanted, result.text if isinstance(result, Failure) else decode(result))
-
-    def _execute(self, value: Any, commands: tuple[Command, ...], time: int, clock: int | None) -> Any:
-        for command in commands:
-            if command[0] != NOTHING and command[2] not in self._results:
-                self._results[command[2]] = self._call(command)
-                self._done.append(command)
-        return value, ()
 
     def _call(self, command: Command) -> Any:
         self.subject = describe_call(command)
@@ -100,9 +99,9 @@ class ReplicatedMapping(RaftMapping):
     def workload(self, random: Random) -> Command:
         """One of the calls. A write often has the request id of an earlier one, as a retry has."""
         number = random.randrange(len(self.commands))
-        name, arguments, _, *rest = self.commands[number]
+        name, arguments, _ = self.commands[number]
         request_id = f"{number}.{random.randrange(20)}"
-        return name, arguments, "" if name in self.protocol.reads else request_id, *rest
+        return name, arguments, "" if name in self.protocol.reads else request_id
 
     def call(self, random: Random) -> Command:
         """A command, or a batch of either reads or writes, as a node's host makes them."""
@@ -127,7 +126,7 @@ def build_mapping(
     if not calls or not all(isinstance(call, tuple | list) and call for call in calls):
         raise LoadError("`calls` must list a function and its arguments for each call, as in [(push, 1), (pop,)]")
     commands = [replicated.build_command(function, arguments) for function, *arguments in calls]
-    mapping = ReplicatedMapping().replace(protocol=Raft(replicated.machine).protocol(), commands=commands)
+    mapping = ReplicatedMapping().replace(protocol=Raft(replicated.build_machine()).protocol(), commands=commands)
     for function, *arguments in calls:
         arity = replicated.arities.get(replicated.build_command(function, ())[0])
         if arity is not None and len(arguments) not in arity:

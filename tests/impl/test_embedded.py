@@ -11,9 +11,8 @@ from pathlib import Path
 import pytest
 
 from impl.raft.embedded import CommandFailed, OutcomeUnknown, RaftNode, Replicated
-from impl.shared import functions
 from pyspec.runtime.processes.plan import parse_address
-from tests.impl.queue_node import QUEUE, choose_members, listed, push, spoil
+from tests.impl.queue_node import QUEUE, choose_members, found_cluster, listed, push, spoil
 from tests.repository import ROOT
 
 pytestmark = pytest.mark.processes
@@ -24,6 +23,7 @@ def test_without_a_majority_the_outcome_is_unknown_and_a_retry_takes_effect_once
     members, thresholds = choose_members("abc"), gc.get_threshold()
 
     async def main() -> None:
+        await found_cluster(members, tmp_path)
         async with RaftNode(QUEUE, "a", members, tmp_path) as a:
             with pytest.raises(OutcomeUnknown, match=r"outcome of push is unknown") as unknown:
                 await a.submit(push, "x", timeout=0.05)
@@ -68,17 +68,6 @@ def test_mistakes_change_nothing_and_leave_the_node_usable(tmp_path: Path) -> No
         RaftNode(QUEUE, "b", members, tmp_path)
     with pytest.raises(TypeError, match="list or a dict"):
         Replicated(0, writes=[push])
-
-
-def test_an_automatic_retry_is_refused_once_its_result_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(functions, "REMEMBERED", 2)
-    machine = QUEUE.machine
-    first, second, third = (QUEUE.build_command(push, [job], job) for job in "xyz")
-    retry = (*first[:3], 0, *first[4:])
-    state, results = machine.execute(machine.empty, (first, second, retry, third, retry), 0, None)
-    assert results[2] == results[0] and results[4] == functions.FORGOTTEN
-    assert functions.decode(state.data) == list("xyz")
-    assert machine.load(b"".join(machine.dump(state, False))) == state
 
 
 def test_killed_processes_lose_no_acknowledged_write(tmp_path: Path) -> None:

@@ -3,6 +3,8 @@
 import asyncio
 import shutil
 import ssl
+import stat
+import threading
 from collections.abc import Awaitable, Callable
 from functools import wraps
 from pathlib import Path
@@ -15,7 +17,7 @@ from impl.raft.embedded import CommandFailed, OutcomeUnknown, RaftNode, Replicat
 from impl.shared import remembered
 from pyspec.runtime.processes import certs
 from pyspec.runtime.storage.claim import Taken
-from tests.impl.queue_node import QUEUE, choose_members, listed, push, read_files
+from tests.impl.queue_node import QUEUE, choose_members, found_cluster, list_untracked, listed, push, read_files
 from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
@@ -58,6 +60,8 @@ async def wait_for_error(node: RaftNode[Any], words: str) -> None:
 
 async def write_once(members: dict[str, str], folder: Path, job: str) -> None:
     """Run a and b, until both have a job."""
+    if not (folder / "c").exists():
+        await found_cluster(members, folder)
     async with RaftNode(QUEUE, "a", members, folder) as a, RaftNode(QUEUE, "b", members, folder):
         await a.submit(push, job, timeout=None)
 
@@ -88,7 +92,7 @@ async def test_a_new_node_joins_only_with_the_same_setup(tmp_path: Path, names: 
     async with RaftNode(QUEUE, "a", members, tmp_path):
         async with RaftNode(other, "b", {name: members[name] for name in names}, tmp_path) as b:
             await wait_for_error(b, words)
-        async with RaftNode(QUEUE, "b", members, tmp_path) as b:
+        async with RaftNode(QUEUE, "b", members, tmp_path) as b, RaftNode(QUEUE, "c", members, tmp_path):
             assert await b.submit(push, "x", timeout=None) == 1
 
 
@@ -130,6 +134,7 @@ async def test_a_node_that_has_lost_writes_stops_and_can_be_replaced(tmp_path: P
 @in_a_loop
 async def test_an_emptied_node_elects_no_node_that_has_missed_a_write(tmp_path: Path) -> None:
     members = choose_members("abc")
+    await found_cluster(members, tmp_path)
     async with RaftNode(QUEUE, "b", members, tmp_path), RaftNode(QUEUE, "c", members, tmp_path) as c:
         await c.submit(push, "x", timeout=None)
     await write_once(members, tmp_path, "y")
@@ -149,7 +154,7 @@ async def test_damaged_and_shared_folders_are_refused(tmp_path: Path) -> None:
             await RaftNode(QUEUE, "a", choose_members("a"), tmp_path).start()
     damages = [
         (data / "identity.json", b"{", "is damaged"),
-        (data / "identity.json", b'{"form": 2}', "later version"),
+        (data / "identity.json", b'{"form": 3}', "later version"),
         (tmp_path / "certs" / "a.key", b"", "certificates"),
     ]
     for path, damage, words in damages:
@@ -170,40 +175,108 @@ async def test_certificates_that_do_not_match_are_named(tmp_path: Path) -> None:
     async with RaftNode(QUEUE, "a", members, tmp_path / "1") as a, RaftNode(QUEUE, "b", members, tmp_path / "2"):
         await wait_for_error(a, "b is refused, because its certificate does not match")
         async with RaftNode(QUEUE, "c", members | {"b": members["a"]}, tmp_path / "1") as c:
-            await c.submit(push, "x", timeout=None)
+            await wait_for_error(c, "has the certificate of a")
     assert (tmp_path / "1" / "a" / "log.jsonl").read_text().count("certificate does not match") == 1
-    assert "has the certificate of a" in (tmp_path / "1" / "c" / "log.jsonl").read_text()
+
+
+@in_a_loop
+async def test_a_new_cluster_waits_for_all_members(tmp_path: Path) -> None:
+    members = choose_members("abc")
+    async with RaftNode(QUEUE, "a", members, tmp_path) as a, RaftNode(QUEUE, "b", members, tmp_path):
+        await wait_for_error(a, "once all members have met, so start c")
+        async with RaftNode(QUEUE, "c", members, tmp_path):
+            assert await a.submit(push, "x", timeout=None) == 1
+
+
+@in_a_loop
+async def test_an_emptied_node_forms_no_cluster_with_one_that_has_never_met_it(tmp_path: Path) -> None:
+    members = choose_members("abc")
+    async with RaftNode(QUEUE, "b", members, tmp_path), RaftNode(QUEUE, "c", members, tmp_path) as c:
+        await wait_for_error(c, "so start a")
+        shutil.copytree(tmp_path / "c", tmp_path / "before")
+    await found_cluster(members, tmp_path)
+    await write_once(members, tmp_path, "x")
+    for name in "ac":
+        shutil.rmtree(tmp_path / name)
+    (tmp_path / "before").rename(tmp_path / "c")
+    async with RaftNode(QUEUE, "a", members, tmp_path) as a, RaftNode(QUEUE, "c", members, tmp_path):
+        await wait_for_error(a, "so start b")
+        assert a._host.wire.blocked
+
+
+@in_a_loop
+async def test_the_only_member_does_not_start_without_its_data(tmp_path: Path) -> None:
+    node = RaftNode(QUEUE, "a", choose_members("a"), tmp_path)
+    async with node:
+        await node.submit(push, "x", timeout=None)
+    shutil.rmtree(tmp_path / "a")
+    for _ in range(2):
+        with pytest.raises(ValueError, match="was emptied"):
+            await node.start()
+    (tmp_path / "a.created").unlink()
+    async with node:
+        assert await node.read(listed, timeout=None) == []
+
+
+@in_a_loop
+async def test_git_and_other_users_get_no_keys_or_data(tmp_path: Path) -> None:
+    await found_cluster(choose_members("a"), tmp_path / "jobs")
+    assert list_untracked(tmp_path) == []
+    assert {stat.S_IMODE((tmp_path / "jobs" / part).stat().st_mode) for part in (".", "a", "certs")} == {0o700}
 
 
 @pytest.mark.parametrize(("function", "arguments", "jobs"), [(pop, (), []), (later_push, ("y", False), ["x", "y"])])
 @in_a_loop
-async def test_a_rolling_upgrade(tmp_path: Path, function: Any, arguments: Any, jobs: list[str]) -> None:
+async def test_only_the_leader_needs_a_function(tmp_path: Path, function: Any, arguments: Any, jobs: list[str]) -> None:
     members = choose_members("abc")
     later = WITH_POP if function is pop else Replicated(list[str](), writes=[later_push], reads=[listed])
+    await found_cluster(members, tmp_path)
     async with RaftNode(QUEUE, "b", members, tmp_path) as b, RaftNode(QUEUE, "c", members, tmp_path):
         await b.submit(push, "x", timeout=None)
         async with RaftNode(later, "a", members, tmp_path) as a:
-            with pytest.raises(RuntimeError, match="not among the `writes` of b, c"):
-                await a.submit(function, *arguments, timeout=None)
-    async with RaftNode(later, "a", members, tmp_path) as a:
-        async with RaftNode(later, "b", members, tmp_path):
-            await a.submit(function, *arguments, timeout=None)
-        async with RaftNode(QUEUE, "c", members, tmp_path) as c:  # it was down, and returns with the old program
-            await wait_for_error(c, "c waits for an upgrade of its program: the log calls")
-            with pytest.raises(OutcomeUnknown, match="upgrade") as unknown:
-                await c.submit(push, "z", timeout=0.05)
-            await a.submit(push, "z", request_id=unknown.value.request_id, timeout=None)  # c still counts
-        async with RaftNode(later, "c", members, tmp_path) as c:
-            await c.submit(push, "last", timeout=None)
-            assert await c.read(listed, timeout=None) == [*jobs, "z", "last"]
+            with pytest.raises(RuntimeError, match="not among the `writes` of the leader"):
+                await a.submit(function, *arguments, timeout=None, request_id="new")
+    async with RaftNode(later, "a", members, tmp_path) as a, RaftNode(later, "b", members, tmp_path):
+        await a.submit(function, *arguments, timeout=None, request_id="new")
+    bare = Replicated(list[str](), writes=[], reads=[listed])
+    async with RaftNode(bare, "a", members, tmp_path), RaftNode(bare, "c", members, tmp_path) as c:
+        assert await c.read(listed, timeout=None) == jobs
 
 
 @in_a_loop
-async def test_a_write_that_has_become_a_read_is_not_skipped(tmp_path: Path) -> None:
-    async with RaftNode(QUEUE, "a", choose_members("a"), tmp_path) as node:
-        await node.submit(push, "x", timeout=None)
-    async with RaftNode(Replicated([], writes=[], reads=[push, listed]), "a", choose_members("a"), tmp_path) as node:
-        await wait_for_error(node, "the log calls push()")
+async def test_a_node_serves_while_a_slow_write_runs(tmp_path: Path) -> None:
+    begun, may_end = threading.Semaphore(0), threading.Event()
+
+    def dawdle(jobs: list[str]) -> None:
+        begun.release()
+        may_end.wait(WAIT_LIMIT)
+        jobs.append("late")
+
+    async with RaftNode(Replicated([], writes=[dawdle], reads=[listed]), "a", choose_members("a"), tmp_path) as node:
+        write = asyncio.create_task(node.submit(dawdle, timeout=None))
+        await asyncio.to_thread(begun.acquire)
+        assert await node.read(listed, timeout=None) == []
+        may_end.set()
+        await write
+        assert await node.read(listed, timeout=None) == ["late"]
+    assert not begun.acquire(blocking=False)
+
+
+@in_a_loop
+async def test_a_late_retry_is_refused_but_not_a_new_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(remembered, "LATEST", 2)
+    node = RaftNode(QUEUE, "a", choose_members("a"), tmp_path)
+    async with node:
+        with pytest.raises(OutcomeUnknown) as unknown:
+            await node.submit(push, "x", timeout=0)
+        await node.submit(push, "x", request_id=unknown.value.request_id, timeout=None)
+        for job in "yz":
+            await node.submit(push, job, timeout=None)
+    async with node:  # it makes the next id before it has applied its log
+        assert await node.submit(push, "new", timeout=None) == 4
+        with pytest.raises(OutcomeUnknown, match="will not run again"):
+            await node.submit(push, "x", request_id=unknown.value.request_id, timeout=None)
+        assert await node.read(listed, timeout=None) == ["x", "y", "z", "new"]
 
 
 @in_a_loop
@@ -242,21 +315,15 @@ async def test_an_emptied_queue_takes_little_room(tmp_path: Path, monkeypatch: p
 @in_a_loop
 async def test_other_tasks_run_while_a_node_replays_its_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pyspec.runtime.processes.host.LONGEST_TURN", 0.0)
-    turns, seen = [0], []
-
-    def note(jobs: list[str]) -> None:
-        seen.append(turns[0])
-
-    node = RaftNode(Replicated([], writes=[note]), "a", choose_members("a"), tmp_path)
+    node, seen = RaftNode(QUEUE, "a", choose_members("a"), tmp_path), set()
     async with node:
         for _ in range(20):
-            await node.submit(note, timeout=None)
-    seen.clear()
+            await node.submit(push, "x", timeout=None)
     async with node:
-        while len(seen) < 20:
-            turns[0] += 1
+        while 20 not in seen:
+            seen.add(node._host.state.replica.value.done.count)
             await asyncio.sleep(0)
-    assert len(set(seen)) > 5
+    assert len(seen) > 5
 
 
 @pytest.mark.parametrize("torn", ["ca.pem", "a.pem"])

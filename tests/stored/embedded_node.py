@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import sys
 from typing import Any
 
@@ -18,7 +19,11 @@ def get(table: dict[str, Any], key: str) -> Any:
     return table.get(key)
 
 
-TABLE = Replicated({}, writes=[add], reads=[get])
+def sign(table: dict[str, Any], key: str) -> None:
+    table[key] = os.getpid()
+
+
+TABLE = Replicated({}, writes=[add, sign], reads=[get])
 
 
 async def serve(name: str, members: str, folder: str) -> None:
@@ -28,10 +33,12 @@ async def serve(name: str, members: str, folder: str) -> None:
             function, arguments, options = json.loads(line)
             if function == "compact":  # as after thousands of writes
                 result = node._host._inject("ADMIN", ("compact",))
-            elif function == "get":
-                result = await node.read(get, *arguments, timeout=120)
             else:
-                result = await node.submit(add, *arguments, timeout=120, **options)
+                call = node.read if function == "get" else node.submit
+                try:
+                    result = await call(globals()[function], *arguments, **{"timeout": 120, **options})
+                except TimeoutError as problem:
+                    result = str(problem)
             print(json.dumps(result), flush=True)
 
 

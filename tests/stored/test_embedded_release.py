@@ -1,4 +1,4 @@
-"""Embedded Raft nodes open the folders of 0.6.0, and form a cluster with its nodes."""
+"""Embedded Raft nodes open the folders of 0.6.0 and 0.7.0, and replace the nodes of those releases one by one."""
 
 import asyncio
 import json
@@ -17,13 +17,14 @@ from tests.impl.queue_node import choose_members, read_files
 from tests.stored import embedded_node
 from tests.stored.embedded_node import TABLE, add, get
 from tests.stored.releases import ROOT, checkout
+from tests.waiting import until
 
 pytestmark = pytest.mark.processes
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return checkout("5ebd58f1", tmp_path_factory.mktemp("release"))
+@pytest.fixture(scope="module", params=["5ebd58f1", "d6cbc19f"])
+def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return checkout(request.param, tmp_path_factory.mktemp("release"))
 
 
 @contextmanager
@@ -41,6 +42,11 @@ def running(source: Path, name: str, members: dict[str, str], folder: Path) -> I
     assert process.returncode == 0
 
 
+async def read_or_fail(node: RaftNode[Any]) -> Any:
+    (result,) = await asyncio.gather(node.read(get, "n", timeout=0.1), return_exceptions=True)
+    return result
+
+
 @pytest.mark.parametrize("compacted", [False, True])
 def test_a_folder_opens_whole_and_keeps_its_setup(release: Path, tmp_path: Path, compacted: bool) -> None:
     with running(release, "a", choose_members("a"), tmp_path) as old:
@@ -56,6 +62,9 @@ def test_a_folder_opens_whole_and_keeps_its_setup(release: Path, tmp_path: Path,
         with pytest.raises(ValueError, match="the members a, not a, b, c"):
             await RaftNode(TABLE, "a", choose_members("abc"), tmp_path).start()
         assert read_files(tmp_path) == before
+        async with RaftNode(Replicated({}, writes=[], reads=[get]), "a", choose_members("a"), tmp_path) as node:
+            while "logged calls of add(), which cannot run here" not in str(await read_or_fail(node)):
+                assert isinstance(await read_or_fail(node), TimeoutError)
         for total in (4, 5):
             async with RaftNode(TABLE, "a", choose_members("a"), tmp_path) as node:
                 assert await node.read(get, "padding", timeout=None) == "x" * 20_000
@@ -63,25 +72,42 @@ def test_a_folder_opens_whole_and_keeps_its_setup(release: Path, tmp_path: Path,
                 with pytest.raises(ValueError, match="another call"):
                     await node.submit(add, "m", request_id="third", timeout=None)
                 assert await node.submit(add, "n", 20_000, timeout=None) == total
+        async with RaftNode(Replicated({}, writes=[], reads=[get]), "a", choose_members("a"), tmp_path) as node:
+            assert await node.read(get, "n", timeout=None) == 5
         with pytest.raises(ValueError, match="another initial state"):
             await RaftNode(Replicated({"n": 40}, writes=[add]), "a", choose_members("a"), tmp_path).start()
 
     asyncio.run(main())
     words = [sys.executable, "-P", embedded_node.__file__, "a", json.dumps(choose_members("a")), str(tmp_path)]
     back = subprocess.run(words, input=b"", capture_output=True, env={**os.environ, "PYTHONPATH": str(release)})
-    assert b"data of version 2" in back.stderr
+    assert b"later version of pyspec" in back.stderr
 
 
-def test_a_cluster_is_upgraded_node_by_node(release: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("compacted", [False, True])
+def test_a_cluster_is_upgraded_node_by_node(release: Path, tmp_path: Path, compacted: bool) -> None:
+    """The nodes of the release disagree about `sign`. Only those of one version serve, and only if they are two."""
     members, total = choose_members("abc"), 0
     with ExitStack() as everything:
         lives = {name: everything.enter_context(ExitStack()) for name in members}
         nodes = {name: lives[name].enter_context(running(release, name, members, tmp_path)) for name in members}
-        for name, source in (("a", ROOT), ("a", release), ("a", ROOT), ("b", ROOT), ("c", ROOT), ("a", ROOT)):
+        nodes["a"]("sign", "signer")
+        assert len({node("get", "signer") for node in nodes.values()}) == 3
+        for node in nodes.values() if compacted else ():
+            node("compact")
+        for name, serving in (("a", "bc"), ("b", "ab"), ("c", "abc")):
             lives[name].close()
-            nodes[name] = lives[name].enter_context(running(source, name, members, tmp_path))
-            for node in nodes.values():
-                assert node("add", "n", 20_000) == (total := total + 1)
-                assert node("add", "once", request_id="once") == 1
-            nodes["a"]("compact")
-            assert [node("get", "n") for node in nodes.values()] == [total] * 3
+            nodes[name] = lives[name].enter_context(running(ROOT, name, members, tmp_path))
+            for one in serving:
+                assert nodes[one]("add", "n", 20_000) == (total := total + 1)
+                assert nodes[one]("add", "once", request_id="once") == 1
+            if name == "a":
+                until(lambda: "runs an earlier version of pyspec" in nodes["a"]("get", "n", timeout=0.1))
+        assert [node("get", "n") for node in nodes.values()] == [total] * 3
+        assert len({node("get", "signer") for node in nodes.values()}) == 1
+
+
+def test_a_cluster_whose_third_member_has_never_run_goes_on(release: Path, tmp_path: Path) -> None:
+    members = choose_members("abc")
+    for total, source in enumerate((release, ROOT), 1):
+        with running(source, "a", members, tmp_path) as a, running(source, "b", members, tmp_path):
+            assert a("add", "n") == total

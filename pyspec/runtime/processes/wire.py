@@ -9,7 +9,6 @@ import asyncio
 import contextlib
 import ssl
 import struct
-import time
 from collections.abc import Callable
 from pathlib import Path
 from random import Random
@@ -27,8 +26,6 @@ PIECE = 1 << 18
 """The bytes passed to TLS in one write. With larger writes it copies the remainder for every record."""
 
 SHORTEST_WAIT, LONGEST_WAIT = 0.05, 1.0
-GREETING_WAIT = 2.0
-"""The seconds in which a peer that we have reached should dial back and greet, unless that direction is cut."""
 SPOKEN = "pyspec-cluster/"
 """The prefix of versions in ALPN (RFC 7301): `2` is layout 2, and `2+3` the same with data version 3.
 
@@ -42,7 +39,8 @@ Receiver = Callable[[str, Any], str | None]
 class Greetings(Protocol):
     """Lets nodes compare what they know before they listen to each other.
 
-    A greeting is a frame of plain bytes. It is the first on each link above data version 1, and may be repeated.
+    A greeting is a frame of plain bytes. It is the first on each link, and may be repeated. A peer of an earlier data
+    version gets none, and is never heard.
     """
 
     def greet(self) -> bytes:
@@ -81,14 +79,17 @@ class Incoming(asyncio.Protocol):
         self._buffer = bytearray()
         self._transport: asyncio.Transport | None = None
         self._peer = ""
-        self._is_heard = True
+        self._is_heard = wire.greetings is None
+        self._is_outdated = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Identify the peer by its certificate."""
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
         self._peer = certs.common_name(transport.get_extra_info("peercert")) or ""
-        self._is_heard = not self._wire.greets(_chosen(transport)[1])
+        self._is_outdated = self._wire.is_outdated(_chosen(transport)[1])
+        if self._is_outdated:
+            self._wire.note_problem(self._peer, "greeting", "it runs an earlier version of pyspec: upgrade it")
         if not self._wire.admits(self._peer, transport):
             transport.abort()
 
@@ -116,6 +117,8 @@ class Incoming(asyncio.Protocol):
         del buffer[:position]
 
     def _take(self, payload: bytes) -> bool:
+        if self._is_outdated:
+            return True
         try:
             message = self._wire.codec.decode(payload, foreign=True)
         except CodecError as problem:
@@ -124,7 +127,6 @@ class Incoming(asyncio.Protocol):
         if type(message) is bytes and self._wire.greetings is not None:
             # The connection stays open either way. The peer would only dial again, many times a second.
             objection = self._wire.greetings.judge(self._peer, message)
-            self._wire.greeted.add(self._peer)
             self._wire.note_problem(self._peer, "greeting", objection)
             self._is_heard = objection is None
             return True
@@ -156,8 +158,7 @@ class Outgoing:
         self._queue: list[bytes] = []
         self._skipped: set[str] = set()
         self.version, self.data_version = 1, wire.codec.data.latest
-        self.was_connected = self.was_dialed = False
-        self.connected_at = 0.0
+        self.was_connected = False
         self.peer_is_up = asyncio.Event()
         self._task = asyncio.get_running_loop().create_task(self._dial())
 
@@ -170,7 +171,6 @@ class Outgoing:
                 await closed
             except (OSError, ssl.SSLError, TimeoutError) as problem:
                 wait = min(2 * wait, LONGEST_WAIT)
-                self.was_dialed = True
                 if isinstance(problem, ssl.SSLCertVerificationError):
                     advice = f"all nodes need copies of one folder of certificates, here {self._wire.folder}"
                     why = f"its certificate does not match ({problem.verify_message}): {advice}"
@@ -191,8 +191,7 @@ class Outgoing:
             self._wire.note_problem(self._peer, "link", f"the node at its address has the certificate of {name}")
             raise OSError("the peer's certificate names another node")
         self.version, self.data_version = _chosen(transport)
-        self.was_connected = self.was_dialed = True
-        self.connected_at = time.monotonic()
+        self.was_connected = True
         self._wire.note_problem(self._peer, "link", None)
         self._skipped.clear()
         self._wire.journal.write("peer_connected", peer=self._peer, data=self.data_version, version=self.version)
@@ -202,7 +201,7 @@ class Outgoing:
 
     def greet(self) -> None:
         """Send this node's greeting, if the peer expects one."""
-        if self._wire.greetings is not None and self._wire.greets(self.data_version):
+        if self._wire.greetings is not None and not self._wire.is_outdated(self.data_version):
             self.send(self._wire.codec.encode(self._wire.greetings.greet()))
 
     @property
@@ -272,7 +271,6 @@ class Wire:
         self.codec = codec
         self.folder = folder
         self.greetings: Greetings | None = None
-        self.greeted: set[str] = set()
         self._problems: dict[tuple[str, str], str] = {}
         self.accepted = frozenset(accepted)
         self.journal = journal
@@ -309,14 +307,13 @@ class Wire:
             self.journal.write("peer_refused", peer=peer, why="not a peer")
             return False
         self._incoming[transport] = peer
-        self.greeted.discard(peer)
         if self.greetings is not None and (link := self._links.get(peer)) and not link.connected:
             link.peer_is_up.set()  # it waits for our greeting
         return True
 
-    def greets(self, data_version: int) -> bool:
-        """Whether a link of this data version starts with a greeting."""
-        return self.greetings is not None and data_version > FIRST
+    def is_outdated(self, data_version: int) -> bool:
+        """Whether this node greets, and so ignores a peer of this data version."""
+        return self.greetings is not None and data_version < self.codec.data.latest
 
     def greet_all(self) -> None:
         """Repeat the greeting on every link."""
@@ -335,19 +332,9 @@ class Wire:
         """Say which peers are refused, and why."""
         return [f"{peer} is refused, because {why}" for (peer, _), why in sorted(self._problems.items())]
 
-    def has_met(self, count: int) -> bool:
-        """Whether at least `count` peers have answered at some time, and what each running peer can do is known."""
-        for peer, link in self._links.items():
-            owes_greeting = link.connected and peer not in self.greeted and self.greets(link.data_version)
-            if not link.was_dialed or (owes_greeting and time.monotonic() < link.connected_at + GREETING_WAIT):
-                return False
-        return sum(link.was_connected for link in self._links.values()) >= count
-
     def left(self, transport: asyncio.Transport) -> None:
         """Forget a closed connection."""
-        peer = self._incoming.pop(transport, "")
-        if peer not in self._incoming.values():
-            self.greeted.discard(peer)
+        self._incoming.pop(transport, None)
 
     def incoming(self) -> list[str]:
         """Return the peers from which messages can still arrive."""
