@@ -108,10 +108,7 @@ def write_architecture_page() -> str:
     purposes = dict(re.findall(r"^\| `pyspec/(\w+)` \| (.*) \| .* \|$", text, re.MULTILINE))
     rows = []
     for layer, allowed in LAYERS.items():
-        above = list(LAYERS)[: len(rows)]
-        imports = ", ".join(name for name in above if name in allowed) or "nothing"
-        if 2 * len(allowed) > len(LAYERS):
-            imports = " but ".join(filter(None, ["all above", ", ".join(n for n in above if n not in allowed)]))
+        imports = ", ".join(name for name in LAYERS if name in allowed) or "nothing"
         rows.append(f"| `pyspec/{layer}` | {purposes[layer]} | {imports} |\n")
     return re.sub(r"(^\| `pyspec/.*\n)+", "".join(rows), text, count=1, flags=re.MULTILINE)
 
