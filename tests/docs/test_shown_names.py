@@ -9,7 +9,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 DOTTED = re.compile(r"(?<![\w./@-])(?:pyspec|impl|refinement)(?:\.[A-Za-z_]\w*)+")
 IMPORT = re.compile(r"\bfrom ((?:pyspec|impl|refinement)(?:\.\w+)*) import (\([^)]*\)|\w[\w, ]*)")
-FILE_NAME = re.compile(r".*\.(md|py|pspec|json|toml|yml|xml|sarif|js|zip|html)")
+#: Files, and the placeholder of `pyspec.run.NAME`.
+NO_NAME = re.compile(r".*\.(md|py|pspec|json|toml|yml|xml|sarif|js|zip|html|NAME)")
 #: The first two also name what is gone, and the others have names of Go and of VS Code's settings.
 OTHER_NAMES = {"changelog.md", "upgrading.md", "go.md", "editors.md"}
 PAGES = [
@@ -21,7 +22,7 @@ PAGES = [
 
 def list_names(text: str) -> set[str]:
     """The dotted names in a text, and those that it imports."""
-    names = {name for name in DOTTED.findall(text) if not FILE_NAME.fullmatch(name)}
+    names = {name for name in DOTTED.findall(text) if not NO_NAME.fullmatch(name)}
     for module, imported in IMPORT.findall(text):
         names |= {f"{module}.{item.split()[0]}" for item in imported.strip("()").split(",") if item.strip()}
     return names
