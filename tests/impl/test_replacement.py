@@ -178,12 +178,15 @@ def test_the_command_says_what_it_needs(tmp_path: Path) -> None:
         ("raft", 1, ("n1",), "its data can only come from a backup"),
         ("zab", 3, ("n1",), "restart n2, n3"),
         ("crdt_op", 3, ("n1",), "needs the data of n2"),
+        ("raft", 2, ("n1",), "n2/data is missing or was emptied"),
         ("crdt_set", 3, ("n9",), "no node 'n9'"),
         ("galera", 3, ("n1", "--lease", "5"), "--lease does not apply"),
     ):
-        cluster.create(tmp_path / name, name, size, 0)
-        assert message in refusal(tmp_path / name, *words)
-        assert not list((tmp_path / name).glob("n*/data*"))
+        folder = tmp_path / f"{name}{size}"
+        cluster.create(folder, name, size, 0)
+        (folder / "n2" / "data" / "owner").unlink(missing_ok=True)
+        assert message in refusal(folder, *words)
+        assert not list(folder.glob("n*/data.*"))
 
 
 @pytest.mark.processes

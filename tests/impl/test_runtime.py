@@ -203,7 +203,7 @@ def test_damage_in_the_middle_is_not_taken_for_a_torn_write(tmp_path: Path) -> N
 
 def traces(folder: Path, name: str, seed: int) -> dict[str, str]:
     """The hash of each node's trace of a run with faults and clients."""
-    faults = chaos.random_schedule(find(name), Random(seed), 5.0, 1.0)
+    faults = chaos.random_schedule(find("raft"), Random(seed), 5.0, 1.0)
     simulation = Simulation(protocol.find(name), NODES, seed, faults, traces=folder)
     for client in range(2):
         simulation.add_client(client, 100, 5)

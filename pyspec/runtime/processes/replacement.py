@@ -21,6 +21,7 @@ from pyspec.runtime.processes import cluster, plan
 from pyspec.runtime.processes.certs import Signers
 from pyspec.runtime.processes.plan import PlanError
 from pyspec.runtime.storage import backup
+from pyspec.runtime.storage.claim import was_created
 from pyspec.runtime.storage.store import Corrupt
 
 T = TypeVar("T")
@@ -252,8 +253,8 @@ class Job:
         """Return the records on another node's disk."""
         data = self.folder / node / "data"
         try:
-            if not data.is_dir():
-                raise Corrupt(f"{data} is missing")
+            if not was_created(data):
+                raise Corrupt(f"{data} is missing or was emptied")
             return backup.read(data, self.core.codec)
         except (Corrupt, OSError) as problem:
             raise PlanError(f"replacing {self.name} needs the data of {node}: {problem}") from problem
