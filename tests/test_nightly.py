@@ -82,7 +82,6 @@ PROVIDED_BY = {
     "the stored addresses {', '.join(taken)} are in use": "container",
     "the search was saved on another architecture": "ubuntu-latest",
     "the simulator follows Linux": "ubuntu-latest",
-    "the history with {commit} is not here": "fetch-depth",
     "the history with {release} is not here: {done.stderr.decode().strip()}": "fetch-depth",
 }
 SWEEP = """import pytest
