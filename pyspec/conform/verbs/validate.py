@@ -9,14 +9,18 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from pyspec import conform
 from pyspec.base.deadline import refusing_after
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.system import temporary_folder
 from pyspec.base.words import count, duration, plural
+from pyspec.conform import Diagnosis, TraceMapping, TraceResult
+from pyspec.conform.verdict.coverage import Coverage
+from pyspec.lang import core
 from pyspec.run.reports import diagnostics, exits, outcomes
-from pyspec.run.reports.schema import JsonObject
+from pyspec.run.reports.schema import DiagnosticReport, JsonObject
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript, plain
 from pyspec.run.search.discovery import locate
@@ -34,12 +38,6 @@ from pyspec.run.verbs.arguments import (
     positive,
 )
 from pyspec.run.verbs.results import Result, failing_as
-
-if TYPE_CHECKING:
-    from pyspec.conform import Diagnosis, TraceMapping, TraceResult
-    from pyspec.conform.verdict.coverage import Coverage
-    from pyspec.lang import core
-    from pyspec.run.reports.schema import DiagnosticReport
 
 _EXITS = {"accepted": exits.OK, "rejected": exits.FAILED, "unknown": exits.BUDGET}
 _WORSE = ("accepted", "unknown", "rejected")
@@ -75,9 +73,6 @@ def validate(
 
     Without a `mapping`, each file is a trace in ITF.
     """
-    from pyspec import conform
-    from pyspec.conform.verdict.coverage import Coverage
-
     positive(width=width, window=window, tries=tries, max_seconds=max_seconds)
     path = source_of(locate(spec, folders=False)).fit(None, as_constants(consts))
     logs, out = as_paths(traces), Transcript(on_line)

@@ -9,12 +9,17 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.system import require_posix, temporary_folder
 from pyspec.base.words import duration, size
+from pyspec.observe import systems
+from pyspec.observe.comparison import Comparison, Omission
+from pyspec.observe.progress import OutOfTime, Progress
+from pyspec.observe.systems import System
+from pyspec.observe.unpacked import Unpacked, servers_in
 from pyspec.observe.verbs import comparing, observing
 from pyspec.run.reports import exits, outcomes
 from pyspec.run.reports.progress import progress_line
@@ -29,12 +34,6 @@ from pyspec.run.verbs.arguments import (
     positive,
 )
 from pyspec.run.verbs.results import Result, failing_as
-
-if TYPE_CHECKING:
-    from pyspec.observe.comparison import Comparison
-    from pyspec.observe.progress import Progress
-    from pyspec.observe.systems import System
-    from pyspec.observe.unpacked import Unpacked
 
 #: The exit code of each verdict, from the best verdict to the worst.
 _EXITS = {"accepted": exits.OK, "unknown": exits.BUDGET, "harmful": exits.FAILED, "rejected": exits.FAILED}
@@ -79,8 +78,6 @@ def observe(
     A source may be a tar or zip archive. A `demo` starts real servers on this machine instead.
     It passes if they ran, whatever their verdicts. With `progress`, a terminal shows how much has been read.
     """
-    from pyspec.observe import systems
-
     chosen, paths = systems.system(system), tuple(map(Path, as_paths(sources)))
     positive(seconds=seconds, max_seconds=max_seconds)
     if demo == bool(paths):
@@ -131,7 +128,6 @@ class _Checked:
 
 def _validated(out: Printer, chosen: System, sources: Sequence[Path], folder: Path, options: _Options) -> JsonObject:
     """Reads the sources and writes each verdict. Only the events of the worst stay in memory, for the chart."""
-    from pyspec.observe.unpacked import Unpacked
 
     found: list[JsonObject] = []
     worst = None
@@ -166,9 +162,6 @@ def _until_time_is_up(
     out: Printer, chosen: System, sources: Sequence[Path], unpacked: Unpacked, folder: Path, options: _Options
 ) -> Iterator[_Checked]:
     """Yields the results. If the time limit ends the work, the last one says so."""
-    from pyspec.observe.comparison import Comparison, Omission
-    from pyspec.observe.progress import OutOfTime, Progress
-
     line = progress_line(quiet=not options.progress)
 
     def report(done: int, total: int) -> None:
@@ -227,8 +220,6 @@ def _checked(
 
 def _compare(chosen: System, sources: Sequence[Path], progress: Progress) -> Iterator[Comparison] | None:
     """A single folder or archive that is refused as one server's folder may hold a folder for each server."""
-    from pyspec.observe.unpacked import servers_in
-
     try:
         return chosen.compare(sources, progress)
     except SpecError:

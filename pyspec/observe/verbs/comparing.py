@@ -5,17 +5,15 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.words import count
+from pyspec.observe.comparison import VERDICTS, Comparison, Finding
+from pyspec.observe.systems import System
 from pyspec.observe.verbs import observing
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
-
-if TYPE_CHECKING:
-    from pyspec.observe.comparison import Comparison, Finding
-    from pyspec.observe.systems import System
 
 SHOWN = 10  #: findings in the text; the JSON has all
 EXPLANATION_SECONDS = 20.0  #: for each of: validating a window, and finding the flaws that explain it
@@ -40,8 +38,6 @@ def explain(system: System, one: Comparison, place: Path, seconds: float | None)
 
 def lines(system: System, one: Comparison, window: observing.Validated | None) -> list[str]:
     """Returns the text of a comparison: the findings, worst first, then what was checked, then the explanation."""
-    from pyspec.observe.comparison import VERDICTS
-
     about = f"{one.name}: " if one.name else ""
     findings = sorted(one.findings, key=lambda finding: -VERDICTS.index(finding.verdict))
     out = [line for finding in findings[:SHOWN] for line in _finding_lines(system, finding, about)]

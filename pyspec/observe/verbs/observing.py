@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base.diagnostics import error
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration, plural
+from pyspec.observe.sources import Event, Observation, Streams, in_order
+from pyspec.observe.systems import System
 
 if TYPE_CHECKING:
     from pyspec.conform import Diagnosis, TraceMapping, TraceResult
-    from pyspec.observe.sources import Event, Observation, Streams
-    from pyspec.observe.systems import System
 
 SHOWN = 6  #: events shown before the rejected one
 STEPS = 12  #: steps in a chart
@@ -64,7 +64,6 @@ def validate(
 ) -> Validated:
     """Validates a trace against the specification. The events are written to the new folder `place`."""
     from pyspec.conform import diagnose
-    from pyspec.observe.sources import in_order
 
     name, streams = trace
     place.mkdir()

@@ -26,10 +26,6 @@ from pyspec.tla.verbs.tlc import searches
 from pyspec.tla.verbs.tlc.arguments import TlcOptions, parse_arguments
 from pyspec.tla.verbs.tlc.findings import WARNINGS, TlcFindings, describe_diagnostic, describe_place, report_refusal
 from pyspec.tla.verbs.tlc.messages import TlcExit, TlcMessage, TlcPrinter, read_clock
-from pyspec.tla.verbs.tlc.searches import DEADLOCK as DEADLOCK
-from pyspec.tla.verbs.tlc.searches import FIRST_ROUND as FIRST_ROUND
-from pyspec.tla.verbs.tlc.searches import LARGEST_ROUND as LARGEST_ROUND
-from pyspec.tla.verbs.tlc.searches import SEEDS as SEEDS
 
 PROGRESS_SECONDS = 60
 
