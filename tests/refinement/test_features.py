@@ -20,7 +20,7 @@ BUGS = {
     "raft_snapshots": edited("current_term", compaction, "compact", "term or 0", "s.term + 1"),
     "raft_membership": Mutant("overlap", "changes overlap", replaced(membership.config, "changing", lambda s: False)),
     "raft_sessions": edited("numbers_lost", sessions, "_apply_batch", "last=batch.seq", "last=batch.seq + 1"),
-    "dynamo_quorums": edited("one_less", type(vector_clock.PROTOCOL.step.__self__), "enough", "min(quorum", "min(1"),
+    "dynamo_quorums": edited("one_less", type(vector_clock.PROTOCOL.step.__self__), "enough", ">= quorum", ">= 1"),
 }
 COMPLAINTS = {
     "raft_reads": "confirms a read",
