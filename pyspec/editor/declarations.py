@@ -11,6 +11,7 @@ from pyspec.editor.typed import Typed
 from pyspec.lang import syntax as s
 from pyspec.lang.core import types as t
 from pyspec.lang.text.tokens import Words
+from pyspec.lang.typing.infer import value_of
 from pyspec.lang.typing.names import short
 
 #: The kind of name that each declaration introduces, used for hover and semantic highlighting.
@@ -45,7 +46,7 @@ class TypeParts:
 
     def part_of(self, kind: t.Type, name: str) -> Span | None:
         """Where the field, case, member or function of a type is declared."""
-        kind = strip_option(kind) or kind
+        kind = value_of(kind) or kind
         names = self.typed.names
         if isinstance(kind, t.Enum):
             return self.member(kind, name)
@@ -79,11 +80,6 @@ class TypeParts:
         return next(
             (d for d in self.typed.linked.decls if getattr(d, "name", None) == name and type(d) in _TYPES), None
         )
-
-
-def strip_option(kind: t.Type | None) -> t.Type | None:
-    """The type of the value that an option may hold; any other type as it is."""
-    return kind.item if isinstance(kind, t.Option) else kind
 
 
 def find_title(words: Words | None) -> Span | None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from pyspec.base.source import NOWHERE, Span
-from pyspec.editor.declarations import KINDS, TypeParts, declared, find_title, strip_option
+from pyspec.editor.declarations import KINDS, TypeParts, declared, find_title
 from pyspec.editor.edit_uses import copy_types, index_edits, place_declarations
 from pyspec.editor.linked_names import find_cited_title, list_imported_names, list_refined_names, read_refined
 from pyspec.editor.typed import Typed
@@ -24,6 +24,7 @@ from pyspec.lang.modules.refined import list_nodes
 from pyspec.lang.modules.scopes import LASTING, NAMES, dotted
 from pyspec.lang.text.tokens import Words
 from pyspec.lang.typing.builtins import BUILTINS
+from pyspec.lang.typing.infer import value_of
 from pyspec.lang.typing.names import RESERVED, short
 from pyspec.lang.typing.timer_reads import TIME
 
@@ -280,7 +281,7 @@ class Walk:
             return
         made = self.typed.of(e)
         kind = made.type if made is not None else None
-        member = strip_option(kind)
+        member = value_of(kind)
         if isinstance(member, t.Enum) and self.top.get(e.name, (None, "member"))[1] == "member":
             home = self.types.member(member, e.name)
             if home is not None:

@@ -21,7 +21,7 @@ from pyspec.inference.timestamps import LATEST, TimestampParameter, drop_paramet
 from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES, followed
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import children, descendants, expressions
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.instances.concrete import Concretizer
@@ -48,14 +48,8 @@ def constants_in(end: object) -> set[str]:
     return {node.name for node in inside if isinstance(node, core.Const)}
 
 
-def _types_in(of: ty.Type) -> Iterator[ty.Type]:
-    yield of
-    for part in type_parts(of):
-        yield from _types_in(part)
-
-
 def _bounds_of(of: ty.Type) -> set[str]:
-    return {name for part in _types_in(of) for name in constants_in(upper_bound(part))}
+    return {name for part in nested_types(of) for name in constants_in(upper_bound(part))}
 
 
 def _bodies(spec: core.Spec) -> Iterator[object]:
@@ -177,13 +171,13 @@ def find_doubtful(spec: core.Spec) -> set[str]:
 
 def _list_types(spec: core.Spec) -> Iterator[ty.Type]:
     for of in (*spec.types.values(), *(var.type for var in spec.vars), *(info.type for info in spec.messages)):
-        yield from _types_in(of)
+        yield from nested_types(of)
 
 
 def find_enumerated(spec: core.Spec) -> set[str]:
     """Return the constants that bound a range whose values are listed, as a domain or as the keys of a map."""
     enumerated: set[str] = set()
-    maps = [of for var in spec.vars for of in _types_in(var.type)]
+    maps = [of for var in spec.vars for of in nested_types(var.type)]
     for node in _bodies(spec):
         if isinstance(node, core.Domain):
             enumerated |= _bounds_of(node.of)
@@ -197,7 +191,7 @@ def find_enumerated(spec: core.Spec) -> set[str]:
 def _integers(spec: core.Spec, model: core.Model) -> list[core.Setting]:
     """Return the range of `int`: the model's if its values are listed somewhere, otherwise a very wide one."""
     listed = (node.of for node in _bodies(spec) if isinstance(node, core.Domain))
-    if any(isinstance(part, ty.Int) for of in listed for part in _types_in(of)):
+    if any(isinstance(part, ty.Int) for of in listed for part in nested_types(of)):
         return [setting for setting in model.settings if setting.kind == "int"]
     return [core.Setting("int", value=core.Lit(ty.Int(), -(1 << 62)), upper=core.Lit(ty.Int(), 1 << 62))]
 

@@ -7,25 +7,13 @@ from collections.abc import Callable
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.substitute import map_blocks
 from pyspec.lang.core.walk import descendants, expressions
 
 
 def filtered(block: core.Block, keep: Callable[[core.Stmt], bool]) -> core.Block:
     """Return a block with only the statements that `keep` accepts, at any depth."""
-    kept: list[core.Stmt] = []
-    for statement in filter(keep, block):
-        if isinstance(statement, core.If):
-            statement = dataclasses.replace(
-                statement, then=filtered(statement.then, keep), other=filtered(statement.other, keep)
-            )
-        elif isinstance(statement, core.For):
-            statement = dataclasses.replace(statement, body=filtered(statement.body, keep))
-        elif isinstance(statement, core.Either):
-            statement = dataclasses.replace(
-                statement, branches=tuple(filtered(branch, keep) for branch in statement.branches)
-            )
-        kept.append(statement)
-    return tuple(kept)
+    return tuple(map_blocks(statement, lambda inner: filtered(inner, keep)) for statement in filter(keep, block))
 
 
 def for_inference(spec: core.Spec) -> core.Spec:

@@ -18,12 +18,12 @@ from pyspec.prove.conditions.beside import SideSolver
 from pyspec.prove.conditions.canonical import in_canonical_order
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, bounded_variables
 from pyspec.prove.conditions.faults import without_crashes
+from pyspec.prove.conditions.hypotheses import property_of
 from pyspec.prove.conditions.limits import cpu_limit, cpu_time
 from pyspec.prove.conditions.locals import with_facts_of_locals
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.solve import GUIDED, LIKELY, QUICK, WRITTEN_OUT
-from pyspec.prove.dependencies import property_name
 from pyspec.prove.models import discharge_ranges
 from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, folded, result_of
 
@@ -84,7 +84,7 @@ def _naming(result: ProofResult, action: str) -> ProofResult:
 
 def _with_claim(result: ProofResult, proofs: list[ObligationResult]) -> ProofResult:
     claim = PropertyProof(NAME, KIND, "proved", tuple(proofs) or (folded(NAME),))
-    used = {property_name(label) for proof in proofs for label in proof.rests_on}
+    used = {property_of(label) for proof in proofs for label in proof.rests_on}
     return replace(
         result,
         properties=(*result.properties, claim),

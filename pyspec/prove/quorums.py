@@ -22,6 +22,7 @@ from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.instance import choose_model, describe_constants
 from pyspec.prove.conditions.beside import SideSolver
+from pyspec.prove.conditions.hypotheses import property_of
 from pyspec.prove.conditions.limits import cpu_limit
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
@@ -29,7 +30,6 @@ from pyspec.prove.conditions.solve import LIKELY, QUICK
 from pyspec.prove.conditions.thresholds import law_of_sets, law_of_sizes, size_constant
 from pyspec.prove.counterexamples.sizes import resized
 from pyspec.prove.counterexamples.start import Question, without_steps
-from pyspec.prove.dependencies import property_name
 from pyspec.prove.encoding.constants import byzantine_quorums, intersection_text, is_listed
 from pyspec.prove.encoding.logic import neg
 from pyspec.prove.models import collect_hypotheses, list_models, skip_model
@@ -161,7 +161,7 @@ def _resting_on(axiom: str, properties: Sequence[PropertyProof]) -> set[str]:
     """The properties whose proofs use an axiom, directly or through other properties."""
     uses = {
         prop.name: {
-            name for result in prop.obligations for name in (*result.granted, *map(property_name, result.rests_on))
+            name for result in prop.obligations for name in (*result.granted, *map(property_of, result.rests_on))
         }
         for prop in properties
     }

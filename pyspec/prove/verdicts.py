@@ -13,10 +13,11 @@ from dataclasses import replace
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
+from pyspec.prove.conditions.hypotheses import property_of
 from pyspec.prove.conditions.parts import EVALUATION, INDUCTIVE, STEPS
 from pyspec.prove.conditions.solve import solver_version
 from pyspec.prove.counterexamples.induction import Cti
-from pyspec.prove.dependencies import property_name, resting
+from pyspec.prove.dependencies import resting
 from pyspec.prove.result import Fate, ObligationResult, ProofResult, PropertyProof, Verdict, folded
 
 
@@ -40,7 +41,7 @@ def of_properties(
             own = (folded(key),)
         weak = {label for result in own for label in result.rests_on if label not in sound}
         fate = _outcome(own, cti, problem, complete, bool(weak))
-        others = sorted(label for label in weak if property_name(label) != key or not key)
+        others = sorted(label for label in weak if property_of(label) != key or not key)
         return PropertyProof(
             key or "evaluation",
             prop.kind if prop is not None else "defined",

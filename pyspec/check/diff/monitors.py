@@ -15,6 +15,7 @@ from pyspec.check.diff.definitions import Definitions
 from pyspec.check.diff.ghost_updates import GhostUpdates
 from pyspec.lang import core
 from pyspec.lang.core.slicing import Slice, sliced
+from pyspec.lang.core.substitute import expand_statements
 from pyspec.lang.core.walk import descendants, variables_written
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -120,15 +121,4 @@ def _sets(assignment: core.Assign, variable: str) -> bool:
 
 def _without(block: core.Block, assignment: core.Assign | None) -> core.Block:
     """The statements without assertions, and without this occurrence of an assignment."""
-    kept: list[core.Stmt] = []
-    for statement in block:
-        if isinstance(statement, core.If):
-            then, other = (_without(branch, assignment) for branch in (statement.then, statement.other))
-            kept.append(replace(statement, then=then, other=other))
-        elif isinstance(statement, core.Either):
-            kept.append(replace(statement, branches=tuple(_without(b, assignment) for b in statement.branches)))
-        elif isinstance(statement, core.For):
-            kept.append(replace(statement, body=_without(statement.body, assignment)))
-        elif statement is not assignment and not isinstance(statement, core.Assert):
-            kept.append(statement)
-    return tuple(kept)
+    return expand_statements(block, lambda one: () if one is assignment or isinstance(one, core.Assert) else (one,))

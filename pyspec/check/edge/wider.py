@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Sized
 from contextlib import suppress
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.check.claims import list_bounds
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import children, descendants, descendants_through_calls
+from pyspec.lang.core.walk import children, descendants, descendants_through_calls, outermost_expressions
 from pyspec.lang.desugar.synchrony import fix_synchrony
 from pyspec.model.data.domains import LISTABLE, cardinality
 from pyspec.model.data.errors import EvaluationError
@@ -339,7 +339,7 @@ def list_bounds_read(instance: Instance, actions: Collection[str]) -> set[str]:
             elif isinstance(node, core.StateVar) and node.name in starts:
                 parts.append(starts.pop(node.name))
             elif isinstance(node, core.Domain):
-                parts += _list_sizes(node.of)
+                parts += outermost_expressions(node.of)
     return read
 
 
@@ -359,14 +359,3 @@ def list_constants_claimed(instance: Instance, name: str) -> set[str]:
         if not (isinstance(part, core.Op) and part.op == "or"):
             parts += children(part)
     return constants
-
-
-def _list_sizes(part: object) -> Iterator[core.Expr]:
-    """The expressions in a type."""
-    if isinstance(part, core.Expr):
-        yield part
-    elif isinstance(part, tuple):
-        for item in part:
-            yield from _list_sizes(item)
-    elif is_dataclass(part):
-        yield from _list_sizes(tuple(getattr(part, field.name) for field in fields(part)))

@@ -13,6 +13,7 @@ from typing import TypeGuard
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
+from pyspec.lang.core.substitute import map_blocks
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.lang.desugar.completes import FALSE, TRUE
@@ -81,15 +82,7 @@ class FaultStopper:
     def _forbid_spending(self, block: c.Block) -> c.Block:
         restricted: list[c.Stmt] = []
         for statement in block:
-            match statement:
-                case c.If():
-                    then, other = map(self._forbid_spending, (statement.then, statement.other))
-                    statement = replace(statement, then=then, other=other)
-                case c.Either():
-                    statement = replace(statement, branches=tuple(map(self._forbid_spending, statement.branches)))
-                case c.For():
-                    statement = replace(statement, body=self._forbid_spending(statement.body))
-            restricted.append(statement)
+            restricted.append(map_blocks(statement, self._forbid_spending))
             # Only guards and choices offer a fault. Under a mere `if`, it is certain to come.
             match statement:
                 case c.When():

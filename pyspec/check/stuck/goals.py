@@ -19,6 +19,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.binders import spell_binders
 from pyspec.lang.core.processes import DONE, Process
+from pyspec.lang.core.substitute import map_blocks
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants, variables_read, variables_written
 from pyspec.lang.desugar.completes import FALSE
@@ -141,12 +142,8 @@ def _keep_rounds(block: c.Block, place: str) -> c.Block:
     match block[-1:]:
         case (c.Assign() as move,) if move.var == place and not move.begins_round:
             return (c.When(FALSE),)
-        case (c.If() as fork,):
-            return *block[:-1], replace(
-                fork, then=_keep_rounds(fork.then, place), other=_keep_rounds(fork.other, place)
-            )
-        case (c.Either() as choice,):
-            return *block[:-1], replace(choice, branches=tuple(_keep_rounds(part, place) for part in choice.branches))
+        case (c.If() | c.Either() as fork,):
+            return *block[:-1], map_blocks(fork, lambda branch: _keep_rounds(branch, place))
     return block
 
 

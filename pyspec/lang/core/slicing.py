@@ -11,6 +11,7 @@ import dataclasses
 from collections.abc import Iterable, Sequence, Set
 
 from pyspec.lang import core as c
+from pyspec.lang.core.substitute import map_blocks
 from pyspec.lang.core.walk import functions_called, variables_read
 
 
@@ -48,14 +49,7 @@ def _without(block: c.Block, gone: Set[str]) -> c.Block:
     for statement in block:
         if isinstance(statement, c.Assign) and statement.var in gone:
             continue
-        if isinstance(statement, c.If):
-            then, other = _without(statement.then, gone), _without(statement.other, gone)
-            if not then and not other:
-                continue
-            statement = dataclasses.replace(statement, then=then, other=other)
-        elif isinstance(statement, c.Either):
-            statement = dataclasses.replace(statement, branches=tuple(_without(b, gone) for b in statement.branches))
-        elif isinstance(statement, c.For):
-            statement = dataclasses.replace(statement, body=_without(statement.body, gone))
-        found.append(statement)
+        statement = map_blocks(statement, lambda inner: _without(inner, gone))
+        if not isinstance(statement, c.If) or statement.then or statement.other:
+            found.append(statement)
     return tuple(found)

@@ -141,19 +141,21 @@ def _put(node: Any, name: str, value: c.Expr) -> Any:
     )
 
 
+def map_blocks(stmt: c.Stmt, change: Callable[[c.Block], c.Block]) -> c.Stmt:
+    """A statement with each of its own blocks changed. One without a block is returned as it is."""
+    if isinstance(stmt, c.If):
+        return dataclasses.replace(stmt, then=change(stmt.then), other=change(stmt.other))
+    if isinstance(stmt, c.Either):
+        return dataclasses.replace(stmt, branches=tuple(map(change, stmt.branches)))
+    return dataclasses.replace(stmt, body=change(stmt.body)) if isinstance(stmt, c.For) else stmt
+
+
 def expand_statements(block: c.Block, expand: Callable[[c.Stmt], Iterable[c.Stmt]]) -> c.Block:
     """A block in which each statement without a block of its own is replaced by several, at any depth."""
     expanded: list[c.Stmt] = []
     for stmt in block:
-        if isinstance(stmt, c.If):
-            then = expand_statements(stmt.then, expand)
-            expanded.append(dataclasses.replace(stmt, then=then, other=expand_statements(stmt.other, expand)))
-        elif isinstance(stmt, c.Either):
-            expanded.append(
-                dataclasses.replace(stmt, branches=tuple(expand_statements(one, expand) for one in stmt.branches))
-            )
-        elif isinstance(stmt, c.For):
-            expanded.append(dataclasses.replace(stmt, body=expand_statements(stmt.body, expand)))
+        if isinstance(stmt, c.If | c.Either | c.For):
+            expanded.append(map_blocks(stmt, lambda inner: expand_statements(inner, expand)))
         else:
             expanded += expand(stmt)
     return tuple(expanded)

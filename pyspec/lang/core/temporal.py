@@ -30,6 +30,6 @@ def is_temporal(e: c.Expr) -> bool:
     return any(isinstance(node, c.Op) and node.op in TEMPORAL for node in descendants(e))
 
 
-def operands(e: c.Expr, op: str) -> tuple[c.Expr, ...]:
-    """The operands of an expression if it applies this operator, and otherwise ()."""
-    return e.args if isinstance(e, c.Op) and e.op == op else ()
+def operands(e: object, *operators: str) -> tuple[c.Expr, ...]:
+    """The operands of an expression if it applies one of these operators, and otherwise ()."""
+    return e.args if isinstance(e, c.Op) and e.op in operators else ()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 
@@ -31,6 +33,13 @@ def type_parts(of: ty.Type) -> tuple[ty.Type, ...]:
     if isinstance(of, ty.Map):
         return (of.key, of.value)
     return (of.item,) if isinstance(of, ty.Option | ty.Set | ty.Bag | ty.Seq) else ()
+
+
+def nested_types(of: ty.Type) -> Iterator[ty.Type]:
+    """A type and the types that it is made of, at any depth."""
+    yield of
+    for part in type_parts(of):
+        yield from nested_types(part)
 
 
 def named_types(spec: core.Spec) -> list[ty.Type]:

@@ -66,6 +66,17 @@ def _list_child_fields(kind: type[Any]) -> tuple[str, ...]:
     return tuple(f.name for f in fields if f.name not in ("span", "type", "written") and f.type != "str")
 
 
+def outermost_expressions(node: object) -> Iterator[core.Expr]:
+    """The expressions in a node, a type or a tuple of them that no other expression encloses."""
+    if isinstance(node, core.Expr):
+        yield node
+    elif isinstance(node, tuple):
+        for part in node:
+            yield from outermost_expressions(part)
+    elif dataclasses.is_dataclass(node):
+        yield from outermost_expressions(tuple(getattr(node, field.name) for field in dataclasses.fields(node)))
+
+
 def descendants(node: object) -> Iterator[object]:
     """Yield a node and everything below it, in pre-order. Called functions are not entered."""
     nodes = _recall_walk(id(node))

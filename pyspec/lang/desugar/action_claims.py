@@ -12,11 +12,12 @@ from functools import partial
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.failures import error_kinds
-from pyspec.lang.core.substitute import Unfolder, expand_statements
+from pyspec.lang.core.substitute import Unfolder, expand_statements, map_blocks
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import descendants, descendants_through_calls
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
-from pyspec.lang.desugar.conformance import fits, inner_types, loosen_type
+from pyspec.lang.desugar.conformance import fits, loosen_type
 from pyspec.lang.desugar.lower import op
 
 #: Whether an assertion has failed in this run of an action. No user can write the name.
@@ -87,7 +88,7 @@ class ActionClaims:
                 cell = c.Field(value_type(kind), cell, step.name, span=store.span)
             else:
                 operator = "map.at" if isinstance(kind, t.Map) else "seq.at"
-                kind = inner_types(kind)[-1]
+                kind = type_parts(kind)[-1]
                 cell = op(operator, value_type(kind), store.span, cell, step.key)
         return cell, kind
 
@@ -98,22 +99,15 @@ class ActionClaims:
                 case c.Any(cond=c.Expr() as cond):
                     yield from self._force_block((replace(statement, cond=None), c.When(cond, span=statement.span)))
                     continue
-                case c.When(cond=value) | c.Let(value=value) | c.Any(domain=value):
+                case c.When(cond=value) | c.If(cond=value) | c.Let(value=value) | c.Any(domain=value):
                     yield from self._force(value)
                 case c.Assign():
                     yield from self._force(self._read_target(statement)[0], statement.value)
-                case c.If():
-                    yield from self._force(statement.cond)
-                    then, other = (tuple(self._force_block(branch)) for branch in (statement.then, statement.other))
-                    statement = replace(statement, then=then, other=other)
                 case c.For():
                     yield from self._force(statement.domain)
-                    statement = replace(statement, body=tuple(self._force_block(statement.body)))
                 case _:
                     assert isinstance(statement, c.Either)
-                    branches = tuple(tuple(self._force_block(branch)) for branch in statement.branches)
-                    statement = replace(statement, branches=branches)
-            yield statement
+            yield map_blocks(statement, lambda inner: tuple(self._force_block(inner)))
 
     def _force(self, *values: c.Expr) -> Iterator[c.Stmt]:
         for value in values:
@@ -145,7 +139,7 @@ def _is_listed(key: t.Type) -> bool:
 
 def _has_bounds(of: t.Type) -> bool:
     has_capacity = isinstance(of, t.Set | t.Bag | t.Seq) and of.capacity is not None
-    return has_capacity or isinstance(of, t.Range) or any(map(_has_bounds, inner_types(of)))
+    return has_capacity or isinstance(of, t.Range) or any(map(_has_bounds, type_parts(of)))
 
 
 def _has_assertion(block: c.Block) -> bool:
@@ -165,10 +159,8 @@ def _record_failure(block: c.Block) -> c.Block:
         match statement:
             case c.Assert():
                 statement = c.If(statement.cond, (), (c.Assign(_FAILED.name, (), TRUE),), span=statement.span)
-            case c.If(then=then, other=other):
-                statement = replace(statement, then=_record_failure(then), other=_record_failure(other))
-            case c.Either():
-                statement = replace(statement, branches=tuple(map(_record_failure, statement.branches)))
+            case c.If() | c.Either():
+                statement = map_blocks(statement, _record_failure)
             case c.For(var=var, domain=domain, body=body) if _only_asserts(statement):
                 # Any one iteration shows a failure. Unlike a fold, this form keeps symmetry and has a proof.
                 statement = c.Either(((), (c.Any(var, domain, None), *_record_failure(body))), span=statement.span)

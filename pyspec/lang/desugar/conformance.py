@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.desugar.completes import FALSE, TRUE
 from pyspec.lang.desugar.lower import op
@@ -24,17 +25,6 @@ def conj(parts: Iterable[c.Expr], span: Span = NOWHERE) -> c.Expr:
     if not flat:
         return c.Lit(BOOL, True, span=span)
     return flat[0] if len(flat) == 1 else c.Op(BOOL, "and", tuple(flat), span=span)
-
-
-def inner_types(of: t.Type) -> tuple[t.Type, ...]:
-    """The types directly inside a type."""
-    if isinstance(of, t.Record):
-        return tuple(kind for _, kind in of.fields)
-    if isinstance(of, t.Map):
-        return of.key, of.value
-    if isinstance(of, t.Option | t.Set | t.Bag | t.Seq):
-        return (of.item,)
-    return of.cases if isinstance(of, t.Union) else of.items if isinstance(of, t.Tuple) else ()
 
 
 def _number(bound: c.Expr | int) -> c.Expr:
@@ -68,7 +58,7 @@ def has_value(of: t.Type, span: Span) -> c.Expr:
         cases = tuple(has_value(case, span) for case in of.cases)
         return TRUE if TRUE in cases else op("or", BOOL, span, FALSE, *cases)
     if isinstance(of, t.Record | t.Tuple):
-        return conj((has_value(part, span) for part in inner_types(of)), span)
+        return conj((has_value(part, span) for part in type_parts(of)), span)
     return TRUE
 
 
@@ -78,7 +68,7 @@ def are_equal(first: t.Type, second: t.Type, span: Span) -> c.Expr:
         return FALSE
     if isinstance(first, t.Range) and isinstance(second, t.Range):
         return conj((_compare("eq", first.lo, second.lo, span), _compare("eq", first.hi, second.hi, span)), span)
-    parts = [are_equal(*pair, span) for pair in zip(inner_types(first), inner_types(second), strict=True)]
+    parts = [are_equal(*pair, span) for pair in zip(type_parts(first), type_parts(second), strict=True)]
     if isinstance(first, t.Seq) and isinstance(second, t.Seq) and first.capacity != second.capacity:
         bounded = first.capacity is not None and second.capacity is not None
         parts.append(_compare("eq", first.capacity or 0, second.capacity or 0, span) if bounded else FALSE)
@@ -114,7 +104,7 @@ def fits(value: c.Expr, known: t.Type, wanted: t.Type, span: Span, depth: int = 
     """
 
     def fits_inside(part: c.Expr, at: int) -> c.Expr:
-        return fits(part, inner_types(known)[at], inner_types(wanted)[at], span, depth + 1)
+        return fits(part, type_parts(known)[at], type_parts(wanted)[at], span, depth + 1)
 
     def for_all(domain: c.Expr, test: Callable[[c.Expr], c.Expr]) -> c.Expr:
         assert isinstance(domain.type, t.Set)

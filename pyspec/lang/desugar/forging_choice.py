@@ -18,7 +18,7 @@ from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core.forging_costs import ForgingCause, StepsReason
 from pyspec.lang.core.polarity import NONE, Polarity, Signs
-from pyspec.lang.core.substitute import expand_statements
+from pyspec.lang.core.substitute import expand_statements, map_blocks
 from pyspec.lang.core.temporal import ASSUMING, is_temporal, operands
 from pyspec.lang.core.walk import descendants, variables_read
 from pyspec.lang.desugar.clocks import URGENT
@@ -323,10 +323,6 @@ def _negate_assertions(block: c.Block) -> c.Block:
     def rewrite(stmt: c.Stmt) -> c.Stmt:
         if isinstance(stmt, c.Assert):
             return c.When(c.Op(stmt.cond.type, "not", (stmt.cond,)))
-        if isinstance(stmt, c.If):
-            return replace(stmt, then=_negate_assertions(stmt.then), other=_negate_assertions(stmt.other))
-        if isinstance(stmt, c.Either):
-            return replace(stmt, branches=tuple(map(_negate_assertions, stmt.branches)))
-        return replace(stmt, body=_negate_assertions(stmt.body)) if isinstance(stmt, c.For) else stmt
+        return map_blocks(stmt, _negate_assertions)
 
     return tuple(map(rewrite, block))

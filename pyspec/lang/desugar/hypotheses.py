@@ -14,10 +14,11 @@ from typing import Literal
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.core.walk import expressions
 from pyspec.lang.desugar.completes import TRUE
-from pyspec.lang.desugar.conformance import conj, fits, has_value, inner_types
+from pyspec.lang.desugar.conformance import conj, fits, has_value
 from pyspec.lang.desugar.lower import op
 
 #: "type": the constant is a value of its type. "definition": it has its default value.
@@ -86,5 +87,5 @@ def _list_ranges(of: t.Type, span: Span) -> Iterator[RangeHypothesis]:
                 condition = op("implies", BOOL, span, has_keys, inner.condition)
                 yield replace(inner, keys=(*inner.keys, of.key), condition=condition)
     elif isinstance(of, t.Record | t.Tuple):
-        for part in inner_types(of):
+        for part in type_parts(of):
             yield from _list_ranges(part, span)

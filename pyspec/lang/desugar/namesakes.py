@@ -11,8 +11,8 @@ from dataclasses import replace
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
+from pyspec.lang.core.type_walk import type_parts
 from pyspec.lang.core.typeops import BOOL, same, value_type
-from pyspec.lang.desugar.conformance import inner_types
 from pyspec.lang.desugar.lower import op
 from pyspec.lang.typing.names import short
 
@@ -58,8 +58,8 @@ def _convert_parts(whole: c.Local, wanted: t.Type, span: Span, depth: int) -> c.
         key = c.Local(value_type(wanted.key), c.Binder(f"part..at{depth}"), span=span)
         held = op("map.at", value_type(known.value), span, whole, convert(key, known.key, span, depth))
         return c.MapComp(wanted, key.name, convert(held, wanted.value, span, depth), span=span)
-    (item_type,) = inner_types(known)
-    (wanted_item,) = inner_types(wanted)
+    (item_type,) = type_parts(known)
+    (wanted_item,) = type_parts(wanted)
     if isinstance(known, t.Option):
         absent = op("eq", BOOL, span, whole, c.Lit(known, None, span=span))
         present = convert(op("unwrap", value_type(item_type), span, whole), wanted_item, span, depth)

@@ -22,7 +22,7 @@ from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.substitute import Unfolder, map_blocks
 from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.core.walk import tabulate_reads, variables_read_by_table, variables_written
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
@@ -124,14 +124,10 @@ class _StepCounter:
         span = stmt.span
         move = c.Assign(_MOVED, (), TRUE, span=span)
         match stmt:
-            case c.If():
-                stmt = replace(stmt, then=self._mark_block(stmt.then), other=self._mark_block(stmt.other))
-            case c.Either():
-                stmt = replace(stmt, branches=tuple(map(self._mark_block, stmt.branches)))
             case c.For() if any(map(self._is_transfer, stmt.body)):
                 yield c.If(_is_occupied(stmt.domain), (move,), (), span=span)
-            case c.For():
-                stmt = replace(stmt, body=self._mark_block(stmt.body))
+            case c.If() | c.Either() | c.For():
+                stmt = map_blocks(stmt, self._mark_block)
             case c.Assign() if self._is_transfer(stmt):
                 yield move
             case c.Assign() if stmt.var in self._queues:  # `disconnect`

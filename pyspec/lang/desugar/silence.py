@@ -20,7 +20,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.forging_costs import ForgingCause
 from pyspec.lang.core.polarity import Polarity
-from pyspec.lang.core.substitute import Unfolder
+from pyspec.lang.core.substitute import Unfolder, map_blocks
 from pyspec.lang.core.temporal import CHANGING, FAIRNESS, OR_STUTTER, is_temporal
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children, descendants
@@ -229,14 +229,8 @@ class _Silence:
     def _restrict_block(self, block: c.Block, action: c.Action) -> c.Block:
         restricted: list[c.Stmt] = []
         for stmt in block:
-            if isinstance(stmt, c.If):
-                then = self._restrict_block(stmt.then, action)
-                stmt = replace(stmt, then=then, other=self._restrict_block(stmt.other, action))
-            elif isinstance(stmt, c.Either):
-                stmt = replace(stmt, branches=tuple(self._restrict_block(branch, action) for branch in stmt.branches))
-            elif isinstance(stmt, c.For):
-                stmt = replace(stmt, body=self._restrict_block(stmt.body, action))
-            elif isinstance(stmt, c.When | c.Any | c.Let):
+            stmt = map_blocks(stmt, lambda inner: self._restrict_block(inner, action))
+            if isinstance(stmt, c.When | c.Any | c.Let):
                 # Only these can read a message that counts as sent and disable a step. A type that the condition of an
                 # `if`, the domain of a loop or an assignment reads is forged by steps.
                 parts = {k: v for k in ("cond", "domain", "value") if (v := getattr(stmt, k, None)) is not None}

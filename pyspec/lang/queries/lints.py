@@ -11,7 +11,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
 from pyspec.lang.core.flaw_edits import explain_stale
-from pyspec.lang.core.type_walk import messages_in
+from pyspec.lang.core.type_walk import messages_in, type_parts
 from pyspec.lang.core.walk import children, descendants, descendants_through_calls, tabulate_reads, variables_named
 
 _STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
@@ -193,22 +193,10 @@ def _exprs_of(kind: t.Type) -> Iterator[object]:
     """Constant expressions inside a type: bounds and capacities."""
     if isinstance(kind, t.Range):
         yield from (kind.lo, kind.hi)
-    for part in _parts(kind):
+    for part in type_parts(kind):
         yield from _exprs_of(part)
     if isinstance(kind, (t.Set, t.Bag, t.Seq)):
         yield kind.capacity
-
-
-def _parts(kind: t.Type) -> tuple[t.Type, ...]:
-    if isinstance(kind, (t.Option, t.Set, t.Bag, t.Seq)):
-        return (kind.item,)
-    if isinstance(kind, t.Tuple):
-        return kind.items
-    if isinstance(kind, t.Map):
-        return (kind.key, kind.value)
-    if isinstance(kind, t.Record):
-        return tuple(k for _, k in kind.fields)
-    return kind.cases if isinstance(kind, t.Union) else ()
 
 
 def _used_names(spec: c.Spec) -> tuple[set[str], set[str]]:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.walk import children, descendants
 from pyspec.model.data.domains import bound, cardinality
 from pyspec.model.data.errors import EvaluationError
@@ -83,11 +84,6 @@ def facts_of(value: Value) -> Facts:
     named = zip(value._names, value._values) if isinstance(value, Rec) else ()
     items = enumerate(value) if type(value) is tuple else named
     return {(): value} | {(key, *path): fact for key, item in items for path, fact in facts_of(item).items()}
-
-
-def operands(expr: object, *names: str) -> tuple[core.Expr, ...]:
-    """The operands of `expr` if it is one of these operators; otherwise ()."""
-    return expr.args if isinstance(expr, core.Op) and expr.op in names else ()
 
 
 def is_literal(expr: core.Expr, value: object) -> bool:

@@ -13,10 +13,11 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.failures import error_kinds
 from pyspec.lang.core.formulas import list_conjuncts
 from pyspec.lang.core.operators import OPERATORS
+from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.walk import children, locals_in
 from pyspec.model.data.domains import member, needs_check
 from pyspec.model.instances.failures import is_ruled_out
-from pyspec.native.reduction.accesses import Accesses, Mode, Names, is_literal, operands
+from pyspec.native.reduction.accesses import Accesses, Mode, Names, is_literal
 
 
 class Guards:

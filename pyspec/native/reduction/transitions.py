@@ -17,12 +17,13 @@ from functools import cache
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import list_conjuncts
+from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.values import Value, ordered
 from pyspec.model.instances.instance import Instance
-from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, Place, facts_of, operands
+from pyspec.native.reduction.accesses import COMMUTING, Access, Accesses, Facts, Mode, Place, facts_of
 from pyspec.native.reduction.guards import Guards, may_fail, not_empty
 
 #: The maximum number of transitions of one action.

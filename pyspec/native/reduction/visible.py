@@ -10,10 +10,10 @@ from collections import defaultdict
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import children
 from pyspec.model.instances.instance import Instance
-from pyspec.native.reduction.accesses import operands
 
 
 def visible(instance: Instance) -> tuple[frozenset[str], tuple[core.Expr, ...]]:

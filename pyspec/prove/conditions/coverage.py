@@ -7,7 +7,7 @@ from collections.abc import Container, Iterator
 from pyspec.base.scope import ONLY_SEARCHED, SkippedClaim
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import bodies, expressions
 from pyspec.lang.queries.forged import forging_assumptions
 from pyspec.lang.queries.unparse import expr_text
@@ -65,7 +65,7 @@ def _lines(spec: core.Spec) -> Iterator[str]:
         yield f"{', '.join(searched)}; `pyspec check` searches a model"
     if not spec.actions:
         return
-    capped = [var.name for var in spec.vars if any(map(_capped, _types(var.type)))]
+    capped = [var.name for var in spec.vars if any(map(_capped, nested_types(var.type)))]
     if capped:
         yield f"steps that exceed the capacity of {', '.join(capped)} are ignored"
     if _has_unbounded_integers(spec):
@@ -81,7 +81,7 @@ def skipped(spec: core.Spec, *, finite: bool) -> tuple[SkippedClaim, ...]:
     bounded = bounded_variables(spec, finite=finite)
     if bounded:
         claims.append(SkippedClaim(BEYOND_CAPACITY, f"the proof assumes the capacity of {', '.join(bounded)}"))
-    unbounded = [var.name for var in spec.vars if var.name not in bounded and any(map(_capped, _types(var.type)))]
+    unbounded = [var.name for var in spec.vars if var.name not in bounded and any(map(_capped, nested_types(var.type)))]
     claims += [SkippedClaim(f"overflow of {name}", UNBOUNDED, excused=True) for name in unbounded]
     if _has_unbounded_integers(spec):
         claims.append(SkippedClaim("overflow of integers", UNBOUNDED, excused=True))
@@ -96,19 +96,13 @@ def bounded_variables(spec: core.Spec, *, finite: bool) -> list[str]:
             return finite and _capped(of) and cardinality(of.item) <= COUNTED
         return _capped(of)
 
-    return [var.name for var in spec.vars if any(map(is_assumed, _types(var.type)))]
+    return [var.name for var in spec.vars if any(map(is_assumed, nested_types(var.type)))]
 
 
 def _has_unbounded_integers(spec: core.Spec) -> bool:
     domains = (node.of for body in bodies(spec) for node in expressions(body) if isinstance(node, core.Domain))
-    return any(isinstance(part, ty.Int) for of in (*(var.type for var in spec.vars), *domains) for part in _types(of))
-
-
-def _types(of: ty.Type) -> Iterator[ty.Type]:
-    """Yields a type and all types nested in it."""
-    yield of
-    for part in type_parts(of):
-        yield from _types(part)
+    types = (*(var.type for var in spec.vars), *domains)
+    return any(isinstance(part, ty.Int) for of in types for part in nested_types(of))
 
 
 def _capped(of: ty.Type) -> bool:

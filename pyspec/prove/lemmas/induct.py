@@ -17,6 +17,7 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import descendants, rewritten
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
@@ -34,7 +35,6 @@ from pyspec.prove.encoding.encode import Env
 from pyspec.prove.encoding.execute import Run
 from pyspec.prove.encoding.logic import Truth, array, conj, disj, implies, neg
 from pyspec.prove.encoding.structure import lift
-from pyspec.prove.lemmas.relational.predicates import all_parts
 from pyspec.prove.lemmas.worlds import SmallInstance, World
 
 #: The limit of one solver call, in seconds of work.
@@ -100,7 +100,7 @@ class Induction:
         self._actions = {action.name: action for action in made.spec.actions}
         self._list_runs = cache(lambda name: [run for run, _ in problem.runs(self._actions[name])])
         # An `int` has a range only in an instance, so leaving it is no error for any size.
-        unbounded = {var.name for var in small.spec.vars if ty.Int() in all_parts(var.type)}
+        unbounded = {var.name for var in small.spec.vars if ty.Int() in nested_types(var.type)}
         stores = (node for node in descendants(small.spec.actions) if isinstance(node, core.Assign))
         self._harmless = {store.span for store in stores if store.var in unbounded}
         self._assert(conj(formula for _, formula in (*problem.types(), *problem.induction())))

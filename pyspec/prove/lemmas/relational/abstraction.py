@@ -12,9 +12,10 @@ from dataclasses import replace
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import spell_binders
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import locals_in, tabulate_reads, variables_read_by_table, variables_written
 from pyspec.prove.conditions.parts import conjuncts
-from pyspec.prove.lemmas.relational.predicates import all_parts, list_sequences
+from pyspec.prove.lemmas.relational.predicates import list_sequences
 from pyspec.prove.lemmas.vocabulary import domain
 
 
@@ -84,7 +85,7 @@ class _Abstraction:
                     core.Let(name=name, value=core.Expr(type=of))
                     | core.Any(var=name, domain=core.Expr(type=ty.Set(item=of)))
                 ):
-                    if any(isinstance(part, ty.Seq | ty.Bag | ty.Int) for part in all_parts(of)):
+                    if any(isinstance(part, ty.Seq | ty.Bag | ty.Int) for part in nested_types(of)):
                         unknown |= {name}
                     else:
                         yield core.Any(name, domain(of), None)

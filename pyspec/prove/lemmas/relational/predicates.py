@@ -13,7 +13,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import op
-from pyspec.lang.core.type_walk import type_parts
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import expressions, variables_named, variables_read
 from pyspec.lang.queries.unparse import type_text
 from pyspec.prove.lemmas import mined
@@ -63,19 +63,12 @@ def applies(spec: core.Spec) -> bool:
 
 def list_sequences(spec: core.Spec) -> set[str]:
     """The variables that hold sequences or bags."""
-    return {var.name for var in spec.vars if any(isinstance(of, ty.Seq | ty.Bag) for of in all_parts(var.type))}
+    return {var.name for var in spec.vars if any(isinstance(of, ty.Seq | ty.Bag) for of in nested_types(var.type))}
 
 
 def stored_types(spec: core.Spec) -> list[ty.Type]:
     """The types of the variables, and all their parts."""
-    return list(dict.fromkeys(part for var in spec.vars if var.kind != "budget" for part in all_parts(var.type)))
-
-
-def all_parts(of: ty.Type) -> Iterator[ty.Type]:
-    """A type and the types that it is made of, at any depth."""
-    yield of
-    for part in type_parts(of):
-        yield from all_parts(part)
+    return list(dict.fromkeys(part for var in spec.vars if var.kind != "budget" for part in nested_types(var.type)))
 
 
 def vocabulary(spec: core.Spec, idle: set[str], count: dict[str, int]) -> list[Predicate]:

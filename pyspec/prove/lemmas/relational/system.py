@@ -12,6 +12,7 @@ from typing import Any
 from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.type_walk import nested_types
 from pyspec.lang.core.walk import variables_written
 from pyspec.model.data.domains import values_of
 from pyspec.model.instances.sizes import Sizes
@@ -19,7 +20,7 @@ from pyspec.prove.conditions import free
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.counterexamples.sizes import instance
 from pyspec.prove.lemmas.relational.circuit import FALSE, TRUE, Choice, Circuit, GaveUp
-from pyspec.prove.lemmas.relational.predicates import NUMBER, Predicate, all_parts, sort_of
+from pyspec.prove.lemmas.relational.predicates import NUMBER, Predicate, sort_of
 from pyspec.prove.lemmas.relational.quorums import with_any_quorums
 from pyspec.prove.lemmas.relational.symbolic import NEXT, Env, Members, Table, Translator, variable
 from pyspec.prove.lemmas.samples import unconstrained, with_defaults
@@ -69,11 +70,13 @@ class System:
             raise GaveUp(f"there is no instance with {sizes.text()}")
         self.spec, self.sizes, self.predicates = free.opened(made, chosen).spec, sizes, predicates
         declared = {var.name: var.type for var in spec.vars if var.kind != "budget"}
-        types = (zip(all_parts(declared[v.name]), all_parts(v.type)) for v in made.spec.vars if v.name in declared)
+        types = (
+            zip(nested_types(declared[v.name]), nested_types(v.type)) for v in made.spec.vars if v.name in declared
+        )
         self.values = {sort_of(of): values_of(it) for pairs in types for of, it in pairs if isinstance(of, NUMBER)}
         self.values |= {sort_of(spec.types[name]): values_of(made.sort(name)) for name in spec.sorts}
         self.count = {sort.name: len(values) for sort, values in self.values.items()}
-        self._unbounded = {variable(var.name) for var in spec.vars if ty.Int() in all_parts(var.type)}
+        self._unbounded = {variable(var.name) for var in spec.vars if ty.Int() in nested_types(var.type)}
         self.circuit, self._until = Circuit(), until
         self.t = Translator(self.circuit, made.spec)
         self.before: Env = {}

@@ -103,11 +103,11 @@ def _write_table(out: Printer, report: ProofReport) -> None:
 
 def _describe_dependents(dependents: Sequence[ClaimProofReport], width: int) -> Line:
     """One row for all claims that are proved from unproved ones."""
-    from pyspec.prove.dependencies import property_name
+    from pyspec.prove.conditions.hypotheses import property_of
 
     names = {claim["name"] for claim in dependents}
     needs = list(dict.fromkeys(label for claim in dependents for label in claim["needs"]))
-    roots = [label for label in needs if property_name(label) not in names] or needs
+    roots = [label for label in needs if property_of(label) not in names] or needs
     first = dependents[0]
     label = plain(f"{first['kind']} {first['name']}") if len(dependents) == 1 else plural(len(dependents), "claim")
     word = "DEPENDS" if len(dependents) == 1 else "DEPEND"
