@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import secrets
+import shutil
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -15,7 +16,7 @@ from impl.raft.state import State
 from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.processes.host import Host
 from pyspec.runtime.processes.plan import NodePlan
-from pyspec.runtime.storage.claim import IDENTITY, claim
+from pyspec.runtime.storage.claim import IDENTITY, claim, has_log
 from pyspec.runtime.storage.volumes import Volumes
 
 NEWS_SECONDS = 1.0
@@ -29,6 +30,9 @@ def open_identity(plan: NodePlan, protocol: Protocol, initial: bytes) -> Identit
         held.callback(os.close, claim(plan.data, protocol.name, plan.name))
         found = identity.load(plan.data)
         if found is not None and wanted.compare_setup(found) is None:
+            if found.form < identity.FORM:
+                _keep_earlier(plan.data)
+                identity.save(found := replace(found, form=identity.FORM), plan.data)
             return found
         volumes = Volumes(plan.data, protocol.codec)
         held.callback(volumes.close)
@@ -41,17 +45,21 @@ def open_identity(plan: NodePlan, protocol: Protocol, initial: bytes) -> Identit
             difference = wanted.compare_setup(found) if records or len(found.folders) > 1 else None
         if difference is not None:
             raise ValueError(f"{plan.data.parent} belongs to a cluster with {difference}; these cannot be changed")
-        if found is None and not records and _find_receipt(plan).exists():
-            advice = f"restore it from a backup, or delete {_find_receipt(plan)} to begin again with the initial state"
+        if found is None and not records and plan.receipt.exists():
+            advice = f"restore it from a backup, or delete {plan.receipt} to begin again with the initial state"
             raise ValueError(f"{plan.data.parent} was emptied, and no other node has its data: {advice}")
+        _keep_earlier(plan.data)
         made = replace(wanted, folders={plan.name: ADOPTED if records else secrets.token_hex(8)})
         identity.save(made, plan.data)
         return made
 
 
-def _find_receipt(plan: NodePlan) -> Path:
-    """Return the file that shows that the only member of a cluster has had a folder. No peer could say so."""
-    return plan.data.parent.with_suffix(".created")
+def _keep_earlier(data: Path) -> None:
+    """Copy the data of an earlier release. A call in its log may raise when it is replayed, and then has no effect."""
+    kept, draft = data.with_suffix(".earlier"), data.with_suffix(".tmp")
+    if has_log(data) and not kept.exists():
+        shutil.copytree(data, draft, dirs_exist_ok=True)
+        draft.rename(kept)
 
 
 class Admission:
@@ -69,8 +77,8 @@ class Admission:
 
     def begin(self) -> str | None:
         """Check the log that the node has loaded. Return the reason if it must stop."""
-        if len(self._plan.members) == 1:
-            _find_receipt(self._plan).touch()
+        if len(self._plan.members) == 1:  # no peer could tell it later that it was emptied
+            self._plan.receipt.touch()
         self._admit()
         return self._check_log(self._known)
 
@@ -114,7 +122,7 @@ class Admission:
                 self._known = before
                 return problem
             self.host.wire.greet_all()
-            self._admit()
+        self._admit()
         return None
 
     def _check_log(self, known: Identity) -> str | None:
@@ -125,14 +133,15 @@ class Admission:
     def _stop(self, evidence: str) -> str:
         lost = f"{self._plan.data.parent} was emptied, replaced or restored from a backup: {evidence}"
         advice = f"{self._plan.name} could undo acknowledged writes, so it has stopped"
-        steps = f"stop all nodes, and delete its folder and data/{IDENTITY} in each of the others"
-        then = "start those, submit one write, and then start this node"
-        self.host.fail(RuntimeError(f"{lost}. {advice}. To replace it, {steps}; {then}"))
+        steps = f"stop all nodes, delete its folder and data/{IDENTITY} in each of the others, and start all again"
+        self.host.fail(RuntimeError(f"{lost}. {advice}. To replace it, {steps}"))
         return "this node has lost data"
 
     def _note_progress(self) -> None:
         s: State = self.host.state
         stored = {node: min(one.match, s.commit) for node, one in s.progress.items()}
+        # With a committed entry of this term, a node has every write that an earlier leader acknowledged.
+        stored = {node: count for node, count in stored.items() if s.log.term_at(count) == s.term}
         self._known = self._known.learn(self._plan.name, replace(self._known, stored=stored))
 
     def _save_now(self) -> str | None:

@@ -35,6 +35,7 @@ class Identity:
     folders: dict[str, str] = field(default_factory=dict)
     stored: dict[str, int] = field(default_factory=dict)
     witnesses: list[str] = field(default_factory=list)
+    form: int = FORM
 
     def compare_setup(self, other: "Identity") -> str | None:
         """Say which members or initial state `other` has instead of these, if any."""
@@ -57,9 +58,13 @@ class Identity:
         return replace(self, folders=folders, stored=stored, witnesses=sorted(witnesses))
 
     def list_awaited(self) -> list[str]:
-        """Return the members for which a node with an empty log waits."""
+        """Return the members for which a node with an empty log waits.
+
+        An adopted folder cannot tell whether that node was emptied. So the adopted ones must first agree without it.
+        """
         unknown = [node for node in self.members if node not in self.folders]
-        return unknown or [node for node in self.members if node not in self.witnesses]
+        unsettled = [node for node, folder in self.folders.items() if folder == ADOPTED and not self.stored.get(node)]
+        return unknown or [node for node in self.members if node not in self.witnesses] or unsettled
 
 
 def parse(data: Any) -> Identity:
@@ -76,7 +81,7 @@ def load(folder: Path) -> Identity | None:
     try:
         data = json.loads(path.read_bytes())
         if data["form"] <= FORM:
-            return parse(data)
+            return replace(parse(data), form=data["form"])
     except FileNotFoundError:
         return None
     except (ValueError, LookupError, TypeError, AttributeError) as problem:
@@ -86,7 +91,7 @@ def load(folder: Path) -> Identity | None:
 
 def save(identity: Identity, folder: Path) -> None:
     """Write the identity, atomically and durably."""
-    replace_file(folder / IDENTITY, json.dumps({"form": FORM, **asdict(identity)}).encode() + b"\n")
+    replace_file(folder / IDENTITY, json.dumps(asdict(identity)).encode() + b"\n")
 
 
 def find_contradiction(members: list[str], records: tuple[Any, ...], journal: Path) -> str | None:

@@ -5,8 +5,9 @@ Otherwise the next leader would run the same function, and lose its office too.
 
 import contextvars
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from typing import Any, Self
+from typing import Self
 
+from impl.shared.effects import PackedState
 from impl.shared.machine import StateMachine
 from pyspec.runtime.core.effects import Command
 
@@ -22,7 +23,7 @@ class Background:
         self._prepare = machine.prepare
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="writes")
         self._job: Future[tuple[Command, ...] | None] | None = None
-        self._asked: tuple[Any, tuple[Command, ...]] | None = None
+        self._asked: tuple[PackedState, tuple[Command, ...]] | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -30,8 +31,10 @@ class Background:
     def __exit__(self, *exception: object) -> None:
         self._thread.shutdown(wait=False)
 
-    def prepare(self, value: Any, commands: tuple[Command, ...]) -> tuple[Command, ...] | None:
+    def prepare(self, value: PackedState, commands: tuple[Command, ...]) -> tuple[Command, ...] | None:
         """Return what the machine's `prepare` does, or None if that takes longer."""
+        if value.old_calls is not None:  # see `impl.shared.replay`
+            return self._prepare(value, commands)
         # After a change of leader, the last job may have been for another batch or another state.
         if self._job is None or (self._job.done() and self._asked != (value, commands)):
             self._asked = (value, commands)

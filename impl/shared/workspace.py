@@ -4,6 +4,7 @@ Unpacking takes several times as long as packing, so the unpacked value is kept 
 it is just what unpacking would give, which is checked whenever it is packed. Otherwise it is thrown away.
 """
 
+import reprlib
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -15,6 +16,7 @@ from pyspec.runtime.core.effects import Failure, Result
 
 BYTES_PER_CALL = 1 << 15
 """One more call shares a packing for each so many bytes of state. Packing these costs about as much as logging it."""
+LONGEST_FAILURE = 10_000
 
 
 class Call(NamedTuple):
@@ -25,9 +27,13 @@ class Call(NamedTuple):
 
 
 class Workspace:
-    """The unpacked states of one node. One thread may run writes while another runs reads."""
+    """The unpacked states of one node. One thread may run writes while another runs reads.
 
-    def __init__(self) -> None:
+    An exception of a function is that call's result, unless it is among the `fatal` ones.
+    """
+
+    def __init__(self, fatal: tuple[type[BaseException], ...] = (KeyboardInterrupt,)) -> None:
+        self._fatal = fatal
         # Each state's bytes, and its value in a list of one item. A leader reads one state and writes a later one.
         self._kept: deque[tuple[bytes, list[Any]]] = deque(maxlen=2)
         self._lock = threading.Lock()
@@ -47,7 +53,7 @@ class Workspace:
     def _run_group(self, data: bytes, calls: Sequence[Call], writes: bool) -> tuple[bytes, list[Result]]:
         """Run calls on one value, and pack it once."""
         box = self._take(data)
-        results = [_call(call, box) for call in calls]
+        results = [self._call(call, box) for call in calls]
         packed = plain.encode_in_place(box)
         has_failed = any(isinstance(result, Failure) for result in results)
         is_tidy = packed is not None and (not has_failed if writes else packed == data)
@@ -78,16 +84,21 @@ class Workspace:
                     return box
         return [plain.decode(data)]
 
+    def _call(self, call: Call, box: list[Any]) -> Result:
+        try:
+            return plain.encode(call.function(box[0], *plain.decode(call.arguments)))
+        except self._fatal:
+            raise
+        except BaseException as problem:  # noqa: BLE001  # not even `sys.exit` may stop one leader after the other
+            return _describe(call, problem)
 
-def _call(call: Call, box: list[Any]) -> Result:
-    try:
-        return plain.encode(call.function(box[0], *plain.decode(call.arguments)))
-    except KeyboardInterrupt:
-        raise
-    except BaseException as problem:  # noqa: BLE001  # not even `sys.exit` may stop one leader after the other
-        return _describe(call, problem)
+    def forgive(self) -> None:
+        """Let the functions that were not tidy share a packing again, at the risk that calls run twice."""
+        self._is_tidy = {name: True for name, is_tidy in self._is_tidy.items() if is_tidy}
 
 
 def _describe(call: Call, problem: BaseException) -> Failure:
-    text = f"ERR {call.function.__name__}() raised {problem!r}"
+    shown = reprlib.Repr()  # unlike `repr`, it survives a method that raises
+    shown.maxother = LONGEST_FAILURE
+    text = f"ERR {call.function.__name__}() raised {shown.repr(problem)}"
     return Failure(text.encode(errors="backslashreplace").decode())

@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from impl.shared import deltas, effects, plain, remembered, workspace
+from impl.shared import deltas, effects, plain, remembered, replay, workspace
 from impl.shared.functions import LACKING, Replicated
 from pyspec.runtime.core.effects import Failure
 
@@ -172,6 +172,31 @@ def test_a_retry_never_runs_again(monkeypatch: pytest.MonkeyPatch) -> None:
     assert pair.write(*calls) == [remembered.DROPPED, remembered.FORGOTTEN, remembered.DROPPED]
     assert plain.decode(pair.state.data)["heap"] == [1, 2, 3, 4, 4, 4]
     assert len(pair.state.done.marks) == 2
+
+
+def test_an_exception_that_cannot_be_shown_is_a_failure() -> None:
+    class Shy(Exception):
+        def __repr__(self):
+            raise KeyError
+
+    def fail(state):
+        raise Shy
+
+    (result,) = Pair(Replicated([], writes=[fail])).write(("id", fail))
+    assert result.text.startswith("ERR fail() raised <Shy")
+
+
+def test_a_long_replay_goes_in_slices_and_logs_what_raised(monkeypatch: pytest.MonkeyPatch, caplog: Any) -> None:
+    monkeypatch.setattr(replay, "SLICE_SECONDS", 0.0)
+    pair = Pair(Replicated(INITIAL, writes=[push, pop]))
+    calls = [(pop, 0), *((push, n) for n in range(40)), (pop, 0)]
+    old = [(*pair.replicated.build_command(f, [n], str(at)), None, 2) for at, (f, n) in enumerate(calls)]
+    pair.state, _ = pair.machine.execute(pair.state, (*old, old[1], old[-1]), 0, None)
+    assert pair.machine.prepare(pair.state, ()) is None
+    assert pair.machine.prepare(pair.state, ()) is None
+    assert pair.write(("new", pop, 0)) == [1]
+    assert plain.decode(pair.state.data)["pops"] == 2
+    assert "1 of 44 raised" in caplog.text
 
 
 def test_a_call_that_the_leader_lacks_may_be_retried_later() -> None:

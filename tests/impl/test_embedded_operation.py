@@ -205,6 +205,21 @@ async def test_an_emptied_node_forms_no_cluster_with_one_that_has_never_met_it(t
 
 
 @in_a_loop
+async def test_a_replacement_helps_no_node_to_lead_that_has_missed_a_write(tmp_path: Path) -> None:
+    members = choose_members("abc")
+    await write_once(members, tmp_path, "x")
+    shutil.rmtree(tmp_path / "a")
+    for name in "bc":
+        (tmp_path / name / "data" / "identity.json").unlink()
+    a, b, c = (RaftNode(QUEUE, name, members, tmp_path) for name in members)
+    async with a, b, c:
+        while a._host.wire.blocked:
+            await asyncio.sleep(0.01)
+        assert c._host.state.log.last >= b._host.state.commit > 0
+        assert await a.read(listed, timeout=None) == ["x"]
+
+
+@in_a_loop
 async def test_the_only_member_does_not_start_without_its_data(tmp_path: Path) -> None:
     node = RaftNode(QUEUE, "a", choose_members("a"), tmp_path)
     async with node:

@@ -23,7 +23,7 @@ def run_cluster(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.parametrize("words", ["restart n2", "node n2", "up raft --seconds 1"])
-@pytest.mark.parametrize("lost", ["n2", "n2/data", "n2/data/owner"])
+@pytest.mark.parametrize("lost", ["n2", "n2/data", "n2/data/log-00000000"])
 def test_a_node_without_its_data_does_not_start(tmp_path: Path, lost: str, words: str) -> None:
     cluster.create(tmp_path, "raft", 3, 0)
     (tmp_path / "n2" / "data" / "lost+found").mkdir()
@@ -34,9 +34,19 @@ def test_a_node_without_its_data_does_not_start(tmp_path: Path, lost: str, words
     assert not list(tmp_path.glob("*/pid"))
 
 
+def test_a_node_of_an_earlier_release_may_have_stored_nothing(tmp_path: Path) -> None:
+    node = cluster.create(tmp_path, "redlock", 3, 0).node(tmp_path, "n1")
+    for name in ("n1/data/log-00000000", "n1.created"):
+        (tmp_path / name).unlink()
+    node.check_data()
+    node.mark_created()
+    (node.data / "log-00000000").unlink()
+    with pytest.raises(PlanError, match="has lost its data"):
+        node.check_data()
+
+
 def test_a_new_plan_gives_no_folder_to_a_node_of_the_old_cluster(tmp_path: Path) -> None:
     cluster.create(tmp_path, "raft", 3, 0)
-    (tmp_path / "n1" / "log.jsonl").touch()
     shutil.rmtree(tmp_path / "n2")
     cluster.create(tmp_path, "raft", 3, 0)
     with pytest.raises(PlanError, match="has lost its data"):

@@ -184,7 +184,7 @@ def test_the_command_says_what_it_needs(tmp_path: Path) -> None:
     ):
         folder = tmp_path / f"{name}{size}"
         cluster.create(folder, name, size, 0)
-        (folder / "n2" / "data" / "owner").unlink(missing_ok=True)
+        (folder / "n2" / "data" / "log-00000000").unlink(missing_ok=True)
         assert message in refusal(folder, *words)
         assert not list(folder.glob("n*/data.*"))
 

@@ -23,7 +23,11 @@ def sign(table: dict[str, Any], key: str) -> None:
     table[key] = os.getpid()
 
 
-TABLE = Replicated({}, writes=[add, sign], reads=[get])
+def stamp(table: dict[str, Any], key: str) -> None:
+    table[key] = asyncio.get_running_loop().is_running()
+
+
+TABLE = Replicated({}, writes=[add, sign, stamp], reads=[get])
 
 
 async def serve(name: str, members: str, folder: str) -> None:

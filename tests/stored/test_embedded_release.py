@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -111,3 +112,32 @@ def test_a_cluster_whose_third_member_has_never_run_goes_on(release: Path, tmp_p
     for total, source in enumerate((release, ROOT), 1):
         with running(source, "a", members, tmp_path) as a, running(source, "b", members, tmp_path):
             assert a("add", "n") == total
+
+
+def test_old_calls_are_replayed_on_the_loop_and_the_old_data_is_kept(release: Path, tmp_path: Path) -> None:
+    members = choose_members("a")
+    with running(release, "a", members, tmp_path) as old:
+        old("stamp", "on the loop")
+    with running(ROOT, "a", members, tmp_path) as new:
+        assert new("get", "on the loop") is True
+    shutil.rmtree(tmp_path / "a" / "data")
+    (tmp_path / "a" / "data.earlier").rename(tmp_path / "a" / "data")
+    with running(release, "a", members, tmp_path) as old:
+        assert old("get", "on the loop") is True
+
+
+def test_a_missing_package_stops_the_replay(release: Path, tmp_path: Path) -> None:
+    with running(release, "a", choose_members("a"), tmp_path) as old:
+        old("add", "n")
+
+    def add(table: dict[str, Any], key: str) -> None:
+        raise ModuleNotFoundError("No module named 'elsewhere'")
+
+    async def main() -> None:
+        with pytest.raises(ModuleNotFoundError):
+            async with RaftNode(Replicated({}, writes=[add], reads=[get]), "a", choose_members("a"), tmp_path) as node:
+                await asyncio.gather(node.read(get, "n", timeout=None), return_exceptions=True)
+        async with RaftNode(TABLE, "a", choose_members("a"), tmp_path) as node:
+            assert await node.read(get, "n", timeout=None) == 1
+
+    asyncio.run(main())

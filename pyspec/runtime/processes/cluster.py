@@ -92,7 +92,7 @@ def create(
     )
     plans = [made.node(folder, name) for name in names]
     # If only the plan was lost, the cluster is not new, and a node without data has lost them.
-    if not any((node.data.parent / "log.jsonl").exists() for node in plans):
+    if not any(node.has_data for node in plans):
         for node in plans:
             _make_folder(node, protocol)
     certs.make(folder / "certs", names)
@@ -104,6 +104,7 @@ def _make_folder(node: NodePlan, protocol: str) -> None:
     """Give a new member its empty data folder, without which it cannot start."""
     node.keep_private()
     os.close(claim(node.data, protocol, node.name))
+    node.mark_created()
 
 
 def grow(folder: Path, member: bool = False) -> str:

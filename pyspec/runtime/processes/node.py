@@ -17,6 +17,7 @@ def run(name: str, folder: Path) -> int:
     node_plan = cluster_plan.node(folder, name)
     node_plan.check_data()
     node_plan.keep_private()
+    node_plan.mark_created()
     try:
         asyncio.run(serve(Host(cluster_plan.core(), node_plan, journal)))
     except Exception as problem:  # noqa: BLE001  # the last line of the log says why the node ended

@@ -9,13 +9,15 @@ traces/        n1.jsonl ..., if traces were asked for
 import ipaddress
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
 from pyspec.base.user_modules import Reference
 from pyspec.runtime.core import protocol as protocols
-from pyspec.runtime.storage.claim import was_created
+from pyspec.runtime.storage.claim import OWNER, has_log
+from pyspec.runtime.storage.disk import sync_folder
 from pyspec.runtime.storage.private import CERTIFICATES, keep_private
 
 FORM = 1
@@ -61,9 +63,27 @@ class NodePlan:
                 advice = "give `up` a --password, or set `password` in cluster.json"
                 raise PlanError(f"{self.name} would listen on {address}, beyond loopback, without a password: {advice}")
 
+    @property
+    def receipt(self) -> Path:
+        """The file beside the node's folder which shows that it has had a log."""
+        return self.data.parent.with_suffix(".created")
+
+    @property
+    def has_data(self) -> bool:
+        """Whether the node's folder has what it stored. Earlier releases made no log before the first record."""
+        return has_log(self.data) or ((self.data / OWNER).exists() and not self.receipt.exists())
+
+    def mark_created(self) -> None:
+        """Give the node an empty log if it has none, and the receipt."""
+        with suppress(OSError):  # a full disk: another start will do it
+            if not has_log(self.data):
+                (self.data / "log-00000000").touch(mode=0o600)
+                sync_folder(self.data)
+            self.receipt.touch()
+
     def check_data(self) -> None:
         """Raise PlanError if the node's folder was emptied. The node would have forgotten its votes and its writes."""
-        if was_created(self.data):
+        if self.has_data:
             return
         advice = f"start the other nodes with `restart`, then run `pyspec cluster replace {self.name}`"
         if len(self.peers) == 1:
@@ -72,8 +92,8 @@ class NodePlan:
 
     def keep_private(self) -> None:
         """Keep all that this node stores from git and from other users."""
-        own = ("cluster.json*", "certs", "traces") if self.client_address else ("certs", "*.created")
-        keep_private(self.certs.parent, *own, *self.peers)
+        own = ("cluster.json*", "traces") if self.client_address else ()
+        keep_private(self.certs.parent, *own, "certs", "*.created", *self.peers)
         keep_private(self.certs, *CERTIFICATES)
         keep_private(self.data.parent, "*")
         if self.trace is not None:

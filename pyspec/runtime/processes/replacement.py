@@ -21,7 +21,6 @@ from pyspec.runtime.processes import cluster, plan
 from pyspec.runtime.processes.certs import Signers
 from pyspec.runtime.processes.plan import PlanError
 from pyspec.runtime.storage import backup
-from pyspec.runtime.storage.claim import was_created
 from pyspec.runtime.storage.store import Corrupt
 
 T = TypeVar("T")
@@ -253,7 +252,7 @@ class Job:
         """Return the records on another node's disk."""
         data = self.folder / node / "data"
         try:
-            if not was_created(data):
+            if not self.plan.node(self.folder, node).has_data:
                 raise Corrupt(f"{data} is missing or was emptied")
             return backup.read(data, self.core.codec)
         except (Corrupt, OSError) as problem:

@@ -18,9 +18,9 @@ class Taken(Exception):
     """The folder is in use, or belongs to another node."""
 
 
-def was_created(folder: Path) -> bool:
-    """Whether a folder has an owner or records. A new disk has neither, though it may have other entries."""
-    return any(any(folder.glob(pattern)) for pattern in (OWNER, "log-*", "snapshot-*"))
+def has_log(folder: Path) -> bool:
+    """Whether a data folder has a log or a snapshot. A new disk has neither, though it may have other entries."""
+    return any(any(folder.glob(pattern)) for pattern in ("log-*", "snapshot-*"))
 
 
 def claim(folder: Path, protocol: str, node: str) -> int:

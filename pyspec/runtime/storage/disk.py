@@ -32,7 +32,7 @@ def _sync(descriptor: int, data_only: bool = False) -> None:
         os.fsync(descriptor)
 
 
-def _sync_folder(path: Path) -> None:
+def sync_folder(path: Path) -> None:
     folder = os.open(path, os.O_RDONLY)
     try:
         _sync(folder)
@@ -48,7 +48,7 @@ def replace_file(path: Path, data: bytes) -> None:
         file.flush()
         _sync(file.fileno())
     beside.rename(path)
-    _sync_folder(path.parent)
+    sync_folder(path.parent)
 
 
 class FileDisk:
@@ -74,7 +74,7 @@ class FileDisk:
         if name not in self._open:
             flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
             self._open[name] = os.open(self._folder / name, flags, 0o600)
-            _sync_folder(self._folder)
+            sync_folder(self._folder)
         return self._open[name]
 
     def append(self, name: str, data: bytes) -> None:
