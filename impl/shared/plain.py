@@ -45,7 +45,9 @@ def is_as_decoded(box: list[Any]) -> bool:
     """
     level = [box]
     for _ in range(DEEPEST):
-        level = [item for item in gc.get_referents(*level) if type(item) not in SCALARS]
+        # In shares, so that a large container of scalars is not sifted for the sake of its neighbours.
+        share = 1 + len(level) // 16
+        level = [item for at in range(0, len(level), share) for item in _list_compound(level[at : at + share])]
         if not level:
             return True
         if not CONTAINERS.issuperset(map(type, level)):
@@ -54,3 +56,9 @@ def is_as_decoded(box: list[Any]) -> bool:
         if max(map(sys.getrefcount, level)) > max(map(sys.getrefcount, unshared[:])):
             return False
     return False
+
+
+def _list_compound(containers: list[Any]) -> list[Any]:
+    """Return the keys and values that are no scalars. Seeing that there are none takes half as long as sifting."""
+    items = gc.get_referents(*containers)
+    return [] if set(map(type, items)) <= SCALARS else [item for item in items if type(item) not in SCALARS]
