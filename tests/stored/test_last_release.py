@@ -34,7 +34,8 @@ def release(tmp_path_factory):
 
 @pytest.fixture
 def run_release(release, tmp_path, monkeypatch):
-    shutil.copytree(release / "specs", tmp_path, dirs_exist_ok=True)
+    for system in ("raft", "paxos", "zookeeper", "two_phase_commit"):
+        shutil.copytree(release / "specs" / system, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     return partial(run_command, release)
 
