@@ -32,6 +32,14 @@ def run_in(source: Path, *words: str) -> None:
     subprocess.run([sys.executable, *words], cwd=source, env={**os.environ, "PYTHONPATH": str(source)}, check=True)
 
 
+def administer(folder: Path, node: str, command: str) -> None:
+    """Send a node an admin command, which the first releases call an order."""
+    try:
+        cluster.order(folder, node, "FAULT", "ADMIN", command)
+    except PlanError:
+        cluster.order(folder, node, "FAULT", "ORDER", command)
+
+
 class Rolling(Live):
     """A cluster whose nodes run this version or the release in `source`."""
 
@@ -51,13 +59,6 @@ class Rolling(Live):
             )
         self.children.append(process)
         cluster.record_process(self.folder, node, process)
-
-    def administer(self, node: str, command: str) -> None:
-        """Send a node an admin command, which the first releases call an order."""
-        try:
-            cluster.order(self.folder, node, "FAULT", "ADMIN", command)
-        except PlanError:
-            cluster.order(self.folder, node, "FAULT", "ORDER", command)
 
     def change(self, node: str, old: bool, kill: bool = False) -> None:
         """Stop or kill a node if it runs, start it in one of the versions, and wait until it answers."""

@@ -12,7 +12,7 @@ from pymongo.errors import WriteError
 from impl.zab.tree import Code
 from pyspec.runtime.processes import cluster
 from tests.impl.zookeeper.client import OPEN, Client
-from tests.stored.releases import SECOND, Rolling, checkout
+from tests.stored.releases import SECOND, Rolling, administer, checkout
 from tests.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -38,7 +38,7 @@ def elect_the_first(live: Rolling) -> bool:
     """Whether n1 leads. If another node won, which happens when the nodes start slowly, start a new election."""
     leader = live.leader()
     if leader != "n1":
-        live.administer(leader, "resign")
+        administer(live.folder, leader, "resign")
         cluster.order(live.folder, "n1", "FAULT", "ADMIN", "campaign")
     return leader == "n1"
 
