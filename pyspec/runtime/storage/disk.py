@@ -33,6 +33,7 @@ def _sync(descriptor: int, data_only: bool = False) -> None:
 
 
 def sync_folder(path: Path) -> None:
+    """Return once the names in a folder are durable."""
     folder = os.open(path, os.O_RDONLY)
     try:
         _sync(folder)
