@@ -5,7 +5,9 @@ from typing import Literal, NamedTuple
 
 from pyspec.base.source import NOWHERE, Span
 
-Severity = Literal["error", "warning"]
+#: An error makes the input invalid (exit code 2). With "unknown", pyspec cannot tell whether a claim holds (3); such a
+#: diagnostic is called a *doubt*. A warning is only advice.
+Severity = Literal["error", "unknown", "warning"]
 Cause = Literal["false assumption"]
 
 
@@ -24,11 +26,17 @@ class Overflow(NamedTuple):
         return self.needed < self.allowed
 
 
+class Remedy(NamedTuple):
+    """A line with which the user can settle a doubt, ready to paste."""
+
+    line: str
+    model: str = ""  # the model that gets it; empty if it stands by itself
+    file: str = ""  # empty for the file that was checked
+
+
 @dataclass(frozen=True, slots=True)
 class Diagnostic:
-    """An error or warning: a stable code (a key of `pyspec.base.codes.codes()`), a message, a span and an optional
-    hint.
-    """
+    """An error, a doubt or a warning. Its code is a key of `pyspec.base.codes.codes()`."""
 
     code: str
     message: str
@@ -37,8 +45,9 @@ class Diagnostic:
     severity: Severity = "error"
     notes: tuple[tuple[str, Span], ...] = field(default=())
     overflow: Overflow | None = field(default=None, compare=False, repr=False, kw_only=True)
-    #: The property whose verdict a warning qualifies. If that verdict is taken back, so is the warning.
+    #: The property whose verdict is in doubt. If that verdict is taken back, so is the doubt.
     claim: str | None = field(default=None, compare=False, repr=False, kw_only=True)
+    remedy: Remedy | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: Tells apart the errors that share a released code.
     cause: Cause | None = field(default=None, compare=False, repr=False, kw_only=True)
 

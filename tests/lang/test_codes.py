@@ -16,7 +16,7 @@ from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions.obligations import Obligations
 
 ROOT = Path(__file__).resolve().parents[2]
-USED = re.compile(r'"([EW]0\d{3})"')
+USED = re.compile(r'"([EUW]0\d{3})"')
 EXAMPLES = [entry for entry in codes().values() if entry.wrong]
 FIXED = [entry for entry in codes().values() if entry.fixed]
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, Remedy
 from pyspec.base.source import Span
 from pyspec.base.text import lines_in
 from pyspec.base.text import lines_of as split_lines
@@ -64,6 +64,8 @@ def to_json(diagnostic: Diagnostic) -> DiagnosticReport:
         ]
     if diagnostic.claim:
         report["claim"] = diagnostic.claim
+    if remedy := diagnostic.remedy:
+        report["remedy"] = {"line": remedy.line, "model": remedy.model, "file": remedy.file}
     if diagnostic.cause:
         report["cause"] = diagnostic.cause
     return report
@@ -85,6 +87,7 @@ def from_json(report: DiagnosticReport) -> Diagnostic:
         report["severity"],
         notes,
         claim=report.get("claim"),
+        remedy=Remedy(**report["remedy"]) if "remedy" in report else None,
         cause=report.get("cause"),
     )
 

@@ -43,8 +43,16 @@ class NoteReport(TypedDict):
     column: int
 
 
+class RemedyReport(TypedDict):
+    """A `Remedy`."""
+
+    line: str
+    model: str
+    file: str
+
+
 class DiagnosticReport(TypedDict):
-    """An error or a warning."""
+    """An error, a doubt or a warning."""
 
     code: str
     severity: Severity
@@ -57,6 +65,7 @@ class DiagnosticReport(TypedDict):
     hint: str | None
     notes: NotRequired[list[NoteReport]]
     claim: NotRequired[str]
+    remedy: NotRequired[RemedyReport]
     cause: NotRequired[Cause]
 
 
