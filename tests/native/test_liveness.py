@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import pyspec
 from pyspec.check import search
 from pyspec.lang import core, load_text
 from pyspec.model.data.domains import values_of
@@ -228,3 +229,38 @@ def test_an_error_in_a_state_that_the_view_hides(check: Any) -> None:
     assert (result.verdict, result.distinct) == ("violated", 2)
     assert result.error is not None and result.error_trace is not None
     assert (result.error.code, [s.action for s in result.error_trace.steps]) == ("E0601", [None, *["more"] * 3])
+
+
+AIDED = """protocol aided
+message Go from Liar to Worker via set
+byzantine role Liar:
+    idle: bool = true
+role Worker:
+    lit, turn, done: bool = false
+    fair action blink: lit = not lit
+    strongly fair action work:
+        when {guard}
+        turn = not turn
+        done = {finishes}
+liveness ends: {formula} all w in Worker: w.done
+model ci: Liar = 1, Worker = 1, byzantine = 1
+"""
+IS_TOLD = "(exists m in network.Go: true)"
+
+
+@pytest.mark.parametrize("formula", ["eventually", "true implies always eventually"])
+@pytest.mark.parametrize(
+    ("guard", "finishes", "verdict"),
+    [
+        (f"lit or {IS_TOLD}", "true", "holds"),
+        (IS_TOLD, "true", "violated"),
+        (f"lit or {IS_TOLD}", "done or lit", "violated"),
+    ],
+    ids=["an unaided step is owed", "an aided one is not", "an aided one counts as taken"],
+)
+def test_strong_fairness_with_byzantine_nodes_needs_no_interpreter(monkeypatch, formula, guard, finishes, verdict):
+    monkeypatch.setattr("pyspec.native.search.liveness.LARGEST", 0)
+    monkeypatch.setattr("pyspec.native.search.liveness.LARGEST_PART", 0)
+    model = pyspec.load(text=AIDED.format(guard=guard, finishes=finishes, formula=formula))
+    assert model.check(engine="python").verdict == verdict
+    assert model.check(engine="native").verdict == verdict

@@ -24,7 +24,7 @@ from pyspec.native.data.ctypes import stream_bits
 
 MOST_FORMULAS = 4096
 MOST_LABELS = 32  # of one step: runtime/cx.h
-NOT_FAIR = 2  # the kind of label that fairness ignores: BREAKS in runtime/graph.h
+NOT_FAIR, PAIRED, AIDED = 2, 3, 4  # kinds of labels in runtime/graph.h, where the first is BREAKS
 _UNLABELLED: WeakKeyDictionary[Em, Iterator[core.Action]] = WeakKeyDictionary()
 
 
@@ -99,15 +99,19 @@ def label(em: Em, params: list[V]) -> None:
                 _numbers(em, member)
             em.line(f"cx->strong[cx->labels] = {int(one.strong)}; cx->label[cx->labels++] = label; }}")
             if one.condition is not None:
-                _excuse(em, core.Call(t.Bool(), one.condition, member.values, span=one.span))
+                _excuse(em, core.Call(t.Bool(), one.condition, member.values, span=one.span), one.strong)
     em.line("}")
 
 
-def _excuse(em: Em, condition: core.Expr) -> None:
+def _excuse(em: Em, condition: core.Expr, is_strong: bool) -> None:
     """Unless the condition holds, replace the last label by one that is neither weakly nor strongly fair.
 
     The step then no longer counts as taken. Weak fairness does not need it to, since it is disabled in this state.
+    Strong fairness does, so there the label is only marked.
     """
+    if is_strong:
+        em.line(f"cx->strong[cx->labels - 1] = ({truth(em, condition)}) ? {PAIRED} : {AIDED};")
+        return
     em.line(f"if (!({truth(em, condition)})) {{")
     em.line(f"cx->strong[cx->labels - 1] = {NOT_FAIR}; cx->label[cx->labels - 1] = mix(~0ULL); }}")
 

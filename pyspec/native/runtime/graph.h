@@ -8,7 +8,9 @@
 #define LABEL_WORDS 1024
 enum { M_INITIAL = 1, M_INSIDE = 2, M_START = 4, M_FAIR = 8, M_MUST = 16, M_GOAL = 32, M_TRANSIENT = 64 };
 enum { EVENTUALLY, ALWAYS_EVENTUALLY, EVENTUALLY_ALWAYS, LEADS_TO, EVENTUALLY_ALWAYS_STEPS };
-enum { WEAK, STRONG, BREAKS }; /* a label: weakly fair, strongly fair, or of steps that break a formula */
+/* A label is weakly fair, strongly fair, or of steps that break a formula. A PAIRED one is strongly fair, and the next
+ * number is for its AIDED steps, which only a Byzantine node enables: they count as taken, but not as enabled. */
+enum { WEAK, STRONG, BREAKS, PAIRED, AIDED };
 enum { L_MEMORY = -1, L_ERROR = -2, L_UNKNOWN_STATE = -3, L_LABELS = -4, L_SPILLED = -5, L_LOG = -6 };
 
 typedef uint32_t N;

@@ -79,8 +79,11 @@ static void live_add_edges(Cx *cx, N to) {
         live_add(l, to, UNFAIR);
         return;
     }
-    for (int i = 0; i < cx->labels; i++) /* one edge for each fairness condition */
-        live_add(l, to, live_label(l, cx->label[i], cx->strong[i]));
+    for (int i = 0; i < cx->labels; i++) { /* one edge for each fairness condition */
+        int is_aided = cx->strong[i] == AIDED;
+        uint16_t label = live_label(l, cx->label[i], is_aided ? PAIRED : cx->strong[i]);
+        live_add(l, to, (uint16_t)(label + (is_aided && label != UNFAIR)));
+    }
 }
 
 /* Adds the edges to a successor of the current state. */

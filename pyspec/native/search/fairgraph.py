@@ -24,7 +24,7 @@ FAULTS = {
     -6: "the log of states cannot be read",
 }
 RESULTS = {"open": P, "build": I64, "path": U64, "labels": N, "breaks": N, "at": U64, "states": N, "edges": U64}
-WEAK, BREAKS = 0, 2  # kinds of labels
+WEAK, BREAKS, PAIRED = 0, 2, 3  # kinds of labels
 BATCH = 20_000  # states between two checks of the time limit
 STATE_BYTES, EDGE_BYTES, SLOT_BYTES = 52, 6, 4  # of the graph: runtime/graph.h
 
@@ -53,8 +53,6 @@ def memory(distinct: int, generated: int, slots: int) -> int:
 def _refuse_conditions(made: Generated) -> None:
     """Raise NoGraph for fairness that depends on Byzantine nodes in a way that the graph in C cannot express."""
     conditional = [one for one in fairness_of(made.em.spec) if one.condition is not None]
-    if any(one.strong for one in conditional):  # needs steps that count as taken, but not as enabled
-        raise NoGraph("strong fairness that depends on Byzantine nodes is decided only for small models")
     if conditional and "#define N_TRANSITIONS" in made.source:  # a reduced search takes every fair step as required
         raise NoGraph("fairness depends on Byzantine nodes")
 
@@ -98,7 +96,8 @@ class Paths:
             if kind == BREAKS and label != breaks:
                 continue
             ends = (N * 2)()
-            if self.lib.liveness_taken(self.handle, N(label), ends):
+            ways = (label, label + 1) if kind == PAIRED else (label,)
+            if any(self.lib.liveness_taken(self.handle, N(way), ends) for way in ways):
                 self._through(walk, (ends[0], ends[1]))
             elif kind == WEAK:
                 walk += self._path(walk[-1], FAIR, ANY, goal_marks=FAIR | GOAL)[1:]

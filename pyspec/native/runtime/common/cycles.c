@@ -58,6 +58,7 @@ static int live_examine(const Live *l, const N *state, N m, U *starved) {
     for (N b = 0; b < l->labels; b++) {
         U bit = (U)1 << (b & 63);
         if (l->strong[b] == BREAKS || (taken[b >> 6] & bit)) continue;
+        if (l->strong[b] == PAIRED && (taken[(b + 1) >> 6] >> ((b + 1) & 63) & 1)) continue;
         if (!l->strong[b]) {
             if (always[b >> 6] & bit) return DISCARD;
         } else if (sometimes[b >> 6] & bit) {

@@ -11,10 +11,11 @@ uint16_t live_label(Live *l, U hash, int strong) {
         i &= LABEL_SLOTS - 1;
         if (UNLIKELY(!__atomic_load_n(&l->hash[i], __ATOMIC_ACQUIRE))) {
             pthread_mutex_lock(&l->g->lock);
-            if (!l->hash[i] && whole->labels == UNFAIR) l->fault = L_LABELS;
+            if (!l->hash[i] && whole->labels + (strong == PAIRED) >= UNFAIR) l->fault = L_LABELS;
             else if (!l->hash[i]) {
                 l->name[i] = whole->labels;
                 l->strong[whole->labels++] = (uint8_t)strong;
+                if (strong == PAIRED) l->strong[whole->labels++] = BREAKS; /* which fairness ignores */
                 __atomic_store_n(&l->hash[i], hash, __ATOMIC_RELEASE);
             }
             pthread_mutex_unlock(&l->g->lock);
