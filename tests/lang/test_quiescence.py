@@ -44,7 +44,7 @@ ENDS = "liveness ends: eventually all m in Monitor: m.done\n"
 
 
 def save(folder: Path, text: str) -> Path:
-    path = folder / f"{text.split()[1]}.pspec"
+    path = folder / f"{text.split()[1].partition('(')[0]}.pspec"
     path.write_text(text)
     return path
 
@@ -223,6 +223,81 @@ def test_an_importer_cannot_take_runs_away(tmp_path: Path) -> None:
         "protocol mine\nimport detector\nfair on_Pong\ninvariant detector.accurate\nmodel ci: Server = 1, Monitor = 1\n"
     )
     assert "violated: accurate" in check(tmp_path, text).text
+
+
+HEARTBEAT = """module heartbeat(ON: bool)
+var tick, late: bool = false
+fair action beat:
+    when ON
+    tick = not tick
+action give_up:
+    when quiescent()
+    late = true
+"""
+
+
+@pytest.mark.parametrize("late", ["gave_up", "own.late"], ids=["in the protocol", "in the module"])
+@pytest.mark.parametrize("second", ["", " as extra"])
+def test_a_second_instance_of_a_module_takes_no_runs_away(tmp_path: Path, late: str, second: str) -> None:
+    save(tmp_path, HEARTBEAT)
+    timeout = "var gave_up: bool = false\naction time_out:\n    when quiescent()\n    gave_up = true\n"
+    save(tmp_path, f"protocol waiter\nimport heartbeat(false) as own\n{timeout}")
+    text = f"protocol mine\nimport waiter\nimport heartbeat(true){second}\ninvariant patient: not {late}\n"
+    assert check(tmp_path, text).exit_code == 1
+
+
+def test_each_instance_waits_for_its_own_steps(tmp_path: Path) -> None:
+    save(tmp_path, HEARTBEAT)
+    save(tmp_path, "module pair\nimport heartbeat(false) as calm\nimport heartbeat(true) as busy\n")
+    text = "protocol mine\nimport pair as p\ninvariant waits: not p.busy.late\nreachable fires: p.calm.late\n"
+    save(tmp_path, text)
+    assert check(tmp_path, text).exit_code == 0
+    assert check(tmp_path, text.replace("mine", "low") + "refines mine\n").exit_code == 0
+
+
+RESEND = """protocol resend
+network fifo
+message Hello from Node to Node
+role Node:
+    heard: set[Node] = {}
+    fair action greet:
+        when quiescent()
+        send Hello to others
+    fair on Hello from n: heard += {n}
+liveness meet: eventually all n in Node: n.heard == Node - {n}
+model ci: Node = 2
+"""
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        RESEND,
+        RESEND.replace("fair action", "fair greet\n    action"),
+        RESEND.replace("when quiescent()", "when is_calm()") + "def is_calm(): quiescent()\n",
+    ],
+    ids=["a fair action", "a line", "a function"],
+)
+def test_the_timer_of_each_node_gets_its_turn(tmp_path: Path, text: str) -> None:
+    result = check(tmp_path, text)
+    assert result.exit_code == 0
+    assert "assumed: strong fairness of greet" in result.text
+
+
+@pytest.mark.parametrize(
+    "guard", ["when lit and not quiescent()", "when lit and (quiescent() implies done)", "when lit"]
+)
+def test_a_guard_that_does_not_wait_for_it_keeps_weak_fairness(tmp_path: Path, guard: str) -> None:
+    text = f"""protocol flicker
+var lit, done, calm: bool = false
+fair action blink: lit = not lit
+fair action finish:
+    {guard}
+    calm = quiescent()
+    done = true
+liveness ends: eventually done
+"""
+    assert check(tmp_path, text).exit_code == 1
 
 
 @pytest.mark.parametrize("alias", ["", " as d"])

@@ -22,6 +22,7 @@ class RandomProtocol:
 
     def __init__(self, seed: int, byzantine: bool) -> None:
         self.rng = rng = random.Random(seed)
+        self._timeouts: set[str] = set()  # the actions that `quiescent()` guards, whose fairness is strong
         networks = self._choose_networks(byzantine)
         wanted = {"crashes": "", "losses": "lossy", "duplications": "duplicating", "disconnects": "fifo"}
         budgets = {b: 1 for b, word in wanted.items() if word in " ".join(networks.values()) and rng.random() < 0.4}
@@ -78,9 +79,12 @@ class RandomProtocol:
         self._declare(name, f"{fair}{head}", body)
         self.p.actions.append(Action(name, receives, [meaning for _, meaning in body]))
         if fair:
-            self.p.fairness.append(("strongly" in fair, lambda s: (s.node, s.args) if s.action == name else None))
+            is_strong = "strongly" in fair or name in self._timeouts
+            self.p.fairness.append((is_strong, lambda s: (s.node, s.args) if s.action == name else None))
 
     def _declare(self, name: str, head: str, body: list[Statement]) -> None:
+        if any(line.startswith("when") and "quiescent()" in line for lines, _ in body for line in lines):
+            self._timeouts.add(name)
         self.lines += [f"    {head}:", *(f"        {line}" for lines, _ in body for line in lines)]
         text = " ".join(line for lines, _ in body for line in lines)
         self.read_by[name] = {kind for kind in self.p.networks if f"{kind}(v = " in text or f"network.{kind}" in text}
@@ -167,6 +171,7 @@ class RandomProtocol:
             self.lines.append(f"{indent}{'strongly ' * strong}fair {', '.join(name + args for name in names)}")
             bags = {kind for kind, network in self.p.networks.items() if network.startswith("bag")}
             self.noticed |= {kind for kind in bags if f"on_{kind}" in names}
+            strong = strong or self._timeouts.issuperset(names)
             self.p.fairness.append((strong, lambda step: label(step) if step.action in names else None))
 
     # ---------------------------------------------------------------------------------------------- properties
@@ -232,6 +237,6 @@ class QuiescentProtocol(RandomProtocol):
         body = [(["when quiescent()"], lambda run: [run] * run.is_quiescent), self._effect()]
         self._declare("c", "fair action c(k: 0..1)", body)
         self.p.actions.append(Action("c", None, [meaning for _, meaning in body]))
-        self.p.fairness.append((False, lambda step: (step.node, step.args) if step.action == "c" else None))
+        self.p.fairness.append((True, lambda step: (step.node, step.args) if step.action == "c" else None))
         self.p.unnoticed = self.p.networks.keys() - self.noticed
         super()._fair_together()

@@ -194,7 +194,7 @@ def _run_phases(
     fairness = (*declared_fairness(linked.decls, out), *list_time_fairness(out))
     out.raise_if_errors()
     if names.quiescence:
-        define_quiescence(out, fairness)
+        fairness = define_quiescence(out, fairness)
     # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
     # variable, so it needs both to be final; and refinement uses the result.
     is_byzantine = _has_byzantine_role(out)
@@ -285,6 +285,10 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[StateObserver]:
             yield from (StateObserver(value, f"refines {a.alias}", claim=f"refines_{a.alias}") for value in values)
 
 
+def _define_abstract_quiescence(a: Abstract, below: Lowered) -> None:
+    define_quiescence(below, declared_fairness(a.decls, below), f"{a.alias}.")
+
+
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls + a.decls, diagnostics, linked.imports)
@@ -309,7 +313,7 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
         record_signatures(below)
         below.attempt(lambda: settle(below))
         if names.quiescence and not below.found:
-            below.attempt(lambda: define_quiescence(below, declared_fairness(a.decls, below)))
+            below.attempt(partial(_define_abstract_quiescence, a, below))
     diagnostics += below.found + constant_calls(below.functions, names)
     if diagnostics:
         raise SpecError(diagnostics)

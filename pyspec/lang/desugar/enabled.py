@@ -91,8 +91,8 @@ def _enabled(e: s.CallExpr, env: Env, want: Want) -> c.Expr:
     if word in ("always", "eventually", *FAIRNESS):
         hint = "it belongs in a `liveness` or an `assume`, outside of any predicate"
         raise error("E0430", f"the temporal operator `{word}` is not allowed here", e.span, hint)
-    if word == "quiescent":
-        return type_quiescent(e, env)
+    if word.rpartition(".")[2] == "quiescent":
+        return type_quiescent(e, env, word.removesuffix("quiescent"))
     if word not in ("enabled", "taken"):
         return _call(e, env, want)
     if len(e.args) != 1 or e.named:

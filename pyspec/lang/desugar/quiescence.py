@@ -5,7 +5,9 @@ It becomes an ordinary function of the state, so no engine, reduction or proof n
 - A step counts if it changes a variable, sends a message, or takes one from a bag or a channel. Faults do not count.
 - In the steps that it asks about, `quiescent()` is false. So the definition is not circular.
 - It is about the state in which a step begins, wherever it stands in the action.
-- It sees the fairness of its own file and of those that this imports. So an importer cannot take runs away.
+- It sees the fairness of its own instance of a file, and of those that this imports. So an importer cannot take runs
+  away, not even by a second instance of a module.
+- A fair action that it guards is strongly fair.
 
 Until the actions and their fairness are known, the function reads a variable of its own name. No statement writes that
 one, so whatever is derived from an action in the meantime keeps the call, and asks about the state before the step.
@@ -13,7 +15,7 @@ one, so whatever is derived from an action in the meantime keeps the call, and a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from functools import reduce
 from typing import Any
@@ -24,7 +26,7 @@ from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.substitute import Unfolder, map_blocks
 from pyspec.lang.core.typeops import BOOL, value_type
-from pyspec.lang.core.walk import tabulate_reads, variables_read_by_table, variables_written
+from pyspec.lang.core.walk import descendants, tabulate_reads, variables_read_by_table, variables_written
 from pyspec.lang.desugar.completes import FALSE, TRUE, Completion
 from pyspec.lang.desugar.fairness import Fairness
 from pyspec.lang.desugar.lower import Lowered, op
@@ -36,7 +38,7 @@ _MOVED = "(moved)"
 
 
 def declare_quiescence(out: Lowered) -> None:
-    """Add the function for each file that has used `quiescent()`. Actions and functions must be lowered."""
+    """Add the function for each instance that has used `quiescent()`. Actions and functions must be lowered."""
     uses = out.names.quiescence.values()
     out.functions += [c.Function(use.name, (), BOOL, c.StateVar(BOOL, use.name), span=use.span) for use in uses]
     out.names.is_quiescence_declared = True
@@ -51,15 +53,21 @@ def declare_quiescence(out: Lowered) -> None:
             raise error("E0436", f"the initial value of `{var.name}` cannot use `quiescent()`", var.span)
 
 
-def define_quiescence(out: Lowered, fairness: Sequence[Fairness]) -> None:
-    """Give those functions their bodies. The way of forging messages must not be chosen yet."""
+def define_quiescence(out: Lowered, fairness: Sequence[Fairness], prefix: str = "") -> tuple[Fairness, ...]:
+    """Give those functions their bodies, and return the fairness. The way of forging messages must not be chosen yet.
+
+    `prefix` stands before the names of a refined protocol.
+    """
     names = [use.name for use in out.names.quiescence.values()]
-    if names:
-        mark_synchrony(out, names)
+    mark_synchrony(out, names)
+    fairness = _give_turns(out, fairness, names)
+    imports = out.names.imports
+    homes = {a.name: imports.find_instance(a.name.removeprefix(prefix), a.span) for a in out.actions}
     bodies: dict[str, c.Expr] = {}
-    for file, use in out.names.quiescence.items():
-        files = {file, *out.names.imports.below.get(file, ())}
-        visible = [action for action in out.actions if action.span.file in files]
+    for instance, use in out.names.quiescence.items():
+        parts = imports.list_parts(instance)
+        files = {part.file for part in parts}
+        visible = [action for action in out.actions if homes[action.name] in parts]
         fair = {member.action for line in fairness if line.span.file in files for member in line.members}
         steps = [action for action in visible if action.name in fair and not _is_fault(action)]
         if not steps:
@@ -71,6 +79,48 @@ def define_quiescence(out: Lowered, fairness: Sequence[Fairness]) -> None:
     out.actions[:] = [_ask_before_writing(action, names, unfolder) for action in out.actions]
     doc = "Whether no fair step of a correct node is possible."
     out.functions[:] = [replace(f, body=bodies[f.name], doc=doc) if f.name in bodies else f for f in out.functions]
+    return tuple(fairness)
+
+
+def _give_turns(out: Lowered, fairness: Sequence[Fairness], names: Collection[str]) -> list[Fairness]:
+    """Make the fairness of timeouts strong.
+
+    One node's timeout ends the quiescence, and so disables those of the others for a while. With weak fairness it could
+    fire for ever and theirs never, which no real timer does. A condition that covers other steps too stays as it is.
+    """
+    bodies = {function.name: function.body for function in out.functions}
+    timeouts = {a.name for a in out.actions if a.step is None and _has_waiting_guard(a.body, names, bodies)}
+    out.actions[:] = [replace(a, fair="strong") if a.fair and a.name in timeouts else a for a in out.actions]
+    return [
+        replace(line, strong=True) if all(member.action in timeouts for member in line.members) else line
+        for line in fairness
+    ]
+
+
+def _has_waiting_guard(block: c.Block, names: Collection[str], bodies: Mapping[str, c.Expr]) -> bool:
+    """Whether quiescence helps some guard to hold. `when not quiescent()` makes no timeout."""
+    lets = {stmt.name: stmt.value for stmt in descendants(block) if isinstance(stmt, c.Let)}
+
+    def waits(e: c.Expr, is_positive: bool, called: frozenset[str]) -> bool:
+        match e:
+            case c.Call() if e.name in names:
+                return is_positive
+            case c.Call() | c.Local() if e.name not in called:
+                meaning = (bodies if isinstance(e, c.Call) else lets).get(e.name)
+                return meaning is not None and waits(meaning, is_positive, called | {e.name})
+            case c.Op(op="not", args=(inner,)):
+                return waits(inner, not is_positive, called)
+            case c.Op(op="implies", args=(premise, then)):
+                return waits(premise, not is_positive, called) or waits(then, is_positive, called)
+            case c.Op(op="and" | "or"):
+                return any(waits(arg, is_positive, called) for arg in e.args)
+            case c.IfExpr():
+                return waits(e.then, is_positive, called) or waits(e.other, is_positive, called)
+            case c.LetExpr() | c.Quant():
+                return waits(e.body, is_positive, called)
+        return False
+
+    return any(waits(stmt.cond, True, frozenset()) for stmt in descendants(block) if isinstance(stmt, c.When))
 
 
 def _is_fault(action: c.Action) -> bool:

@@ -10,9 +10,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import permutations
 from pathlib import Path
+from typing import NamedTuple
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
+
+
+class FileInstance(NamedTuple):
+    """One import of a file."""
+
+    file: str
+    prefix: str = ""  # what its aliases have put before each of its names, such as "outer.inner."
 
 
 @dataclass
@@ -21,16 +29,31 @@ class ImportGraph:
 
     below: dict[str, set[str]] = field(default_factory=dict)
     direct: dict[str, set[str]] = field(default_factory=dict, kw_only=True)  # only those that its own lines name
+    #: The same as `below`, with the aliases from that file down.
+    instances: dict[str, set[FileInstance]] = field(default_factory=dict, kw_only=True)
     library: set[str] = field(default_factory=set)  # the imported files of the library, and copies of them
     warnings: list[Diagnostic] = field(default_factory=list)
     #: The uses of a name that is a member of the file's own enum and of an imported one, and whether the own is meant.
     #: That is so only if no context tells them apart, which a first attempt at typing finds out.
     means_own_member: dict[Span, bool] = field(default_factory=dict)
 
-    def add(self, importer: str, imported: str) -> None:
+    def add(self, importer: str, imported: str, alias: str | None = None) -> None:
         """Record an import. Those of the imported file must be recorded already."""
+        parts = self.list_parts(FileInstance(imported, f"{alias}." if alias else ""))
+        self.instances.setdefault(importer, set()).update(parts)
         self.direct.setdefault(importer, set()).add(imported)
         self.below.setdefault(importer, set()).update({imported}, self.below.get(imported, ()))
+
+    def list_parts(self, whole: FileInstance) -> set[FileInstance]:
+        """An instance, and those that it imports, directly or not."""
+        inner = self.instances.get(whole.file, ())
+        return {whole, *(FileInstance(part.file, whole.prefix + part.prefix) for part in inner)}
+
+    def find_instance(self, name: str, place: Span) -> FileInstance:
+        """The instance that declares a full name. The place alone is the same in each instance of a module."""
+        known = (part for parts in self.instances.values() for part in parts if part.file == place.file)
+        prefixes = (part.prefix for part in known if name.startswith(part.prefix))
+        return FileInstance(place.file, max(prefixes, key=len, default=""))
 
     def shadows(self, own: Span, other: Span) -> bool:
         """Whether the file of one place imports the file of another."""

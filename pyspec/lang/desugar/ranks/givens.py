@@ -76,8 +76,8 @@ class BehaviourGivens:
                 self._read(renew_binders(formula), (), TRUE)
 
     def _is_added(self, fair: Fairness) -> bool:
-        places = (fair.span, *(self._actions[member.action].span for member in fair.members))
-        return any(map(self._additions.include, places))
+        actions = (self._actions[member.action] for member in fair.members)
+        return self._additions.include(fair.span) or any(self._additions.declare(a.name, a.span) for a in actions)
 
     def _read_added(self, name: str, formula: c.Expr) -> None:
         """Notes the parts `always p` about one state.
