@@ -112,3 +112,12 @@ def test_the_library_has_the_same_verdicts_without_shortcuts(monkeypatch, name):
     result = pyspec.load(name).check(recheck=True)
     assert result.verdict == "holds"
     assert result.compared
+
+
+@pytest.mark.parametrize(("last", "is_shared"), [(2, False), (11, True)])
+def test_it_says_if_it_shares_the_building_of_sets(last, is_shared):
+    action = f"action go:\n    any s in subsets(0..{last}) where len(s) == 1\n    size = len(s)\n"
+    result = pyspec.load(text=f"protocol p\nvar size: 0..3 = 0\n{action}invariant few: size < 2\n").check(
+        engine="python", recheck=True
+    )
+    assert (recheck.SHARES_SETS in [omission.reason for omission in result.skipped]) == is_shared

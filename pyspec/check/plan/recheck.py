@@ -15,6 +15,7 @@ this search never asks whether a shortcut would be allowed:
 | find ticks fine enough, or trust a cover       | also searches on finer ticks, in any case    |
 
 It shares the rest of the front end, the folding of constants, the interpreter, and its search for fair cycles.
+One shortcut is shared too, and the result lists it where it applies: large sets of subsets are built from the guards.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from pyspec.check.plan.real_runs import search_real_runs
 from pyspec.check.realtime.gaps import is_timed, read_rates
 from pyspec.check.realtime.subdivided import can_subdivide, keeps_meaning, subdivide
 from pyspec.lang import core
+from pyspec.model.choices.declarations import ChoiceNarrower
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.replay import EngineDisagreement
 from pyspec.model.traces.result import CheckResult, PropertyResult
@@ -42,6 +44,7 @@ PLAIN_STATES = 20_000
 #: Its time, likewise. States alone do not bound it: a single one may allow a million forged certificates.
 PLAIN_SECONDS = 120.0
 PLAIN_SEARCH = "the search without shortcuts"
+SHARES_SETS = "there are too many, so it also builds only those that the guards allow"
 HIDDEN_BY_VIEW = "a search without the model's view has another verdict"
 
 
@@ -73,6 +76,8 @@ def recheck(ledger: SearchLedger, interpret: InstanceSearch) -> None:
     if ledger.result.stopped_by in ("time", "interrupt"):
         ledger.omit(PLAIN_SEARCH, BUDGETS[ledger.result.stopped_by or ""])
         return
+    if ChoiceNarrower(ledger.instance.spec).narrow_spec() is not ledger.instance.spec:
+        ledger.omit(f"all subsets in {PLAIN_SEARCH}", SHARES_SETS)
     comparison = _PlainComparison(ledger, interpret)
     try:
         for plain in list_plain_instances(ledger.instance):
