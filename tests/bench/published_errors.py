@@ -27,9 +27,9 @@ from tests.bench.published import GROUPS, KINDS, PublishedError, read_errors
 from tests.nightly import shard
 
 CHECKOUT = Path(__file__).parents[2]
-ENDED_BY_BOUND = "W0807"
+ENDED_BY_BOUND = "U0807"
 #: A stuck design, a run that only a bound ends, and a violation that a higher bound may cure.
-NO_PROGRESS = ("W0802", ENDED_BY_BOUND, "W0808")
+NO_PROGRESS = ("W0802", ENDED_BY_BOUND, "U0808")
 
 
 @dataclass(frozen=True)

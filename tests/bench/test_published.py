@@ -138,10 +138,10 @@ def make_finding(outcome: str) -> dict[str, object]:
         (make_report(1, "stable_leader", properties=[make_property("cured")]), "missed", "accused"),
         (make_report(1, "stable_leader", larger=make_finding("stands")), "found", "accused"),
         (make_report(1, "stable_leader", larger=make_finding("cured")), "missed", "accused"),
-        (make_report(0, warnings=make_warnings("W0807")), "found", "warned"),
-        (make_report(3, larger={"warnings": make_warnings("W0807")}), "found", "warned"),
-        (make_report(0, warnings=make_warnings("W0807", "another")), "missed", "warned"),
-        (make_report(0, larger={"warnings": make_warnings("W0808")}), "missed", "warned"),
+        (make_report(0, warnings=make_warnings("U0807")), "found", "warned"),
+        (make_report(3, larger={"warnings": make_warnings("U0807")}), "found", "warned"),
+        (make_report(0, warnings=make_warnings("U0807", "another")), "missed", "warned"),
+        (make_report(0, larger={"warnings": make_warnings("U0808")}), "missed", "warned"),
         (make_report(0, warnings=make_warnings("W0802")), "missed", "warned"),
         (make_report(0, warnings=make_warnings("W0711")), "missed", "clean"),
     ],
@@ -152,8 +152,8 @@ def test_liveness_is_judged_by_warnings_too(report: dict[str, object], as_publis
 
 
 def test_a_line_says_that_a_warning_found_the_error() -> None:
-    report = make_report(0, warnings=make_warnings("W0807"))
-    assert judge_report(RAFT, report, repaired=False).detail == "warning W0807: no progress"
+    report = make_report(0, warnings=make_warnings("U0807"))
+    assert judge_report(RAFT, report, repaired=False).detail == "warning U0807: no progress"
 
 
 def test_a_kind_of_error_can_be_chosen() -> None:

@@ -1,9 +1,9 @@
-"""Whether higher bounds cure a counterexample to liveness."""
+"""Whether higher bounds cure a counterexample to liveness, or a deadlock."""
 
 import pytest
 
 import pyspec
-from pyspec.check.edge import cure
+from pyspec.check.plan import edges
 from pyspec.model.traces.steps import BeyondBounds
 from pyspec.run.reports.report import exit_code
 from tests.check import reporting
@@ -85,7 +85,6 @@ PREMISE = "goal: weakly_fair(taken(decide)) and weakly_fair(taken(time_out)) imp
 # Its timeouts wait for a leader that is up. Otherwise every round could time out.
 PATIENT = ROTATION.replace("when not decided and", "when down == leader() and")
 CURED = {
-    "a lease without grants": (LEASE, "lock.GRANTS"),
     "a last leader that is down": (PATIENT, "ROUNDS"),
     "fairness in an assumption": (ASSUMED.replace("when not decided and", "when down == leader() and"), "ROUNDS"),
     "fairness as a premise": (PATIENT.replace("fair action", "action").replace("goal: ", PREMISE), "ROUNDS"),
@@ -94,7 +93,7 @@ CURED = {
     "a heartbeat": (PATIENT + "var beat: bool = false\nfair action pulse: beat = not beat\n", "ROUNDS"),
     "a goal far beyond the bound": (COUNTER + "liveness goal: eventually n >= 9\n", "MAX"),
     "a request": (COUNTER + "liveness goal: n == 1 leads to n > 2\n", "MAX"),
-    "steps for ever": (COUNTER + "liveness goal: always eventually n' > n\n", "MAX"),
+    "a goal that is very far": (COUNTER + "liveness goal: eventually n >= 100\n", "MAX"),
     "an integer without a range": (COUNTER.replace("0..MAX", "int") + "liveness goal: eventually n == 4\n", "MAX"),
     "several turns for each node": (TURNS, "MAX"),
     "a countdown": (COUNTDOWN, "FUEL"),
@@ -120,6 +119,18 @@ STANDS = {
     .replace("round += 1", "round += 1\n    lost = false")
     .replace("when not decided and", "when lost and not decided and")
     + "var lost: bool = false\naction lose: lost = true\n",
+    "only some values of the bound": COUNTER + FLAG + "fair action finish: done = n == MAX and MAX % 3 != 2\n",
+    "one node takes all turns, and no other would do better": FLAG
+    + """bound MAX: int = 2
+var n: 0..MAX = 0
+role Node:
+    strongly fair action turn:
+        when n < MAX
+        n += 1
+        last = self
+var last: Node? = none
+model ci: Node = 2
+""",
     "nobody takes turns": COUNTER + FLAG + "action finish: done = true\n",
     "timeouts that may always come too early": ROTATION,
     "a premise": ROTATION.replace("Node = 3", "Node = 3\n    keep ROUNDS"),
@@ -130,45 +141,114 @@ STANDS = {
     ),
 }
 UNKNOWN = {
-    "a goal that is too far": COUNTER + "sort Node\nliveness goal: eventually n >= 100\nmodel ci: Node = 2\n",
+    "a lease without grants": (LEASE, "lock.GRANTS"),
+    "steps for ever": (COUNTER + "liveness goal: always eventually n' > n\n", "MAX"),
+    "steps that are not fair use it up first": (
+        COUNTER.replace("fair ", "") + FLAG + "fair action finish:\n    when n < MAX\n    done = true\n",
+        "MAX",
+    ),
 }
+DEADLOCK = TURNS.replace("liveness goal: eventually", "deadlock free\nterminal over:").replace("= 4", "= 3")
+
+
+def check(text):
+    return pyspec.load(text=f"protocol p\n{text}").check(engine="python", threads=1)
 
 
 def check_goal(text):
-    result = pyspec.load(text=f"protocol p\n{text}").check(engine="python", threads=1)
-    (goal,) = (prop for prop in result.properties if prop.name == "goal")
-    assert goal.verdict == "violated", result
+    (goal,) = (prop for prop in check(text).properties if prop.name == "goal")
     return goal
+
+
+def list_verdicts(text):
+    return {prop.name: prop.verdict for prop in check(text).properties}
 
 
 @pytest.mark.parametrize("name", CURED)
 def test_the_bound_that_ends_the_run_is_named(name):
     text, bound = CURED[name]
-    assert check_goal(text).beyond_bounds == BeyondBounds("cured", (bound,))
+    goal = check_goal(text)
+    assert goal.verdict == "unknown"
+    assert goal.beyond_bounds == BeyondBounds("cured", (bound,))
 
 
 @pytest.mark.parametrize("name", STANDS)
 def test_a_real_counterexample_stands(name):
-    assert check_goal(STANDS[name]).beyond_bounds == BeyondBounds("stands")
+    goal = check_goal(f"var timeout_ms: int = 150\n{STANDS[name]}")
+    assert goal.verdict == "violated"
+    assert goal.beyond_bounds == BeyondBounds("stands")
 
 
 @pytest.mark.parametrize("name", UNKNOWN)
 def test_running_out_again_shows_nothing(name):
-    assert check_goal(UNKNOWN[name]).beyond_bounds == BeyondBounds("unknown", ("MAX",))
+    text, bound = UNKNOWN[name]
+    goal = check_goal(text)
+    assert goal.verdict == "unknown"
+    assert goal.beyond_bounds == BeyondBounds("unknown", (bound,))
 
 
-def test_too_little_effort_accuses_nobody(monkeypatch):
-    monkeypatch.setattr(cure, "EFFORT", 5)
-    assert check_goal(STANDS["no leader can decide"]).beyond_bounds.outcome == "unknown"
+def test_a_search_that_is_cut_short_decides_nothing(monkeypatch):
+    monkeypatch.setattr(edges, "MOST_STATES", 2)
+    assert check_goal(TURNS).beyond_bounds == BeyondBounds("unknown", ("MAX",))
 
 
-def test_the_explanation_blames_the_bound_and_not_fairness():
-    assert check_goal(LEASE).trace.explanation()[1:] == [
-        "the cause is the model's bound lock.GRANTS = 3: with a higher one, this run goes on and makes progress"
-    ]
-
-
-def test_the_report_has_the_answer_and_the_same_exit_code(tmp_path):
+def test_the_report_has_the_answer_and_the_run(tmp_path):
     report = reporting.check(tmp_path, f"protocol p\n{PATIENT}")
     assert report["properties"][0]["beyond_bounds"] == {"outcome": "cured", "bounds": ["ROUNDS"]}
-    assert exit_code(report) == 1
+    assert report["properties"][0]["trace"] is not None
+    assert exit_code(report) == 3
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (PATIENT, "holds"),
+        (DEADLOCK, "holds"),
+        (LEASE, "violated"),
+    ],
+    ids=["liveness", "deadlock", "no value is enough"],
+)
+def test_the_remedy_settles_the_doubt(text, verdict):
+    (doubt,) = (one for one in check(text).warnings if one.code == "U0808")
+    assert doubt.remedy.model == "ci"
+    assert check(f"{text}    {doubt.remedy.line}\n").verdict == verdict
+
+
+def test_the_remedy_says_if_it_replaces_a_setting():
+    (doubt,) = check(PATIENT + "    ROUNDS = 1\n").warnings
+    assert doubt.remedy.line == "ROUNDS = 5  # in place of the model's value of ROUNDS"
+
+
+def test_a_deadlock_at_the_end_of_any_bound_is_a_doubt():
+    assert list_verdicts(COUNTER + "deadlock free\n") == {"deadlock_free": "unknown"}
+
+
+def test_a_deadlock_at_the_bound_does_not_hide_a_real_one():
+    text = COUNTER.replace("n < MAX", "n < MAX and n != 5") + "deadlock free\n"
+    assert list_verdicts(text) == {"deadlock_free": "violated"}
+
+
+@pytest.mark.parametrize(("most", "verdict"), [(8, "violated"), (9, "holds")])
+def test_a_deadlock_at_the_bound_does_not_end_the_search_for_other_claims(most, verdict):
+    text = f"""bound MAX: int = 1
+var n: 0..MAX = 0
+var k: 0..9 = 0
+action count:
+    when k == 0 and n < MAX
+    n += 1
+action climb:
+    when n == 0
+    k = min(k + 1, 9)
+invariant low: k <= {most}
+deadlock free
+"""
+    assert list_verdicts(text) == {"low": verdict, "deadlock_free": "unknown"}
+
+
+def test_an_expected_violation_is_not_doubted():
+    assert check(PATIENT + "    expect violated goal\n").ok
+
+
+def test_a_flaw_is_caught_by_a_run_that_uses_up_a_bound():
+    text = f"protocol p\n{COUNTER}flaw far violates goal\nliveness goal: eventually n == (3 if far else 2)\n"
+    assert pyspec.load(text=text, flaws=["far"]).check(engine="python").verdict == "violated"

@@ -1,10 +1,9 @@
-"""W0807: liveness that holds only because a bound ends a run without progress."""
+"""U0807: liveness that holds only because a bound ends a run without progress."""
 
 import pytest
 
 import pyspec
 from pyspec.check.edge.wider import CountingMachine
-from pyspec.run.reports import story
 from pyspec.run.reports.report import exit_code
 from tests.check import reporting
 
@@ -154,9 +153,14 @@ role Worker:
 liveness goal(w: Worker): always eventually holder == w or granted == GRANTS
 model ci: Worker = 2
 """
-WARNED = {
+DOUBTED = {
     "servers that depose each other": (DEPOSING, "TERMS"),
     "a high bound": (DEPOSING.replace("= 3", "= 20"), "TERMS"),
+    "a very high bound": (DEPOSING.replace("= 3", "= 200"), "TERMS"),
+    "a large number that ends nothing": (
+        DEPOSING.replace("< TERMS", "< TERMS and wait > 0") + "var wait: int = 150\n",
+        "TERMS",
+    ),
     "an integer without a range": (DEPOSING.replace("0..TERMS", "int"), "TERMS"),
     "a countdown": (
         DEPOSING.replace("TERMS = 0", "TERMS = TERMS").replace("< TERMS", "> 0").replace("+=", "-="),
@@ -221,23 +225,23 @@ CLEAN = {
 
 def check(text):
     result = pyspec.load(text=f"protocol p\n{text}").check(engine="python", threads=1)
-    assert result.verdict == "holds", result
+    assert result.verdict in ("holds", "unknown"), result
     return result
 
 
-@pytest.mark.parametrize("name", WARNED)
+@pytest.mark.parametrize("name", DOUBTED)
 def test_the_bound_that_ends_an_endless_run_is_named(name):
-    text, bound = WARNED[name]
+    text, bound = DOUBTED[name]
     answers = {prop.name: prop.beyond_bounds.bounds for prop in check(text).properties if prop.beyond_bounds}
     assert answers == {"goal": (bound,)}
 
 
 @pytest.mark.parametrize("name", CLEAN)
 def test_a_pass_that_owes_nothing_to_an_edge_is_clean(name):
-    assert [warning for warning in check(CLEAN[name]).warnings if warning.code == "W0807"] == []
+    assert [warning for warning in check(CLEAN[name]).warnings if warning.code == "U0807"] == []
 
 
-def test_the_warning_shows_the_run_and_the_step_that_is_held_back():
+def test_the_doubt_shows_the_run_and_the_step_that_is_held_back():
     (warning,) = check(DEPOSING).warnings
     assert warning.hint.splitlines()[-5:-1] == [
         "       term: 3 -> 4",
@@ -247,11 +251,14 @@ def test_the_warning_shows_the_run_and_the_step_that_is_held_back():
     ]
 
 
-@pytest.mark.parametrize(("strict", "code"), [(False, 0), (True, 1)])
-def test_the_last_line_names_the_bound(tmp_path, strict, code):
-    report = reporting.check(tmp_path, f"protocol p\n{DEPOSING}")
-    assert story.conclusion(report, strict=strict).endswith("only up to the bound TERMS")
-    assert exit_code(report, strict=strict) == code
+def test_the_check_does_not_pass(tmp_path):
+    assert exit_code(reporting.check(tmp_path, f"protocol p\n{DEPOSING}")) == 3
+
+
+def test_the_remedy_settles_the_doubt():
+    (doubt,) = check(DEPOSING).warnings
+    assert doubt.remedy.model == "ci"
+    assert check(f"{DEPOSING}    {doubt.remedy.line}\n").ok
 
 
 def test_a_guard_that_grows_with_the_bound_uses_up_the_effort(monkeypatch):

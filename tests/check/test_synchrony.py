@@ -45,7 +45,7 @@ def check(folder, text):
 def test_early_timeouts_do_not_go_on_for_ever(tmp_path, guard):
     report = check(tmp_path, RETRY.format(guard=guard, may_finish="true"))
     assert report["verdict"] == "holds"
-    assert "W0807" not in [warning["code"] for warning in report["warnings"]]
+    assert report["exit_code"] == 0
 
 
 @each_guard

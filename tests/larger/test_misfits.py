@@ -23,8 +23,8 @@ def shop(declared, *body):
     return SHOP.format(declared=declared, body="\n        ".join(body))
 
 
-def list_codes(result):
-    return [warning["code"] for warning in result.to_json()["warnings"]]
+def list_rules(result):
+    return [failure["rule"] for failure in result.to_json()["failures"]]
 
 
 BUGS = {
@@ -94,7 +94,6 @@ def test_room_for_the_small_model_is_listed_as_skipped(check, text):
     result = check(text)
     assert result.exit_code == 0, result.text
     assert "runs past spec.pspec" in result.text
-    assert "W0806" not in list_codes(result)
 
 
 @pytest.mark.parametrize(
@@ -109,15 +108,20 @@ def test_room_for_the_small_model_is_listed_as_skipped(check, text):
     ],
     ids=["a constant", "a countdown", "compared afterwards", "no room for each node"],
 )
-def test_a_range_that_may_be_a_claim_gives_a_warning(check, text):
+def test_a_range_that_may_be_a_claim_is_a_doubt(check, text):
     result = check(text)
-    assert result.exit_code == 0, result.text
-    assert list_codes(result).count("W0806") == 1
+    assert result.exit_code == 3, result.text
+    assert list_rules(result) == ["U0806"]
 
 
-def test_the_warning_has_a_model_that_shows_the_run(check):
+def test_keeping_the_sizes_settles_that_doubt(check):
     text = shop(SOLD, "sold += 1")
-    (warning,) = (one for one in check(text).to_json()["warnings"] if one["code"] == "W0806")
+    assert check(text.replace("Buyer = 2", "Buyer = 2, keep Buyer")).exit_code == 0
+
+
+def test_the_doubt_has_a_model_that_shows_the_run(check):
+    text = shop(SOLD, "sold += 1")
+    (warning,) = check(text).to_json()["larger"]["warnings"]
     line = warning["hint"].partition("`")[2].partition("`")[0]
     assert "3 is outside 0..2" in check(f"{text}{line}\n", model="found", larger=False, engine="python").text
 

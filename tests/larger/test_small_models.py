@@ -92,7 +92,7 @@ def test_liveness_is_decided_within_the_limit_of_an_endless_model(check):
 
 
 def test_a_bound_that_the_larger_model_uses_up_is_not_the_fault_of_the_protocol(check):
-    assert check(TICKETS, larger=False, consts={"Guest": 3}).exit_code == 1
+    assert check(TICKETS, larger=False, consts={"Guest": 3}).exit_code == 3
     result = check(TICKETS, strict=True)
     assert result.exit_code == 0, result.text
     assert "all_sit (a run uses up TICKETS" in result.text
@@ -155,7 +155,7 @@ def test_a_sample_accuses_no_bound_that_is_used_up(check, nothing_is_small):
 
 def test_a_counterexample_that_a_higher_bound_cures_does_not_hide_a_real_one(check):
     text = TICKETS.replace("= 2\nvar", "= 1\nvar").replace("sold < TICKETS", "sold < TICKETS and len(Guest) < 3")
-    assert check(text, larger=False).exit_code == 1
+    assert check(text, larger=False).exit_code == 3
     assert check(text).to_json()["larger"]["found"]["needs"] == {"Guest": "Guest = 3"}
 
 
@@ -179,12 +179,49 @@ model ci: Guest = 2, Id = {ids}
     assert "a run uses up Id" in result.text
 
 
-def test_a_constant_that_the_larger_model_uses_up_gives_a_warning(check):
-    result = check(TICKETS.replace("bound", "const"))
-    assert result.exit_code == 0
-    (warning,) = result.to_json()["warnings"]
-    assert warning["code"] == "W0808"
-    assert "TICKETS is used up" in warning["message"]
+def test_a_constant_that_the_larger_model_uses_up_is_a_doubt(check):
+    text = TICKETS.replace("bound", "const")
+    result = check(text)
+    assert result.exit_code == 3
+    assert [failure["rule"] for failure in result.to_json()["failures"]] == ["U0808"]
+    assert check(text + "    keep Guest\n").exit_code == 0
+
+
+def test_a_sort_is_not_blamed_if_only_some_sizes_help(check):
+    text = """protocol batches
+sort Job
+var fresh: set[Job] = Job
+var buffer, done: set[Job] = {}
+fair action submit(j in fresh):
+    fresh -= {j}
+    buffer += {j}
+fair action flush:
+    when len(buffer) >= 2
+    done |= buffer
+    buffer = {}
+liveness served(j: Job): eventually j in done
+model ci: Job = 2
+"""
+    assert check(text).exit_code == 1
+
+
+def test_two_sorts_may_be_used_up_together(check):
+    text = """protocol scarce
+sort Ticket, Seat
+var tickets, seats: 0..99 = 0
+role Guest:
+    seated: bool = false
+    fair action sit:
+        when not seated and tickets < len(Ticket) and seats < len(Seat)
+        tickets += 1
+        seats += 1
+        seated = true
+liveness all_sit: eventually all g in Guest: g.seated
+model ci: Guest = 2, Ticket = 2, Seat = 2
+"""
+    result = check(text)
+    assert result.exit_code == 0, result.text
+    assert "a run uses up Ticket, Seat" in result.text
 
 
 def test_liveness_that_a_model_with_more_nodes_skips_is_not_claimed_from_there_on(check):
@@ -242,6 +279,6 @@ liveness stays: exists s in Server: eventually always leader == s
 model ci: Server = 2
 """
     assert list_codes(check(text, larger=False)) == []
-    (warning,) = check(text).to_json()["warnings"]
-    assert warning["code"] == "W0807"
-    assert warning["message"].startswith("with Server = 3, ")
+    (doubt,) = check(text).to_json()["failures"]
+    assert doubt["rule"] == "U0807"
+    assert doubt["message"].startswith("with Server = 3, ")

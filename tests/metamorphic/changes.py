@@ -152,6 +152,8 @@ CHANGES = (
     _rewrite(rewrites.rename_state),
     _rewrite(reuse_names),
     _rewrite(rewrites.add_dead_action),
+    _rewrite(rewrites.add_unread_number),
+    _rewrite(rewrites.add_second_instances, same_counts=False),
     _rewrite(rewrites.widen_range),
     _rewrite(rewrites.declare_guarantees),
     _rewrite(rewrites.swap_bounds),

@@ -36,7 +36,8 @@ def hunt_in_larger(session: Session, question: Question) -> None:
         raise Disagreement("`keep crashes` does not keep them")
     found = larger["found"]
     if found is None:
-        if result.exit_code != before.exit_code and not before.viewed:
+        has_doubt = any(warning["severity"] == "unknown" for warning in larger["warnings"])
+        if result.exit_code != before.exit_code and not (before.viewed or has_doubt):
             raise Disagreement(f"a hunt without a finding changes exit code {before.exit_code} to {result.exit_code}")
         return
     path.write_text(f"{path.read_text(encoding='utf-8')}\n{found['line']}\n", encoding="utf-8")

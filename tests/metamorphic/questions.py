@@ -78,7 +78,7 @@ class Answer:
             return cls(exit_code, True, {}, errors, None, False)
         # A flaw that changes nothing is an error only if every property holds, so it comes and goes with them.
         errors = tuple(error for error in errors if not error.startswith("E0719"))
-        verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
+        verdicts = {entry["name"]: _read_verdict(entry) for entry in report["properties"]}
         is_cut_between_ticks = any("in the search between ticks" in entry["evidence"] for entry in report["properties"])
         finished = not (report["stopped_by"] or is_cut_between_ticks)
         whole = finished and not errors and not report["symmetry"] and "incomplete" not in verdicts.values()
@@ -88,13 +88,19 @@ class Answer:
         disclosed = frozenset(name for names in users for name in names)
         kinds = ("invariant", "lemma", "step", "initially")
         safety = frozenset(entry["name"] for entry in report["properties"] if entry["kind"] in kinds)
-        warnings = frozenset(entry["message"] for entry in report["warnings"] if entry["code"].startswith("W08"))
+        warnings = frozenset(entry["message"] for entry in report["warnings"] if entry["code"][1:3] == "08")
         idle = None if report["idle_actions"] is None else frozenset(report["idle_actions"])
         answer = cls(exit_code, False, verdicts, errors, counts, finished, report["viewed"], forges, disclosed, safety)
         return replace(answer, warnings=warnings, text_warnings=read_text_warnings(report), idle=idle)
 
     def names_with(self, verdict: str) -> list[str]:
         return [name for name, given in self.verdicts.items() if given == verdict]
+
+
+def _read_verdict(entry: Mapping[str, Any]) -> str:
+    """What the search itself found. `test_judgements.py` has the oracles for what a bound makes of that."""
+    outcome = entry.get("beyond_bounds", {}).get("outcome")
+    return entry["verdict"] if outcome is None else "holds" if outcome == "fails" else "violated"
 
 
 def read_text_warnings(report: Mapping[str, Any]) -> frozenset[str]:
@@ -288,7 +294,7 @@ def _is_undecided(verdict: str, expected: str, answer: Answer, question: Questio
         return expected == "violated"
     # With a view, liveness needs a second search, which does not run after a violation.
     may_end_early = answer.viewed or not question.options.get("keep_going", True)
-    return verdict == "incomplete" and may_end_early and answer.exit_code == exits.FAILED
+    return verdict == "incomplete" and may_end_early and answer.exit_code != exits.OK
 
 
 def _require_same_errors(plain: Answer, changed: Answer, question: Question) -> None:

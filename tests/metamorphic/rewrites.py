@@ -18,6 +18,7 @@ TAUTOLOGIES = (
     "(eventually P) or always not P",
     "(eventually always P) implies always eventually P",
 )
+UNREAD = ("const SPARE_MS: int = 150", "var spare_ms: 0..SPARE_MS = SPARE_MS")
 CONTRADICTIONS = ("eventually (P and not P)", "always (P and not P)", "true leads to P != P", "eventually always false")
 
 
@@ -67,6 +68,35 @@ def add_dead_action(subject: Subject, random: Random) -> Subject:
     fairness = random.choice(["", "fair ", "strongly fair "])
     action = f"{fairness}action idle:\n    when unused and {atom}\n    unused = false"
     return replace(subject, declarations=("var unused: bool = false", action, *subject.declarations))
+
+
+def add_unread_number(subject: Subject, random: Random) -> Subject:
+    """Adds a large number that no step depends on."""
+    return replace(subject, declarations=(*UNREAD, *subject.declarations))
+
+
+def add_second_instances(subject: Subject, random: Random) -> Subject:
+    """Moves the protocol to a file of its own, whose importer adds another instance of each module.
+
+    One module is added to both for that, whose fair step can be taken only in the importer's instance.
+    """
+    if subject.limited or any(setting.startswith("view") for setting in subject.settings):
+        raise NotCompared("a limit or a view does not cover the instances")
+    if any(claim.name == "deadlock_free" or re.search(r"'|taken|enabled", claim.text) for claim in subject.claims):
+        raise NotCompared("a property sees the further steps")
+    if subject.has_temporal_assumption or any("clocks " in text for text in subject.declarations):
+        raise NotCompared("an assumption sees the further steps")
+    pulse = "module pulse(ON: bool)\nvar beat: bool = false\nfair action toggle:\n    when ON\n    beat = not beat\n"
+    imports = {
+        text.partition("(")[0]: text for text in subject.declarations if re.fullmatch(r"import .*\) as \w+", text)
+    }
+    return replace(
+        subject.keep_claims({claim.name for claim in subject.claims if not claim.text.startswith("liveness")}),
+        layout="import",
+        declarations=("import pulse(false) as own_pulse", *subject.declarations),
+        modules=subject.modules | {"pulse.pspec": pulse},
+        added=("import pulse(true) as second_pulse", *(f"{line}_again" for line in imports.values())),
+    )
 
 
 def widen_range(subject: Subject, random: Random) -> Subject:

@@ -42,6 +42,7 @@ class Subject:
     actions: tuple[str, ...] = ()  # names for `taken` and `enabled`
     shadows: bool = False  # the importer declares the imported names that it does not use
     cites: bool = False  # the importer names the imported properties instead of repeating them
+    added: tuple[str, ...] = ()  # the importer's own declarations
     guarantees: frozenset[str] = frozenset()  # the claims that are declared with that word, where they can be
 
     @property
@@ -75,6 +76,7 @@ class Subject:
         return replace(
             self,
             declarations=edit(*self.declarations),
+            added=edit(*self.added),
             claims=tuple(Claim(claim.name, *edit(claim.text), edit(*claim.equivalents)) for claim in self.claims),
             settings=edit(*self.settings),
             atoms=edit(*self.atoms),
@@ -97,7 +99,7 @@ def render(subject: Subject, name: str = "main", *, for_proof: bool = False) -> 
         own_model = _render_model(own_settings, subject.inherits)
         own_claims = [_cite(claim, f"{name}_core") for claim in claims] if subject.cites else claims
         files = {
-            name: [f"protocol {name}", f"import {name}_core", *flaws, *own_claims, *own_model],
+            name: [f"protocol {name}", f"import {name}_core", *subject.added, *flaws, *own_claims, *own_model],
             f"{name}_core": [f"protocol {name}_core", *declarations, *claims, *model],
         }
     elif subject.layout == "module":

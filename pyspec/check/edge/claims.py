@@ -54,6 +54,21 @@ class LivenessClaim:
         """Whether this is a state that the property waits for. False if it has no such simple form."""
         return self._goal is not None and self.machine.test(self._goal, dict(params), state, None)
 
+    def is_hopeless(self, start: State, params: Arguments) -> bool:
+        """Whether no steps that a run can be made to take lead to the goal. False if there is no simple goal."""
+        if self._goal is None:
+            return False
+        # An assumption may demand steps that no fairness does.
+        list_moves = self.list_owed if self._assumed is None else self.machine.list_moves
+        seen, queue = {start}, [start]
+        for state in queue:
+            if self.is_goal(state, params):
+                return False
+            following = dict.fromkeys(move.after for move in list_moves(state) if move.after not in seen)
+            seen.update(following)
+            queue += following
+        return True
+
     def holds(self, states: Sequence[State], loop: int, params: Arguments) -> bool:
         """Whether the formula is true of a run, whatever the assumptions."""
         return self._evaluate(self._formula, states, loop, params)

@@ -33,6 +33,7 @@ from pyspec.check.edge.wider import (
     Effort,
     Move,
     OutOfEffort,
+    count_exact,
     count_nodes,
     find_threshold,
     list_bounds_read,
@@ -238,25 +239,49 @@ class LapFinder:
     ) -> EndlessRun | None:
         written = self._widen((), 0)
         assert written is not None
-        laps = self._laps
-        while (held_back := _count_exact(written, steps)) == len(steps):
-            if len(steps) > start + MOST_LAPS * length or not self._add_lap(claim, steps, length):
+        held_back = self._pass_bound(claim, written, steps, length)
+        if held_back is None or not self._is_endless(claim, params, steps, length):
+            return None
+        run = self._repeat(claim.prop.name, params, steps, length, bounds, LEAST_LAPS)
+        if run is None:
+            return None
+        far_claim, far_steps, more = run
+        blamed = self._blame(far_claim, far_steps, bounds, more)
+        # The protocol may end the laps itself, at one of its numbers. If that is too far to see, the run counts.
+        with suppress(OutOfEffort):
+            may_end = self._laps > LEAST_LAPS and self._widen(bounds, self._room_for(self._laps)) is not None
+            if may_end and self._repeat(claim.prop.name, params, steps, length, bounds, self._laps) is None:
                 return None
-        if not self._is_endless(claim, params, steps, length):
-            return None
-        more = self._more + 2 * laps * self._per_lap
-        farther = self._widen(bounds, more)
-        if farther is None or _count_exact(farther, steps) < len(steps):
-            return None
-        claim = _TwiceReadClaim(farther, claim.prop.name, written)
-        steps = list(farther.write_steps(farther.follow(steps)))
-        if not all(self._add_lap(claim, steps, length) for _ in range(laps)):
-            return None
-        if not self._is_endless(claim, params, steps, 2 * length):
-            return None
-        blamed = self._blame(claim, steps, bounds, more)
-        shown = Trace(tuple(steps[: max(held_back, start + length) + 1]), instance=farther.instance)
+        shown = Trace(tuple(far_steps[: max(held_back, start + length) + 1]), instance=far_claim.machine.instance)
         return EndlessRun(shown, start, start + length, held_back, blamed)
+
+    def _pass_bound(self, claim: LivenessClaim, written: CountingMachine, steps: list[Step], length: int) -> int | None:
+        """Adds laps until the model as written lacks a step, and returns its position; None if the laps end before."""
+        can_go_on, given = True, len(steps)
+        while (held_back := count_exact(written, steps)) == len(steps):
+            if not can_go_on:
+                return None
+            # The run doubles, so that a high bound does not take quadratic work.
+            can_go_on = all(self._add_lap(claim, steps, length) for _ in range(len(steps) // length))
+        while len(steps) > given and len(steps) - length > held_back:
+            del steps[-length:]
+        return held_back
+
+    def _room_for(self, laps: int) -> int:
+        return self._more + 2 * laps * self._per_lap
+
+    def _repeat(
+        self, name: str, params: Arguments, known: list[Step], length: int, bounds: tuple[str, ...], laps: int
+    ) -> tuple[LivenessClaim, list[Step], int] | None:
+        """The claim with higher bounds, a counterexample with further laps, and the rise; None if the laps end."""
+        more = self._room_for(laps)
+        farther = self._widen(bounds, more)
+        if farther is None or count_exact(farther, known) < len(known):
+            return None
+        claim = _TwiceReadClaim(farther, name, self._widen((), 0))
+        steps = list(farther.write_steps(farther.follow(known)))
+        goes_on = all(self._add_lap(claim, steps, length) for _ in range(laps))
+        return (claim, steps, more) if goes_on and self._is_endless(claim, params, steps, 2 * length) else None
 
     def _is_endless(self, claim: LivenessClaim, params: Arguments, steps: list[Step], length: int) -> bool:
         """Whether a run would be a counterexample if its last steps went on for ever."""
@@ -316,10 +341,10 @@ class LapFinder:
     def _blame(self, claim: LivenessClaim, steps: list[Step], bounds: tuple[str, ...], more: int) -> tuple[str, ...]:
         """The bounds that a run exceeds. Raises _NoEdge."""
         blamed: tuple[str, ...] = ()
-        while (lower := self._widen(blamed, more if blamed else 0)) and (at := _count_exact(lower, steps)) < len(steps):
+        while (lower := self._widen(blamed, more if blamed else 0)) and (at := count_exact(lower, steps)) < len(steps):
             for names in list_choices([name for name in bounds if name not in blamed]):
                 higher = self._widen((*blamed, *names), more)
-                if higher is not None and _count_exact(higher, steps) > at:
+                if higher is not None and count_exact(higher, steps) > at:
                     break
             else:
                 raise _NoEdge(bounds)
@@ -347,13 +372,6 @@ def _choose_successor(
                     return after
                 fallback = fallback or after
     return fallback
-
-
-def _count_exact(machine: CountingMachine, steps: Sequence[Step]) -> int:
-    """How many states of a run another model has too, apart from variables that start from a bound."""
-    originals = [step.state for step in steps if step.state is not None]
-    differences = list(map(list_differences, machine.follow(steps), originals))
-    return next((at for at, names in enumerate(differences) if not names <= differences[0]), len(differences))
 
 
 def _is_owed(claim: LivenessClaim, steps: Sequence[Step], at: int) -> bool:

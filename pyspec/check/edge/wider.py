@@ -208,6 +208,13 @@ class CountingMachine(Machine):
         return min(alike, key=lambda state: len(differences[state]), default=None)
 
 
+def count_exact(machine: CountingMachine, steps: Sequence[Step]) -> int:
+    """How many states of a run another model has too, apart from variables that start from a bound."""
+    originals = [step.state for step in steps if step.state is not None]
+    differences = list(map(list_differences, machine.follow(steps), originals))
+    return next((at for at, names in enumerate(differences) if not names <= differences[0]), len(differences))
+
+
 def list_differences(state: State, other: State) -> set[str]:
     """The variables that differ in two states, which may be of models with different bounds."""
     values = other.values()
@@ -240,17 +247,25 @@ def list_premises(instance: Instance) -> set[str]:
     return {name for model in models for name in model.kept}
 
 
+def raise_settings(instance: Instance, names: Collection[str], more: int, capped: bool = True) -> Instance | None:
+    """The instance with each of these constants and sorts larger by `more`. None if an `assume` forbids that."""
+    if instance.recipe is None:
+        return None
+    raised = {name: _add(instance, name, more) for name in names}
+    recipe = replace(instance.recipe, overrides={**instance.recipe.overrides, **raised}, capped=capped)
+    try:
+        return replace(recipe, spec=fix_synchrony(instance.recipe.settle_edits(), instance.constants)).make()
+    except SpecError:
+        return None
+
+
 def widen(
     instance: Instance, bounds: Collection[str], more: int, change: Callable[[Instance], Instance], effort: Effort
 ) -> CountingMachine | None:
     """The interpreter with each of these bounds higher by `more`, and no limit. None if an `assume` forbids that."""
-    if instance.recipe is None:
-        return None
-    raised = {name: _add(instance, name, more) for name in bounds}
-    recipe = replace(instance.recipe, overrides={**instance.recipe.overrides, **raised}, capped=False)
+    raised = raise_settings(instance, bounds, more, capped=False)
     try:
-        recipe = replace(recipe, spec=fix_synchrony(instance.recipe.settle_edits(), instance.constants))
-        return CountingMachine(replace(change(recipe.make()), limits=(), view=None), effort)
+        return None if raised is None else CountingMachine(replace(change(raised), limits=(), view=None), effort)
     except SpecError:
         return None
 
@@ -292,12 +307,11 @@ def count_nodes(instance: Instance) -> int:
 
 
 def find_threshold(instance: Instance) -> int:
-    """The largest number that the protocol mentions, other than a bound. A counter may matter only once it is there."""
+    """The largest number that a step or a claim depends on, other than a bound. A counter may matter only there."""
     spec = instance.recipe.spec if instance.recipe else instance.spec
     bounds = {const.name for const in spec.consts if const.is_bound or const.is_budget}
-    initial = tuple(var.init for var in spec.vars)
     numbers: list[Value] = [0]
-    for node in descendants((initial, spec.actions, spec.functions, spec.properties)):
+    for node in _list_decisive(spec):
         if isinstance(node, core.Lit):
             numbers.append(node.value)
         elif isinstance(node, core.Const) and node.name not in bounds:
@@ -305,6 +319,22 @@ def find_threshold(instance: Instance) -> int:
         elif isinstance(node, core.Op) and isinstance(node.type, ty.Int | ty.Range):
             numbers.append(_compute(node, instance, bounds))
     return max(abs(number) for number in numbers if type(number) is int)
+
+
+def _list_decisive(spec: core.Spec) -> Iterator[object]:
+    """The nodes of the actions and properties, with the functions that they call and the values of what they read."""
+    sources: dict[tuple[type, str], list[object]] = {(core.StateVar, var.name): [var.init] for var in spec.vars}
+    sources |= {(core.Call, function.name): [function.body] for function in spec.functions}
+    for node in descendants(spec.actions):
+        if isinstance(node, core.Assign):
+            sources.setdefault((core.StateVar, node.var), []).append((node.path, node.value))
+    parts: list[object] = [spec.actions, spec.properties]
+    for part in parts:
+        yield part
+        if isinstance(part, core.StateVar | core.Call):
+            parts += sources.pop((type(part), part.name), ())
+        if not isinstance(part, core.Assign):
+            parts += children(part)
 
 
 def _compute(expr: core.Expr, instance: Instance, bounds: Collection[str]) -> Value:

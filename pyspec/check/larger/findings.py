@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 
 from pyspec.base.deadline import OutOfTime
+from pyspec.base.scope import SkippedClaim
 from pyspec.check.larger.lowering import LargerFinding, Lowering
 from pyspec.check.larger.misfits import NO_ROOM, has_error, is_unwritten
 from pyspec.check.larger.range_blame import Blame, assign_blame, may_blame_capacity
@@ -18,10 +20,10 @@ from pyspec.check.larger.record import HuntRecord
 from pyspec.check.larger.searches import ModelSearches, Tolerated
 from pyspec.check.larger.sizes import GrowingSetting, LargerModel, StartingModel
 from pyspec.check.larger.small import SmallModels
-from pyspec.check.larger.used_up import add_excused, list_excused
+from pyspec.check.plan.edges import list_used_up
 from pyspec.model.data.errors import ErrorSite
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import SAFETY, CheckResult, PropertyResult
+from pyspec.model.traces.result import SAFETY, CheckResult
 
 #: A violation of one of these, or of a helper, may be harmless, so the hunt goes on for the other claims.
 SUPPORTING = ("lemma", "refines")
@@ -43,8 +45,8 @@ class FindingJudge:
         #: Errors that were lowered and then excused, each with the blame that it had before. Lowering is costly.
         self._weighed: set[tuple[StartingModel, ErrorSite | None, Blame]] = set()
         self._unwritten: set[tuple[StartingModel, GrowingSetting]] = set()  # the settings that stay from now on
-        #: The counterexamples to liveness that have only used up a bound. That rung is no longer searched for them.
-        self._used_up: dict[LargerModel, list[PropertyResult]] = {}
+        #: The claims whose violation has, or may have, only used up a bound. That rung is no longer sampled for them.
+        self._used_up: dict[LargerModel, list[SkippedClaim]] = {}
         self.abandoned: set[LargerModel] = set()  # the rungs in which every search would meet the same finding
         self.has_decided = False  # whether the record has a finding that ends the hunt
 
@@ -60,7 +62,7 @@ class FindingJudge:
         if is_exhaustive:
             claims += model.list_scenarios()
         else:
-            left_out.update(prop.name for prop in self._used_up.get(model, ()))
+            left_out.update(omission.claim for omission in self._used_up.get(model, ()))
         return [name for name in claims if name not in left_out]
 
     def list_tolerated(self, rung: LargerModel, fitted: LargerModel, instance: Instance) -> Tolerated:
@@ -73,12 +75,12 @@ class FindingJudge:
         """The model without the higher settings for which the file has turned out not to be written."""
         return model.change({setting: setting.value for start, setting in self._unwritten if start is model.start})
 
-    def excuse_used_up(self, rung: LargerModel, sample: CheckResult) -> CheckResult | None:
-        """The sample with the claims that the rung leaves out; None if a further one has just ended it."""
-        if excused := list_excused(sample):
-            self._used_up.setdefault(rung, []).extend(excused)
-            return None
-        return add_excused(sample, self._used_up.get(rung, ()))
+    def note_used_up(self, rung: LargerModel, sample: CheckResult) -> CheckResult:
+        """The sample with the claims that the rung leaves out. Its searches with more of a bound are not repeated."""
+        known = self._used_up.setdefault(rung, [])
+        known += (omission for omission in sample.omitted if omission.claim in self.list_claims(rung))
+        known += (SkippedClaim(prop.name, prop.evidence, excused=True) for prop in list_used_up(sample))
+        return replace(sample, omitted=tuple(dict.fromkeys((*sample.omitted, *known))))
 
     def judge(self, rung: LargerModel, found: LargerFinding) -> None:
         """Takes a finding as the result, or changes the later searches so that they do not meet it again."""
@@ -167,7 +169,7 @@ class FindingJudge:
             result = self._searches.sample(model, instance, self._work, tolerated)
             if result is not None and result.verdict != "violated":
                 self._searches.require_time()
-            return None if result is None or list_excused(result) else result
+            return result
         return None
 
     def _search_again(self, claim: str, model: LargerModel, _: Instance) -> CheckResult | None:

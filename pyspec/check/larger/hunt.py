@@ -32,11 +32,10 @@ from pyspec.check.larger.searches import ModelSearches, OnModel
 from pyspec.check.larger.sizes import LargerModel, StartingModel
 from pyspec.check.larger.small import SmallModels
 from pyspec.check.options import WORK_PER_SECOND, SearchOptions
-from pyspec.check.plan.edges import list_endless_runs
+from pyspec.check.plan.edges import ENDED_BY_BOUND, list_endless_runs
 from pyspec.check.plan.engines import Engines
 from pyspec.check.room import SearchedInstance
 from pyspec.model.traces.result import SAFETY
-from pyspec.model.traces.vacuity import ENDED_BY_BOUND
 
 USUAL_WORK = 60 * WORK_PER_SECOND
 #: Parts of that work: for the first climb without its compiling, for the second at least, and for a search for a known
@@ -205,13 +204,11 @@ class LargerHunt:
             return 0
         instances = (self._fit(later).instance for later in waiting)
         self._searches.prepare(model, (later for later in instances if later))
-        sample = self._searches.sample(model, instance, share, self._judge.list_tolerated(rung, model, instance))
-        if sample is None:
+        result = self._searches.sample(model, instance, share, self._judge.list_tolerated(rung, model, instance))
+        if result is None:
             del self._ladder[rung]
             return 0
-        result = self._judge.excuse_used_up(rung, sample)
-        if result is None:
-            return sample.work
+        result = self._judge.note_used_up(rung, result)
         self._record.note_warnings(model, result.warnings)
         self._record.note_sample(model, SearchedInstance(result, instance))
         if result.verdict == "violated":

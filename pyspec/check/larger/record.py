@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check.larger.lowering import LargerFinding
 from pyspec.check.larger.sizes import LargerModel
-from pyspec.check.larger.used_up import MAY_BE_CURED
+from pyspec.check.plan.edges import ENDED_BY_BOUND, USED_UP
 from pyspec.check.plan.watching import FALSE_CLAIM
 from pyspec.check.room import SearchedInstance
-from pyspec.model.traces.vacuity import ENDED_BY_BOUND, STANDSTILL
+from pyspec.model.traces.vacuity import STANDSTILL
 
 #: The warnings that tell of a run. The others tell of what a model leaves untested, and the user's own decides that.
-OF_THE_DESIGN = (FALSE_CLAIM, STANDSTILL, ENDED_BY_BOUND, MAY_BE_CURED)
+OF_THE_DESIGN = (FALSE_CLAIM, STANDSTILL, ENDED_BY_BOUND, USED_UP)
 
 
 @dataclass

@@ -14,7 +14,7 @@ from pyspec.check import plan
 from pyspec.check.larger.record import HuntRecord
 from pyspec.check.larger.rivals import Rivals
 from pyspec.check.larger.sizes import LargerModel
-from pyspec.check.larger.used_up import add_excused, blame_other_sizes, list_excused
+from pyspec.check.larger.used_up import excuse_cured, list_chosen
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan.engines import Engines
 from pyspec.check.plan.watching import choose_searched
@@ -90,7 +90,7 @@ class ModelSearches:
             progress=watch,
         )
         try:
-            result = blame_other_sizes(model, plan.decide(instance, options, self._engines, expected=()))
+            result = self._decide(model, instance, options).result
             visits = result.generated
         except SpecError as problem:
             self._record.unsampled[model] = problem.diagnostics[0].message
@@ -114,7 +114,7 @@ class ModelSearches:
         )
         try:
             with time_limit(options.max_seconds):
-                result, instance = self._decide(model, claims, options)
+                result, instance = self._decide(model, model.instantiate(claims, is_exhaustive=True), options)
                 for scenario in model.start.scenarios:
                     if scenario.name in claims and result.verdict != "violated" and not result.stopped_by:
                         result = self._add_scenario(result, model, scenario, options)
@@ -126,13 +126,9 @@ class ModelSearches:
         self._record.has_failed |= result is None or result.stopped_by != "states"
         return None
 
-    def _decide(self, model: LargerModel, claims: Collection[str], options: SearchOptions) -> SearchedInstance:
-        searched = plan.decide(model.instantiate(claims, is_exhaustive=True), options, self._engines, expected=())
-        result, instance = blame_other_sizes(model, searched), searched.instance
-        if excused := list_excused(result):  # they have ended the search for the others
-            names = {prop.name for prop in excused}
-            result, instance = self._decide(model, [name for name in claims if name not in names], options)
-        return SearchedInstance(add_excused(result, excused), instance)
+    def _decide(self, model: LargerModel, instance: Instance, options: SearchOptions) -> SearchedInstance:
+        searched = plan.decide(instance, options, self._engines, expected=(), chosen=list_chosen(model))
+        return SearchedInstance(excuse_cured(model, searched.result), searched.instance)
 
     def _add_scenario(
         self, result: CheckResult, model: LargerModel, scenario: core.Scenario, options: SearchOptions

@@ -1,62 +1,49 @@
-"""A hunt does not accuse a protocol of a counterexample to liveness that a higher bound may cure.
+"""A hunt does not accuse a protocol of a violation that goes away with more of a bound or of a sort.
 
 With five nodes and two rounds, both leaders may be faulty. The hunt chose those sizes, and not the author.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, Remedy
 from pyspec.base.scope import SkippedClaim
-from pyspec.check.edge.cure import find_scarce
 from pyspec.check.larger.sizes import LargerModel
-from pyspec.check.room import SearchedInstance
-from pyspec.model.traces.result import CheckResult, PropertyResult
-from pyspec.model.traces.steps import BeyondBounds
-from pyspec.model.traces.text import trace_text
-
-MAY_BE_CURED = "W0808"
+from pyspec.check.plan.edges import USED_UP, list_used_up
+from pyspec.model.traces.result import CheckResult, overall
 
 
-def blame_other_sizes(model: LargerModel, searched: SearchedInstance) -> CheckResult:
-    """The result, with each counterexample marked that has used up a sort or a `const`, as a third client the tickets.
-
-    A `const` may be a fact of the protocol, so it leaves the question open.
-    """
+def list_chosen(model: LargerModel) -> list[str]:
+    """What a run may use up besides the bounds, as a third client does the tickets: sorts and constants."""
     spec = model.start.spec
     nodes = {role.sort for role in spec.roles} | {size.name for size in model.raised if size.kind == "nodes"}
-    sorts = [name for name in spec.sorts if name not in nodes]
-
-    def blame(prop: PropertyResult) -> PropertyResult:
-        if prop.trace is None or prop.beyond_bounds is None or prop.beyond_bounds.outcome != "stands":
-            return prop
-        scarce = find_scarce(searched.instance, prop.trace, [*sorts, *model.start.numbers])
-        if scarce is None:
-            return prop
-        return replace(prop, beyond_bounds=BeyondBounds("cured" if scarce in sorts else "unknown", (scarce,)))
-
-    return replace(searched.result, properties=tuple(map(blame, searched.result.properties)))
+    return [*(name for name in spec.sorts if name not in nodes), *model.start.numbers]
 
 
-def list_excused(result: CheckResult) -> list[PropertyResult]:
-    """The violated properties whose run has, or may have, only used up a bound."""
-    violated = (prop for prop in result.properties if prop.verdict == "violated")
-    return [prop for prop in violated if prop.beyond_bounds and prop.beyond_bounds.outcome != "stands"]
+def excuse_cured(model: LargerModel, result: CheckResult) -> CheckResult:
+    """The result with each cured property as skipped. A `const` may be a fact, so to raise one leaves the doubt."""
+    omitted = []
+    for prop in list_used_up(result):
+        answer = prop.beyond_bounds
+        if answer and answer.outcome == "cured" and set(answer.bounds).isdisjoint(model.start.numbers):
+            reason = f"a run uses up {', '.join(answer.bounds)}, and it holds with more"
+            omitted.append(SkippedClaim(prop.name, reason, excused=True))
+    names = {omission.claim for omission in omitted}
+    warnings = tuple(_reword(model, warning) for warning in result.warnings if warning.claim not in names)
+    properties = tuple(prop for prop in result.properties if prop.name not in names)
+    result = replace(result, properties=properties, warnings=warnings, omitted=(*result.omitted, *omitted))
+    if names and result.verdict == "unknown" and not result.guided:
+        return replace(result, verdict=overall([prop.verdict for prop in properties], failed=False, stopped=False))
+    return result
 
 
-def add_excused(result: CheckResult, excused: Sequence[PropertyResult]) -> CheckResult:
-    """The result of a search without these properties, with what became of them."""
-    omitted = list(result.omitted)
-    warnings = list(result.warnings)
-    for prop in excused:
-        assert prop.beyond_bounds is not None and prop.trace is not None
-        bounds = ", ".join(prop.beyond_bounds.bounds)
-        if prop.beyond_bounds.outcome == "cured":
-            omitted.append(SkippedClaim(prop.name, f"a run uses up {bounds}, and more would cure it", excused=True))
-        else:
-            message = f"liveness {prop.name} is violated, perhaps only because {bounds} is used up"
-            hint = f"check those sizes with a higher {bounds}\n{trace_text(prop.trace).rstrip()}"
-            warnings.append(Diagnostic(MAY_BE_CURED, message, prop.span, hint, "warning", claim=prop.name))
-    return replace(result, omitted=tuple(omitted), warnings=tuple(warnings))
+def keep_sizes(model: LargerModel) -> Remedy | None:
+    """The line after which a hunt no longer tries a model; None for the starting model."""
+    names = ", ".join(setting.name for setting in model.raised)
+    return Remedy(f"keep {names}", model=model.start.model.name) if names else None
+
+
+def _reword(model: LargerModel, warning: Diagnostic) -> Diagnostic:
+    """A higher bound in the user's model would not help, since a hunt would raise the other settings beyond it."""
+    return replace(warning, remedy=keep_sizes(model) or warning.remedy) if warning.code == USED_UP else warning

@@ -1,77 +1,193 @@
-"""Says which verdicts on liveness are owed to a `bound` of the model (`pyspec.check.edge`)."""
+"""Doubts the verdicts on liveness and deadlock that are owed to a `bound` of the model (`pyspec.check.edge`)."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from pyspec.base.deadline import OutOfTime, time_limit
-from pyspec.base.diagnostics import Diagnostic
-from pyspec.check.claims import BUDGETS
+from pyspec.base.deadline import OutOfTime, time_limit, uninterrupted
+from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
+from pyspec.base.interrupts import pass_on_interrupt
+from pyspec.check.claims import BUDGETS, list_bounds
 from pyspec.check.edge.cure import judge_counterexample
 from pyspec.check.edge.laps import EndlessRun, LapFinder
-from pyspec.check.plan.ledger import SearchLedger
-from pyspec.lang.core import LIVENESS, Property
+from pyspec.check.options import WORK_PER_SECOND, SearchOptions
+from pyspec.check.plan.ledger import STATED, InstanceSearch, SearchLedger
+from pyspec.lang.core import LIVENESS, Const, Property
+from pyspec.lang.core.walk import descendants
 from pyspec.model.instances.instance import Instance
-from pyspec.model.traces.result import PropertyResult
+from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.model.traces.steps import BeyondBounds
 from pyspec.model.traces.text import trace_text
-from pyspec.model.traces.vacuity import ENDED_BY_BOUND
 
-#: The effort for the passes of one model: a fraction of a second of the interpreter.
+ENDED_BY_BOUND = "U0807"
+USED_UP = "U0808"
+#: The effort for each property that holds: a fraction of a second of the interpreter.
 EFFORT = 50_000
+#: A search with plenty more of a bound gets so many times the states of the model itself, within these limits.
+GROWTH = 30
+LEAST_STATES = 200_000
+MOST_STATES = 3_000_000
+#: If they do not suffice, a guided search may still find a counterexample with this work.
+GUIDED_WORK = 5 * WORK_PER_SECOND
 
 
-def blame_bounds(ledger: SearchLedger, expected: Collection[str]) -> None:
-    """Adds to each unexpected lasso whether higher bounds cure it."""
+def blame_bounds(
+    ledger: SearchLedger, decide: InstanceSearch, expected: Collection[str], chosen: Sequence[str]
+) -> None:
+    """Takes back each unexpected lasso or deadlock that a bound may cause, or one of the settings `chosen`."""
     for prop in ledger.result.properties:
         trace = prop.trace
-        if trace is None or trace.failing is None or trace.loop_start is None or prop.name in expected:
+        if trace is None or trace.failing is None or prop.verdict != "violated" or prop.name in expected:
+            continue
+        if trace.loop_start is None and prop.kind != "deadlock_free":
             continue
         if trace.instance is not None and trace.instance.ticks_per_unit != ledger.instance.ticks_per_unit:
             continue  # the model as written does not have this run
-        with suppress(OutOfTime), time_limit(None):  # an explanation is not worth the verdict
-            answer = judge_counterexample(ledger.instance, trace)
-            explained = replace(trace, failing=replace(trace.failing, beyond_bounds=answer))
-            ledger.revise(replace(prop, trace=explained, beyond_bounds=answer))
+        search = _SearchWithMore(ledger, decide, prop.name)
+        with uninterrupted():  # the time limit may have ended the search, and a replay can still confirm the run
+            answer = judge_counterexample(ledger.instance, trace, search, chosen)
+        explained = replace(trace, failing=replace(trace.failing, beyond_bounds=answer))
+        judged = replace(prop, trace=explained, beyond_bounds=answer)
+        if answer.outcome == "stands":
+            ledger.revise(judged)
+        else:
+            ledger.revise(replace(judged, verdict="unknown", evidence=f"a run uses up {', '.join(answer.bounds)}"))
+            ledger.state(warnings=(_doubt_violation(ledger.instance, judged),))
 
 
-def warn_of_endless_runs(ledger: SearchLedger) -> None:
-    """Warns of each liveness property that holds only because a bound ends a run without progress."""
+class _SearchWithMore:
+    """The searches for one property in models with more of something. See `ShareSearch`."""
+
+    def __init__(self, ledger: SearchLedger, decide: InstanceSearch, name: str) -> None:
+        self._ledger = ledger
+        self._decide = decide
+        self._name = name
+        asked = ledger.options
+        searched = 0 if asked.guided else ledger.result.distinct
+        self._states = min(max(LEAST_STATES, GROWTH * searched), MOST_STATES)
+        # One thread, so that the counterexample is the same every time.
+        self._options = SearchOptions(only=(name,), threads=1, memory=asked.memory, draft=asked.draft)
+        #: Whether the last model was too large. A second attempt has a still larger one, and fewer states.
+        self._was_cut_short = False
+
+    def __call__(self, raised: Instance, share: float) -> PropertyResult | None:
+        if share < 1 and self._was_cut_short:
+            return None
+        with suppress(OutOfTime, SpecError):
+            result = self._search(raised, replace(self._options, max_states=int(share * self._states)))
+            self._was_cut_short = result.verdict == "incomplete" and result.stopped_by == "states"
+            if self._was_cut_short and result.engine == "native" and share == 1:
+                result = self._search(raised, replace(self._options, guided=True, symmetry=False, max_work=GUIDED_WORK))
+            for prop in result.properties:
+                if prop.name == self._name and (
+                    prop.verdict == "violated" or prop.verdict == result.verdict == "holds"
+                ):
+                    return prop
+        return None
+
+    def _search(self, raised: Instance, options: SearchOptions) -> CheckResult:
+        options = replace(options, max_seconds=self._ledger.seconds_left)
+        with time_limit(options.max_seconds):
+            result = self._decide(raised, options).result
+        pass_on_interrupt(result.stopped_by)
+        return self._ledger.charge(result)
+
+
+def _doubt_violation(instance: Instance, prop: PropertyResult) -> Diagnostic:
+    answer = prop.beyond_bounds
+    assert answer is not None and prop.trace is not None
+    names = ", ".join(answer.bounds)
+    claim = "`deadlock free`" if prop.kind == "deadlock_free" else f"liveness {prop.name}"
+    line = f"keep {names}"
+    if answer.outcome == "cured":
+        message = f"{claim} is violated, but holds with more of {names}"
+        advice = "give the model more"
+        values = list_bounds(instance)
+        if values.keys() >= set(answer.bounds) and not _starts_synchrony(instance, answer.bounds):
+            line = ", ".join(f"{name} = {values[name] + answer.more}" for name in answer.bounds)
+            if replaced := [one.name for one in instance.model.settings if one.name in answer.bounds]:
+                line += f"  # in place of the model's value of {', '.join(dict.fromkeys(replaced))}"
+    else:
+        message = f"{claim} is violated, perhaps only because {names} is used up"
+        end = "declare a `terminal` for" if prop.kind == "deadlock_free" else "let the property excuse"
+        advice = f"give the model more, or {end} the states at the bound"
+    lines = [
+        f"{advice}; if real runs do stop there, `keep {names}` makes this run a violation",
+        trace_text(prop.trace).rstrip(),
+    ]
+    remedy = Remedy(line, model=instance.model.name)
+    return Diagnostic(USED_UP, message, prop.span, "\n".join(lines), "unknown", claim=prop.name, remedy=remedy)
+
+
+def _starts_synchrony(instance: Instance, names: Collection[str]) -> bool:
+    """A higher value in a model would also make the network timely later, and no search has tried that."""
+    spec = instance.recipe.spec if instance.recipe else instance.spec
+    nodes = descendants((spec.actions, spec.functions))
+    return any(isinstance(node, Const) and node.starts_synchrony and node.name in names for node in nodes)
+
+
+def list_used_up(result: CheckResult) -> list[PropertyResult]:
+    """The properties whose violation `blame_bounds` has taken back."""
+    return [prop for prop in result.properties if prop.beyond_bounds and prop.verdict == "unknown"]
+
+
+def decide_the_rest(ledger: SearchLedger, decide: InstanceSearch, expected: Collection[str]) -> None:
+    """If a violation that was taken back has ended the search, decides what that left open."""
+    known = ledger.result
+    has_failed = any(prop.verdict == "violated" and prop.name not in expected for prop in known.properties)
+    has_seen_all = known.idle_actions is not None
+    left = tuple(
+        prop.name
+        for prop in known.properties
+        if prop.verdict == "incomplete" or (known.guided and prop.verdict == "unknown" and prop.trace is None)
+    )
+    if has_failed or known.error or known.stopped_by or not list_used_up(known) or (has_seen_all and not left):
+        return
+    options = replace(ledger.options, only=left, whole=not known.guided, max_seconds=ledger.seconds_left)
+    options = replace(options, checkpoint=None, resume=None)
+    rest = decide(ledger.instance, options).result
+    ledger.continue_with(ledger.charge(rest))
+    ledger.state(**{name: getattr(rest, name) for name in STATED})
+
+
+def doubt_endless_runs(ledger: SearchLedger) -> None:
+    """Doubts each liveness property that holds only because a bound ends a run without progress."""
     passes = [prop for prop in ledger.result.properties if prop.kind in LIVENESS and prop.verdict == "holds"]
     finder = LapFinder(ledger.instance)
     for prop in passes if finder.bounds else ():
         try:
             with time_limit(None):  # running out of time here must not lose the verdicts
-                run = finder.find(prop.name, EFFORT // len(passes))
+                run = finder.find(prop.name, EFFORT)
         except OutOfTime:
-            ledger.omit(f"whether liveness holds only because of a bound ({ENDED_BY_BOUND})", BUDGETS["time"])
+            ledger.omit("whether liveness holds only because of a bound", BUDGETS["time"], excused=False)
             return
         if run is not None:
             earlier = tuple(warning for warning in ledger.result.warnings if warning.claim == prop.name)
             ledger.revise(replace(prop, beyond_bounds=BeyondBounds("fails", run.bounds)))
-            ledger.state(warnings=(*earlier, _warn(ledger.instance, prop, run, "holds, but")))
+            ledger.state(warnings=(*earlier, _doubt_pass(ledger.instance, prop, run, "holds, but")))
 
 
 def list_endless_runs(instance: Instance, effort: int) -> Iterator[Diagnostic]:
-    """That warning for each liveness property of a model that need not have been searched."""
+    """That doubt for each liveness property of a model that need not have been searched."""
     claims = [prop for prop in instance.spec.properties if prop.kind in LIVENESS]
     finder = LapFinder(instance)
     for prop in claims if finder.bounds else ():
         if run := finder.find(prop.name, effort // len(claims)):
-            yield _warn(instance, prop, run, "has no counterexample so far, but")
+            yield _doubt_pass(instance, prop, run, "has no counterexample so far, but")
 
 
-def _warn(instance: Instance, prop: PropertyResult | Property, run: EndlessRun, verdict: str) -> Diagnostic:
+def _doubt_pass(instance: Instance, prop: PropertyResult | Property, run: EndlessRun, verdict: str) -> Diagnostic:
     values = ", ".join(f"{name} = {instance.constants[name]}" for name in run.bounds)
     message = f"liveness {prop.name} {verdict} the bound {values} ends a fair run that makes no progress"
     lap = f"steps {run.lap_start + 1} to {run.lap_end}" if run.lap_end - run.lap_start > 1 else f"step {run.lap_end}"
+    remedy = Remedy(f"keep {', '.join(run.bounds)}", model=instance.model.name)
     lines = [
-        f"if real runs do stop there, add `keep {', '.join(run.bounds)}` to the model",
+        f"if real runs do stop there, add `{remedy.line}` to the model",
         trace_text(run.trace).rstrip(),
         "",
         f"  the bound holds back step {run.held_back}",
         f"  without it, {lap} can be repeated with higher numbers",
     ]
-    return Diagnostic(ENDED_BY_BOUND, message, prop.span, "\n".join(lines), "warning", claim=prop.name)
+    return Diagnostic(ENDED_BY_BOUND, message, prop.span, "\n".join(lines), "unknown", claim=prop.name, remedy=remedy)

@@ -28,9 +28,7 @@ def advise_fairness(ledger: SearchLedger, expected: Collection[str]) -> None:
         return
     for prop in ledger.result.properties:
         trace = prop.trace
-        if trace is None or trace.failing is None or prop.name in expected:
-            continue
-        if prop.beyond_bounds is not None and prop.beyond_bounds.outcome == "cured":
+        if trace is None or trace.failing is None or prop.name in expected or prop.verdict != "violated":
             continue
         repair = None
         with suppress(OutOfTime), time_limit(None):  # advice is not worth the verdict

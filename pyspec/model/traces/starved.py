@@ -15,9 +15,8 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Rec, Value
 from pyspec.model.instances.evaluate import Scope, evaluate
-from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine
-from pyspec.model.traces.steps import BeyondBounds, TraceData
+from pyspec.model.traces.steps import TraceData
 from pyspec.model.traces.temporal import Explanation, Run
 
 Goal = tuple[core.Expr, dict[str, Value]]  # a state predicate, and the values of its free names
@@ -66,12 +65,9 @@ def advice(
         return ()
     beyond = trace.failing and trace.failing.beyond_bounds
     if beyond and beyond.outcome == "cured":
-        used_up = _name_bounds(trace.instance, beyond)
-        return (f"the cause is the model's {used_up}: with a higher one, this run goes on and makes progress",)
+        return ()
     none = not fairness_of(trace.instance.spec) and not prop.premises
     lines: tuple[str, ...] = ("no action is `fair`, so a run may stop even while steps are enabled",) * none
-    if beyond and beyond.outcome == "unknown":
-        lines += (f"the cause may be the model's {_name_bounds(trace.instance, beyond)}: try a higher one",)
     try:
         machine = machine or Machine(trace.instance)
         around = _around(machine, trace)
@@ -91,10 +87,6 @@ def advice(
     elif repair is not None:
         line += "; the property also fails if that is fair"
     return (*lines, line)
-
-
-def _name_bounds(instance: Instance, beyond: BeyondBounds) -> str:
-    return "bound " + ", ".join(f"{name} = {instance.constants[name]}" for name in beyond.bounds)
 
 
 def _written(action: core.Action) -> str:

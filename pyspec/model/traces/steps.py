@@ -31,13 +31,14 @@ class Step:
 
 @dataclass(frozen=True)
 class BeyondBounds:
-    """What becomes of a verdict on liveness if these `bounds` are higher (`pyspec.check.edge`).
+    """What becomes of a verdict on liveness or deadlock if these `bounds` are higher (`pyspec.check.edge`).
 
     A counterexample "stands", or is "cured", or that is "unknown". A pass "fails" if a run goes on without progress.
     """
 
     outcome: Literal["stands", "cured", "unknown", "fails"]
     bounds: tuple[str, ...] = ()
+    more: int = field(default=0, compare=False)  # what cures it, if added to each
 
 
 @dataclass(frozen=True)

@@ -99,7 +99,7 @@ def add_larger(
     """The reports on the models of one file, with one hunt. There is none if they show a bug already."""
     if any(shows_bug(report) or report["stopped_by"] == "interrupt" for report in reports):
         return list(reports)
-    violated = {name for report in reports for name in unexpected_violations(report) if not _may_be_cured(report, name)}
+    violated = {name for report in reports for name in unexpected_violations(report)}
     request = replace(request, without=tuple(sorted(violated)))
     unfinished = [report["model"] for report in reports if _is_large(report)]
     return _join(reports, _cached_or_hunt(request, unfinished, progress, spec))
@@ -116,12 +116,6 @@ def _join(reports: Sequence[Report], larger: LargerReport) -> list[Report]:
     start = larger["found"]["model"] if larger["found"] else None
     chosen = next((report for report in reports if report["model"] == start), reports[-1])
     return [join_larger(report, larger) if report is chosen else report for report in reports]
-
-
-def _may_be_cured(report: Report, name: str) -> bool:
-    """Whether a counterexample may only have used up a bound. With a higher one, the hunt may find a real one."""
-    answers = (prop.get("beyond_bounds") for prop in report["properties"] if prop["name"] == name)
-    return any(answer is not None and answer["outcome"] != "stands" for answer in answers)
 
 
 def _has_too_many_sets(report: Report) -> bool:

@@ -19,6 +19,7 @@ from pyspec.check.larger.record import HuntRecord
 from pyspec.check.larger.rivals import Rivals
 from pyspec.check.larger.sizes import LargerModel, StartingModel
 from pyspec.check.larger.starts import list_starts
+from pyspec.check.larger.used_up import keep_sizes
 from pyspec.check.room import SearchedInstance
 from pyspec.lang import core
 from pyspec.model.choices.declarations import ChoiceNarrower
@@ -164,17 +165,17 @@ def _list_notes(record: HuntRecord) -> Iterator[str]:
 
 
 def _list_warnings(record: HuntRecord) -> Iterator[Diagnostic]:
-    yield from map(_warn_of_range, record.doubts)
+    yield from map(_doubt_range, record.doubts)
     for model, warning in record.warnings.values():
         yield replace(warning, message=f"with {model.describe()}, {warning.message}") if model.changed else warning
 
 
-def _warn_of_range(finding: LargerFinding) -> Diagnostic:
+def _doubt_range(finding: LargerFinding) -> Diagnostic:
     error = finding.result.error
     assert error is not None
     message = f"with {finding.model.describe() or 'the same sizes'}, {error.message}"
     hint = f"`{write_model_line(finding)}` shows the run; if that run is correct, write the range in terms of the sizes"
-    return Diagnostic("W0806", message, error.span, hint, severity="warning")
+    return Diagnostic("U0806", message, error.span, hint, "unknown", remedy=keep_sizes(finding.model))
 
 
 def _list_checked(model: LargerModel, searched: SearchedInstance) -> list[CheckedClaim]:
