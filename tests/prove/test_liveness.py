@@ -162,6 +162,19 @@ def test_an_imported_property_gets_a_rank(tmp_path):
     assert prove_text(tmp_path, "import base\nliveness base.live by falling x\n")[1]["live"] == "proved"
 
 
+@pytest.mark.parametrize(("is_on", "code"), [("true", 0), ("false", 1)])
+def test_a_rank_cannot_use_the_fairness_of_a_second_instance(is_on, code, tmp_path):
+    files = {
+        "worker": "module worker(ON: bool)\nfair action work:\n    when ON\n    done = true\n",
+        "base": f"protocol base\nimport worker({is_on}) as own\n"
+        "var done: bool = false\nliveness ends: eventually done\n",
+        "proof": "protocol proof\nimport base\nimport worker(true) as extra\nliveness base.ends by fairness\n",
+    }
+    for name, text in files.items():
+        (tmp_path / f"{name}.pspec").write_text(text)
+    assert run.prove(tmp_path / "proof.pspec", search=False, cache=False, threads=1).exit_code == code
+
+
 def test_check_refutes_a_wrong_rank_unless_the_model_skips_the_property(tmp_path):
     path = tmp_path / "t.pspec"
     text = COUNTDOWN + ENDS.replace("falling x", "falling N - x") + "invariant low: x <= N\nmodel safe: skip live\n"

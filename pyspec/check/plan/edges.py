@@ -80,10 +80,9 @@ class _SearchWithMore:
             self._was_cut_short = result.verdict == "incomplete" and result.stopped_by == "states"
             if self._was_cut_short and result.engine == "native" and share == 1:
                 result = self._search(raised, replace(self._options, guided=True, symmetry=False, max_work=GUIDED_WORK))
+            is_pass = result.verdict == "holds" and not any(one.claim == self._name for one in result.warnings)
             for prop in result.properties:
-                if prop.name == self._name and (
-                    prop.verdict == "violated" or prop.verdict == result.verdict == "holds"
-                ):
+                if prop.name == self._name and (prop.verdict == "violated" or is_pass):
                     return prop
         return None
 
