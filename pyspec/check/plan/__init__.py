@@ -11,7 +11,7 @@ The stages, in order:
 7. `departures.py` searches a refined protocol for the claims that its mapping does not show. If `excuses.py` finds
    that a claim fails also without the departure, all begins again without that claim.
 8. `watching.py` warns of the other abstract claims that are false. Each search above has evaluated them.
-9. `edges.py` finds the verdicts on liveness that are owed to a `bound`.
+9. `edges.py` doubts the verdicts that are owed to a `bound`, and at the very end decides what those left open.
 10. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
 Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures,
@@ -26,7 +26,7 @@ Each of their searches is repeated until it has enough room (`rounds.py`), and e
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Literal
@@ -55,12 +55,13 @@ def decide(
     expected: Collection[str] | None = None,
     counts_all: bool = False,
     omit: Mapping[PlanStage, str] | None = None,
+    chosen: Sequence[str] = (),
 ) -> SearchedInstance:
     """The verdicts, and the instance with the room that they needed. Raises SpecError.
 
     `expected` are the properties whose violation is no failure: by default those of the model's `expect` lines, if it
     is searched unchanged. With `counts_all`, its states are counted without symmetry. `omit` gives a reason for each
-    stage to leave out.
+    stage to leave out. `chosen` are the sorts and constants that, like a bound, may be to blame for a violation.
     """
     # The engines import this package too, and need none of the stages.
     from pyspec.check.plan.beyond import list_expected, search_beyond
@@ -119,23 +120,33 @@ def decide(
         search_abstracts(ledger, ledger.instance, search)
         if excused := excuse_failure(ledger.instance, ledger.result, search):
             rest = replace(options, max_seconds=ledger.seconds_left, checkpoint=None, resume=None)
-            return decide(excused, rest, engines, expected=expected, counts_all=counts_all, omit=omit)
+            return decide(excused, rest, engines, expected=expected, counts_all=counts_all, omit=omit, chosen=chosen)
     if watch is not None:
         watch.conclude(ledger, engines.interpret)
     # A flaw is meant to fail, and a TLA+ module has no `bound`.
     asks_about_bounds = "the runs beyond the bounds" not in omit and not instance.flaws and instance.spec.origin is None
-    if any(prop.trace and prop.trace.loop_start is not None for prop in ledger.result.properties):
+    judges_violation = asks_about_bounds and ledger.result.verdict == "violated"
+    if judges_violation:
         from pyspec.check.plan.edges import blame_bounds
+
+        # Only the verdict is asked for. As an expected one, a violation gets no advice.
+        advice: tuple[PlanStage, ...] = (
+            "the search beyond a violation",
+            "the claims of refined protocols",
+            "the runs beyond the bounds",
+        )
+        stages = dict.fromkeys(advice, "only the verdict is asked for")
+        names = [prop.name for prop in ledger.result.properties]
+        blame_bounds(ledger, partial(decide, engines=engines, expected=names, omit=stages), expected, chosen)
+    has_lasso = any(prop.trace and prop.trace.loop_start is not None for prop in ledger.result.properties)
+    if has_lasso and not options.guided:  # a sample cannot show that more fairness is enough
         from pyspec.check.plan.fairness_advice import advise_fairness
 
-        if asks_about_bounds:
-            blame_bounds(ledger, expected)
-        if not options.guided:  # a sample cannot show that more fairness is enough
-            advise_fairness(ledger, expected)
+        advise_fairness(ledger, expected)
     if asks_about_bounds and any(p.kind in LIVENESS and p.verdict == "holds" for p in ledger.result.properties):
-        from pyspec.check.plan.edges import warn_of_endless_runs
+        from pyspec.check.plan.edges import doubt_endless_runs
 
-        warn_of_endless_runs(ledger)
+        doubt_endless_runs(ledger)
     # A TLA+ module has no `terminal`, and ends with a step that changes nothing.
     if "the search for a standstill" not in omit and instance.spec.origin is None:
         for prop in ledger.result.properties:
@@ -149,6 +160,10 @@ def decide(
 
                 explain_idle_servers(ledger, prop)
     ledger.state(warnings=tuple(warn_of_empty_claims(ledger.instance, ledger.result)))
+    if judges_violation:
+        from pyspec.check.plan.edges import decide_the_rest
+
+        decide_the_rest(ledger, partial(decide, engines=engines, expected=expected, omit=omit, chosen=chosen), expected)
     for stage, reason in omit.items():
         ledger.omit(stage, reason)
     result = note_widening(ledger.result, ledger.instance)

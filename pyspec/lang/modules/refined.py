@@ -285,7 +285,7 @@ def build_renaming(alias: str, other: Decls, given: Mapping[str, s.Expr], same: 
 
     def unknown(name: s.Name) -> None:
         # `_` stands for any argument in `taken(a(x, _))`. Anywhere else, typing reports it.
-        if name.name not in {*BUILTINS, *RESERVED, *FAIRNESS, "quiescent", "_"}:
+        if name.name not in {*BUILTINS, *RESERVED, *FAIRNESS, "_"} and name.name.rpartition(".")[2] != "quiescent":
             raise error("E0203", f"unknown name `{name.name}`", name.span, closest(name.name, known.names()))
 
     cases = frozenset(moved.get(case, case) for case in known.cases.values())

@@ -394,6 +394,8 @@ class Renaming:
             return e
         if self.unknown is not None and e.name not in {*self.uses, *self.given}:
             self.unknown(e)
+        if e.name.rpartition(".")[2] == "quiescent" and e.name not in {*self.uses, *self.given}:
+            return dataclasses.replace(e, name=self.prefix + e.name)  # each instance of a module has its own
         return self._pin(self._type(e, here), e)
 
     def _compare(self, e: s.Compare, here: Local) -> s.Expr:

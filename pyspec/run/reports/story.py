@@ -259,16 +259,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     which = _name_checked(report)
     if "larger" in report and report["larger"]["sampled"] and not report["larger"]["notes"]:
         scope += f", and in {count_models(report['larger'])}"
-    if decisive := _name_decisive_bounds(report):
-        scope += f"; liveness only up to the bound {decisive}"
     return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
-
-
-def _name_decisive_bounds(report: Report) -> str:
-    """The bounds without which a liveness property that holds would fail."""
-    answers = (prop["beyond_bounds"] for prop in report["properties"] if "beyond_bounds" in prop)
-    names = dict.fromkeys(plain(name) for one in answers if one["outcome"] == "fails" for name in one["bounds"])
-    return name_within(list(names), LAST_NAMES) if names else ""
 
 
 def _name_checked(report: Report) -> str:
@@ -299,8 +290,6 @@ def _samples(report: Report) -> str:
 
 
 def _strict_reason(report: Report) -> str:
-    if decisive := _name_decisive_bounds(report):
-        return f"liveness holds only up to the bound {decisive}"
     return "an action never fires" if never_fired(report) else "there are warnings"
 
 
