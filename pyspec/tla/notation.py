@@ -49,12 +49,8 @@ class Notation(Origin):
             for span, message in translation.mismatches.items()
         )
         self.warnings += tuple(
-            Diagnostic("W0724", message, span, _STALE, severity="warning")
+            Diagnostic("U0724", message, span, _STALE, severity="unknown")
             for span, message in translation.stale.items()
-        )
-        self.warnings += tuple(
-            Diagnostic("W0725", message, span, "TLC and `pyspec tlc` reject this module", severity="warning")
-            for span, message in translation.slips.items()
         )
         self.unapplied = tuple(SkippedClaim(part.name, part.reason, excused=True) for part in translation.unapplied)
         self.coverage = translation.coverage

@@ -47,7 +47,7 @@ def write_example(code, folder):
 
 
 def require_once(code, result):
-    assert result.text.count(f"warning {code}") == 1, result.text
+    assert result.text.count(f" {code}: ") == 1, result.text
     whole_report = result.to_json()
     for report in whole_report.get("results", [whole_report]):
         assert [warning["code"] for warning in report["warnings"]].count(code) == 1
@@ -237,8 +237,8 @@ def module(tmp_path):
 )
 def test_a_configuration_gets_its_warnings(verb, options, module):
     result = getattr(run, verb)(module, **options)
-    require_once("W0705", result)
-    require_once("W0727", result)
+    require_once("U0705", result)
+    require_once("U0727", result)
 
 
 @pytest.mark.parametrize(
@@ -252,10 +252,10 @@ def test_warnings_that_take_too_long_are_skipped(verb, options, module, monkeypa
     monkeypatch.setattr("pyspec.tla.verbs.verdicts.limited", run_out)
     module.write_text(module.read_text() + "Not in the cache.")
     result = getattr(run, verb)(module, **options)
-    assert result.ok and any("W0727" in omission.claim for omission in result.skipped)
+    assert any("U0727" in omission.claim for omission in result.skipped)
 
 
 def test_a_loaded_module_warns(module):
     model = pyspec.load(module)
     for result in (model.check(**PYTHON), model.simulate(2, 3)):
-        assert {"W0705", "W0727"} <= {warning.code for warning in result.warnings}
+        assert {"U0705", "U0727"} <= {warning.code for warning in result.warnings}

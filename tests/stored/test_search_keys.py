@@ -206,8 +206,8 @@ def test_a_released_search_restarts_with_another_meaning_or_layout(change, tmp_p
 @pytest.mark.parametrize(
     ("release", "codes"),
     [
-        ("0.4.0", ["W0726", "W0728", "W0801"]),
-        ("0.4.0, then 0.5.0", ["W0726", "W0728", "W0801"]),
+        ("0.4.0", ["U0726", "U0728", "U0801"]),
+        ("0.4.0, then 0.5.0", ["U0726", "U0728", "U0801"]),
         ("0.5.0", []),
         ("0.6.0", []),
         ("0.7.0", []),

@@ -25,7 +25,7 @@ from pyspec.tla.files import ModelFiles
 from pyspec.tla.general.engines import UntypedEngine
 from pyspec.tla.general.judging import Findings, Finished, Judge, Move, without_effects
 from pyspec.tla.general.levels import IMPURE
-from pyspec.tla.general.misfits import require_accepted
+from pyspec.tla.general.misfits import refuse_unfit_constants, require_accepted
 from pyspec.tla.general.model import ALL_NAMED, Claim, Model, State, describe_place, omit
 from pyspec.tla.general.presenting import Presenter, write_label
 from pyspec.tla.general.program import FAILURES
@@ -108,6 +108,7 @@ def check(
         model.may_exit = is_tlc
         if is_tlc:
             require_accepted(model)
+        refuse_unfit_constants(model)
         if options.folder:
             model.fingerprint = repr([*map(digest, files.files()), files.constants])
         searcher = UntypedEngine(model, engine)
@@ -298,6 +299,7 @@ def simulate(
     with compile_model(files, config, "simulate", is_tlc, plan.seed, without) as model:
         if is_tlc:
             require_accepted(model)
+        refuse_unfit_constants(model)
         claims = _select(model, None, without)
         found = UntypedEngine(model, engine).walk(claims, replace(plan, max_seconds=seconds_left(plan.max_seconds)))
         too_large = [SkippedClaim(claim.name, reason) for claim, reason in found.undecided.items()]

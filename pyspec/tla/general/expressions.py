@@ -155,7 +155,7 @@ def _except(c: Compiler, node: Node, scope: Scope, place: Place, mode: Mode) -> 
             new = update(old, path[1:], replace(inner, depth=inner.depth + 1))
         else:
             new = c.emit(path[1], Scope(scope, {"@": Held(Symbol(old))}), inner, "value")
-        site = c.program.add_site("W0726", _NO_SUCH_KEY, path[0].span, "EXCEPT never adds a key; is it misspelt?")
+        site = c.program.add_site("U0726", _NO_SUCH_KEY, path[0].span, "EXCEPT never adds a key; is it misspelt?")
         miss = c.marked(f"note_missing_key({site}, domain_of({whole}), {key})", node.span, place)
         return f"(put({whole}, {key}, {new}) if ({old} := {lookup}) is not None else ({miss} and {whole}))"
 

@@ -1,12 +1,11 @@
 """Finds the lines of a configuration that can be checked, but that TLC warns of or refuses.
 
-What TLC refuses is an error in `pyspec tlc`, and a warning elsewhere, as the slips that SANY rejects are.
+A tautology is an error in `pyspec tlc`, and a doubt elsewhere.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.tla.config import Override
@@ -18,30 +17,32 @@ TAUTOLOGY = "E0033"
 
 def require_accepted(model: Model) -> None:
     """Raises SpecError if TLC would not begin to search."""
-    if refusals := [*_list_unfit_constants(model), *model.refusals, *_list_tautologies(model)]:
+    if refusals := [*list_unfit_constants(model), *model.refusals, *_list_tautologies(model)]:
         raise SpecError(refusals)
 
 
-def list_misfits(model: Model) -> Iterator[Diagnostic]:
-    """The warnings about a configuration. The tautologies are left to `vacuity.py`."""
-    for refusal in _list_unfit_constants(model):
-        yield replace(refusal, code="W0725", hint="TLC and `pyspec tlc` reject this model", severity="warning")
-    yield from list_weak_claims(model)
+def refuse_unfit_constants(model: Model) -> None:
+    """Raises SpecError if a constant lacks a value, even an unused one, or if its value reads a variable."""
+    if refusals := list(list_unfit_constants(model)):
+        raise SpecError(refusals)
 
 
 def list_weak_claims(model: Model) -> Iterator[Diagnostic]:
-    """Those warnings about a configuration that do not depend on its constants."""
+    """The doubts about a configuration. The tautologies are left to `vacuity.py`."""
     for name in (*model.config.invariants, *model.config.properties):
         level = model.formulas.level(model.refer_to(name))
         if not level & STATE:
             message = f"{name.text} reads no variable, so it says nothing about the behaviours"
-            yield Diagnostic("W0705", message, name.span, "a claim about constants is an ASSUME", "warning")
+            hint = "a claim about constants is an ASSUME"
+            yield Diagnostic("U0705", message, name.span, hint, "unknown", claim=name.text)
         elif not level & TEMPORAL and name in model.config.properties:
             message = f"{name.text} is not a temporal formula, so PROPERTY checks it only in the initial states"
-            yield Diagnostic("W0727", message, name.span, f"for all states, write INVARIANT {name.text}", "warning")
+            hint = f"for all states, write INVARIANT {name.text}"
+            yield Diagnostic("U0727", message, name.span, hint, "unknown", claim=name.text)
 
 
-def _list_unfit_constants(model: Model) -> Iterator[Diagnostic]:
+def list_unfit_constants(model: Model) -> Iterator[Diagnostic]:
+    """The errors of `refuse_unfit_constants`."""
     for constant in model.scopes.constants:
         name = constant.unit.name
         given = constant.given

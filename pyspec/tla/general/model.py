@@ -27,7 +27,7 @@ from pyspec.tla.translate.replacements import ConfiguredLines
 from pyspec.tla.translate.result import ONLY_FOR_ERRORS, Omission
 from pyspec.tla.translate.scopes import Argument, Operator, Scope, Scopes, Variable, configured_words
 from pyspec.tla.translate.terms import Unsupported
-from pyspec.tla.validity.modules import require_unambiguous
+from pyspec.tla.validity.modules import refuse_slips
 
 #: The values of the variables, in the order of their declarations.
 State = tuple[Value, ...]
@@ -117,7 +117,7 @@ class Model:
         """With a `seed`, random operators draw their values. `without` has the properties that are switched off."""
         self.config = config = _name_symbols(config)
         self.modules = Modules(path, libraries)
-        self.slips = require_unambiguous(self.modules)
+        refuse_slips(self.modules)
         self.scopes = Scopes(self.modules, config, has_types=False)
         for word in (*configured_words(config), *self.modules.words()):
             WORDS[word]  # gets its place in TLC's order

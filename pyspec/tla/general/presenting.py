@@ -25,7 +25,7 @@ from pyspec.tla import values as printed
 from pyspec.tla.config import Assignment, ModelValue, SetValue
 from pyspec.tla.general.judging import Findings, Move, Run, without_effects
 from pyspec.tla.general.levels import FIRST_VARIABLE
-from pyspec.tla.general.misfits import list_misfits
+from pyspec.tla.general.misfits import list_weak_claims
 from pyspec.tla.general.model import Claim, Model, describe_place
 from pyspec.tla.general.operations import force
 from pyspec.tla.general.program import FAILURES
@@ -109,9 +109,7 @@ class Presenter:
         names = {label: Origin(claim.name, claim.span) for claim, label in self.labels.items()}
         omissions = tuple(dict.fromkeys((*model.omissions, *found.omitted.values())))
         unapplied = tuple(dict.fromkeys(model.unapplied))
-        translation = Translation(
-            "", {}, names, {}, (), omissions, unapplied=unapplied, stale=model.modules.stale, slips=model.slips
-        )
+        translation = Translation("", {}, names, {}, (), omissions, unapplied=unapplied, stale=model.modules.stale)
         self.origin = Outline(translation, files, (*notes, *found.notes))
         self.origin.variables = tuple(unit.name for unit in model.variables)
         self.origin.has_error_in_step = found.error is not None and found.failed_claim is None
@@ -236,4 +234,4 @@ class Presenter:
             omitted=tuple(found.unrecorded),
         )
         result = self.origin.in_original_terms(unless_empty(result))
-        return replace(result, warnings=(*result.warnings, *list_misfits(model), *model.program.list_warnings()))
+        return replace(result, warnings=(*result.warnings, *list_weak_claims(model), *model.program.list_warnings()))

@@ -126,7 +126,7 @@ class Program:
 
     def add_site(self, code: str, message: str, span: Span, hint: str) -> int:
         """The number by which generated code asks for a warning."""
-        self.sites.append(Diagnostic(code, message, span, hint, severity="warning"))
+        self.sites.append(Diagnostic(code, message, span, hint, severity="unknown"))
         return len(self.sites) - 1
 
     def list_warnings(self) -> list[Diagnostic]:

@@ -284,7 +284,7 @@ def _keep(c: Compiler, subscript: Argument, span: Span, tests: list[str], place:
     count = len(c.names.scopes.variables)
     variables = tuple(slot for _, slot in parts if slot is not None and slot < count)
     message = "this UNCHANGED rules out a step, which has given one of its variables another value"
-    site = c.program.add_site("W0728", message, NOWHERE if place.enabled else span, "remove that variable from it")
+    site = c.program.add_site("U0728", message, NOWHERE if place.enabled else span, "remove that variable from it")
     place = _assigned(c, f"keep({place.now}, {place.next}, {variables}, {site})", span, tests, place)
     for part, slot in parts:
         if slot is None:

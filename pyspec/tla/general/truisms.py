@@ -12,7 +12,7 @@ from itertools import combinations
 
 from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
-from pyspec.tla.general.levels import ACTION, BOUND, EFFECT, IMPURE, STATE, Held
+from pyspec.tla.general.levels import BOUND, EFFECT, IMPURE, STATE, Held
 from pyspec.tla.general.model import Model
 from pyspec.tla.general.occasions import BoundNames, ModuleDemand, SignedTerm, list_operands, list_sides
 from pyspec.tla.syntax.modules import BUILT_IN_FILE
@@ -148,9 +148,7 @@ class TruismFinder:
         """The forms that say far less than they seem to."""
         term = wanted.term
         node = term.node
-        if node.kind == "box" and not self._formulas.level(list_operands(term)[0]) & ACTION:
-            yield node.span, "it says nothing about the next state"
-        elif node.kind == "exists" and wanted.value:
+        if node.kind == "exists" and wanted.value:
             yield from self._examine_witness(term)
         elif node.name == "\\implies":
             premise, conclusion = node.args

@@ -1,4 +1,4 @@
-"""Warns of the claims that a search has passed, and that could not have failed.
+"""Doubts the claims that a search has passed, and that could not have failed.
 
 `occasions.py` has the rule. Each occasion becomes a predicate that the search evaluates until it is true once, so a
 model whose claims are all put to the test soon pays nothing.
@@ -31,7 +31,7 @@ from pyspec.tla.syntax.modules import BUILT_IN_FILE
 from pyspec.tla.syntax.tree import Node
 from pyspec.tla.translate.scopes import Argument
 
-VACUOUS = "W0801"
+VACUOUS = "U0801"
 MOST_LOOPS = 16  # Python allows 20 in a function
 MOST_FRAMES = 60  # and 100 levels of indentation
 _UNTESTED = "no reachable state of this model tests it; is the model too small, or the condition wrong?"
@@ -40,7 +40,8 @@ _CHECK_NAMES = "check its names, primes, quantifiers and parentheses"
 
 
 def _warn(claim: str | None, span: Span, lack: str, hint: str) -> Diagnostic:
-    return Diagnostic(VACUOUS, f"{claim} is vacuous here: {lack}" if claim else lack, span, hint, severity="warning")
+    message = f"{claim} is vacuous here: {lack}" if claim else lack
+    return Diagnostic(VACUOUS, message, span, hint, severity="unknown", claim=claim)
 
 
 class VacuityAudit:

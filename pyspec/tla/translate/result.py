@@ -186,4 +186,3 @@ class Translation:
     stale: Mapping[Span, str] = field(default_factory=dict)  # PlusCal translations that are out of date
     nested: tuple[str, ...] = ()  # the variables with a type that contains itself, and is cut off at some depth
     doubts: Mapping[Span, str] = field(default_factory=dict)  # like `mismatches`, but too vague for a warning
-    slips: Mapping[Span, str] = field(default_factory=dict)  # what SANY rejects, although its meaning is clear

@@ -35,7 +35,7 @@ from pyspec.tla.translate.specification import Specification
 from pyspec.tla.translate.terms import Parameter, Term, Unsupported, meaning, walk
 from pyspec.tla.translate.values import Order, Value, is_atom
 from pyspec.tla.translate.writer import Writer
-from pyspec.tla.validity.modules import require_unambiguous
+from pyspec.tla.validity.modules import refuse_slips
 
 _RULES = logic_rules.RULES | set_rules.RULES | function_rules.RULES
 
@@ -51,7 +51,7 @@ class Translator:
         self.span = Span(str(path), 1, 1, 1, 2)
         with deep_recursion(self.span):
             modules = Modules(path, libraries)
-            self.slips = require_unambiguous(modules)
+            refuse_slips(modules)
             self.behaviour = _behaviour(modules, config, {})
             skipped = list(find_skipped_operands(self.behaviour))
             if for_proofs:
@@ -110,7 +110,7 @@ class Translator:
         written = Translation(
             text, made.forms, names, lines, limits, omissions, self.mismatches, defined, self.coverage, unapplied
         )
-        return replace(written, stale=self.stale, slips=self.slips, doubts=doubts, nested=self.nested)
+        return replace(written, stale=self.stale, doubts=doubts, nested=self.nested)
 
 
 def _behaviour(modules: Modules, config: Config, parameters: Mapping[str, Parameter]) -> Behaviour:

@@ -24,9 +24,7 @@ from pyspec.tla.validity.symbols import (
     join_levels,
 )
 
-#: The code of a slip that leaves the meaning of a module open, and that of any other.
-AMBIGUOUS = "E0032"
-INVALID = "W0725"
+INVALID = "E0032"
 #: The constructs whose parts may be temporal formulas.
 _TEMPORAL_PARTS = frozenset({"and", "or", "if", "forall", "exists", "function", "record", "label"})
 
@@ -47,14 +45,14 @@ class ExpressionValidator(ABC):
         """Checks the units of a LET, and adds their names to the table."""
 
     def report(self, message: str, span: Span, hint: str | None = None) -> None:
-        """Records a slip that cannot make a search pass wrongly."""
-        self.slips.append(Diagnostic(INVALID, message, span, hint, "warning"))
+        """Records a slip."""
+        self.slips.append(Diagnostic(INVALID, message, span, hint))
 
     def report_clash(self, name: str, span: Span, first: DeclaredSymbol) -> None:
         """Records a second meaning of a name."""
         where = f"at {Path(first.span.file).name}:{first.span.line}" if first.span.line else "by a standard module"
         hint = "rename one of them: in TLA+ no name may hide or replace another"
-        self.slips.append(Diagnostic(AMBIGUOUS, f"{quote(name)} is already declared {where}", span, hint))
+        self.slips.append(Diagnostic(INVALID, f"{quote(name)} is already declared {where}", span, hint))
 
     def add(self, name: str, symbol: DeclaredSymbol, table: SymbolTable) -> None:
         """Enters a name, which must be new."""
@@ -123,7 +121,7 @@ class ExpressionValidator(ABC):
         names = [name for bound in node.bounds for name in bound.names]
         if node.kind in ("record", "records"):
             for name in sorted({name for name in node.names if node.names.count(name) > 1}):
-                self.slips.append(Diagnostic(AMBIGUOUS, f"the field `{name}` is given twice", node.span))
+                self.slips.append(Diagnostic(INVALID, f"the field `{name}` is given twice", node.span))
         else:
             names += node.names
         if names:

@@ -13,7 +13,7 @@ from pyspec.tla.files import ModelFiles
 from pyspec.tla.syntax.depth import deep_recursion
 from pyspec.tla.syntax.modules import BUILT_IN_FILE, Modules
 from pyspec.tla.syntax.tree import Assumption, Declaration, Definition, Instance, Module, Node, Theorem, Unit
-from pyspec.tla.validity.expressions import AMBIGUOUS, ExpressionValidator, quote
+from pyspec.tla.validity.expressions import INVALID, ExpressionValidator, quote
 from pyspec.tla.validity.interfaces import list_exports, list_language_symbols
 from pyspec.tla.validity.symbols import (
     ANY_NAME,
@@ -31,32 +31,28 @@ MAX_SLIPS = 10
 
 
 def find_slips(modules: Modules) -> list[Diagnostic]:
-    """What SANY would reject, the errors before the warnings. Raises SpecError if a module cannot be read."""
+    """What SANY would reject. Raises SpecError if a module cannot be read."""
     validator = _ModuleValidator(modules)
     if (stem := Path(modules.root.span.file).stem) != modules.root.name:
         validator.report(f"the module in {stem}.tla is called `{modules.root.name}`", _find_header(modules.root))
     validator.check(modules.root, ChainMap(list_language_symbols()))
     first: dict[object, Diagnostic] = {}
-    for slip in sorted(validator.slips, key=lambda slip: slip.code != AMBIGUOUS):
+    for slip in validator.slips:
         first.setdefault((slip.message, slip.hint, slip.span.file), slip)
     return list(first.values())[:MAX_SLIPS]
 
 
-def require_unambiguous(modules: Modules) -> dict[Span, str]:
-    """Raises SpecError for the slips that leave the meaning open, and returns the text of each other one."""
-    slips = find_slips(modules)
-    if errors := [slip for slip in slips if slip.code == AMBIGUOUS]:
-        raise SpecError(errors)
-    return {slip.span: "; ".join(filter(None, (slip.message, slip.hint))) for slip in slips}
+def refuse_slips(modules: Modules) -> None:
+    """Raises SpecError for what SANY would reject."""
+    if slips := find_slips(modules):
+        raise SpecError(slips)
 
 
 def require_valid(files: ModelFiles) -> None:
     """Raises SpecError for every slip."""
     try:
         with deep_recursion(Span(str(files), 1, 1)):
-            slips = find_slips(Modules(Path(files), files.search_path()))
-        if slips:
-            raise SpecError([replace(slip, code=AMBIGUOUS, severity="error") for slip in slips])
+            refuse_slips(Modules(Path(files), files.search_path()))
     except SpecError as wrong:
         raise files.untranslated_algorithm() or wrong from None
 
@@ -75,7 +71,7 @@ class _ModuleValidator(ExpressionValidator):
         """Checks a module, and returns what it exports."""
         self._exports[module] = None
         for span, message in module.conflicts:
-            self.slips.append(Diagnostic(AMBIGUOUS, message, span))
+            self.slips.append(Diagnostic(INVALID, message, span))
         units = list(module.units)
         nested = [inner for inner in self._modules.known.values() if inner.inside == module.name]
         for unit in sorted((*module.theorems, *nested), key=lambda unit: unit.span.line):
@@ -184,7 +180,7 @@ class _ModuleValidator(ExpressionValidator):
         for name, node in instance.substitutions.items():
             if name not in declared and ANY_NAME not in exports:
                 message = f"{quote(name)} is no constant or variable of {instance.module}"
-                self.slips.append(Diagnostic(AMBIGUOUS, message, node.span))
+                self.slips.append(Diagnostic(INVALID, message, node.span))
         # Only in a module of constants may a constant stand for something that changes.
         is_constant = all(symbol.level.least == CONSTANT for symbol in exports.values())
         given = {}

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.origin import Fit
-from pyspec.base.scope import SkippedClaim
+from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.base.source import Span
-from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.diagnostics import from_json, to_json
 from pyspec.run.search.source import Constants, SpecSource, Tests, Warnings
 from pyspec.tla.files import PACKAGES, are_inputs_unchanged
 from pyspec.tla.model import TlaModel
@@ -88,7 +88,7 @@ class TlaSource(SpecSource):
     ) -> Report:
         from pyspec.tla.verbs.untyped import search_either_way
 
-        return search_either_way(request, partial(usual, request, spec), progress)
+        return search_either_way(request, lambda asked, watch: usual(asked, spec, watch), progress)
 
     def walk(self, request: Request, runs: int, steps: int, usual: Callable[[], Report]) -> Report:
         from pyspec.tla.verbs.untyped import walk_either_way
@@ -101,10 +101,13 @@ class TlaSource(SpecSource):
         return generate_without_types(request, options)
 
     def seek_warnings(self, consts: Constants, usual: Callable[[], Warnings]) -> Warnings:
+        from pyspec.tla.verbs.doubts import SkipComments
         from pyspec.tla.verbs.verdicts import report_misfits
 
         misfits, skipped = report_misfits(self.path, consts, only_claims=True)
-        return [*map(to_json, self.list_differences()), *misfits], skipped
+        found = (*self.list_differences(), *map(from_json, misfits))
+        kept, scope = SkipComments.read(self.path).settle(found, VerdictScope(skipped=tuple(skipped)))
+        return list(map(to_json, kept)), list(scope.skipped)
 
     def make_state_model(
         self,

@@ -17,6 +17,7 @@ from pyspec.check.statemodel import Choice, Engine, StateModel
 from pyspec.lang import core
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Value
+from pyspec.model.instances.chosen import drop_properties
 from pyspec.model.instances.instance import instantiate
 from pyspec.model.traces.result import Assessment, CheckResult
 from pyspec.run.reports.diagnostics import from_json
@@ -27,6 +28,7 @@ from pyspec.run.search.request import Request
 from pyspec.tla.general.checking import Checked
 from pyspec.tla.loading import NO_CAPACITIES, ModelOrigin
 from pyspec.tla.verbs import models
+from pyspec.tla.verbs.doubts import SkipComments
 from pyspec.tla.verbs.untyped import check_without_types, walk_without_types
 from pyspec.tla.verbs.verdicts import TwoSearches
 
@@ -64,17 +66,26 @@ class TlaStateModel(StateModel):
     def check(self, *, engine: str = "auto", **options: Any) -> CheckResult:
         """Searches all reachable states, with the options of `StateModel.check`."""
         asked = {name: value for name, value in options.items() if name != "fallback"}
-        request = Request(self._path, engine=engine, **asked)
-        typed = partial(self._check_translation, engine, options)
+        comments = SkipComments.read(self._path, options.get("only"))
+        request = comments.apply_to(Request(self._path, engine=engine, **asked))
+        typed = partial(self._check_translation, engine, options, request.without)
         _, result, scope = TwoSearches(request, typed, check_without_types, self._report, _amend, skip=_skip).decide()
-        return replace(result, assess=partial(Assessment, result.verdict == "holds" and scope.is_complete, (), scope))
+        found, scope = comments.settle(result.warnings, scope)
+        is_certain = scope.is_complete and all(diagnostic.severity != "unknown" for diagnostic in found)
+        assess = partial(Assessment, result.verdict == "holds" and is_certain, (), scope)
+        return replace(result, warnings=tuple(found), assess=assess)
 
-    def _check_translation(self, engine: str, options: dict[str, Any], progress: Progress | None) -> Checked:
+    def _check_translation(
+        self, engine: str, options: dict[str, Any], without: Sequence[str], progress: Progress | None
+    ) -> Checked:
         options = {**options, "progress": progress}
         origin = _origin(self.instance.spec)
         if only := options.get("only"):
             options["only"] = origin.generated(only, [prop.name for prop in self.instance.spec.properties])
         bounded = instantiate(models.imported(self._path).spec("tight"), None, self._overrides)
+        if without:
+            skipped = origin.generated(without, [prop.name for prop in bounded.spec.properties])
+            bounded = bounded.derive(partial(drop_properties, skipped))
         result, instance = plan.decide(bounded, *self._plan_search(engine, options))
         result = origin.in_original_terms(result, with_omissions=not only)
         return instance, result, scope_of_search(self.instance, result)

@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.scope import SkippedClaim, VerdictScope
+from pyspec.run.reports.diagnostics import from_json, to_json
 from pyspec.run.reports.report import of_result
 from pyspec.run.search.request import Request
 from pyspec.run.search.source import Tests
 from pyspec.tla.verbs import models
+from pyspec.tla.verbs.doubts import SkipComments
 from pyspec.tla.verbs.handover import is_translated_whole
 from pyspec.tla.verbs.verdicts import TwoSearches, is_untyped_limit, list_gaps
 
@@ -118,13 +120,35 @@ def _skip(report: Report, skipped: Sequence[SkippedClaim]) -> Report:
     return {**report, "skipped": [*report["skipped"], *VerdictScope(skipped=tuple(skipped)).to_json()["skipped"]]}
 
 
+def settle_doubts(report: Report, comments: SkipComments) -> Report:
+    """The report without the doubts that the comments settle, and with a remedy for each other one."""
+    found, scope = comments.settle(map(from_json, report["warnings"]), VerdictScope.from_json(report))
+    return {**report, "warnings": list(map(to_json, found)), "skipped": scope.to_json()["skipped"]}
+
+
+def only_warn(report: Report) -> Report:
+    """The report for `tlc`, whose exit codes are those of TLC: what that only warns of is no doubt."""
+    found = report["warnings"]
+    return {
+        **report,
+        "warnings": [{**one, "severity": "warning"} if one["severity"] == "unknown" else one for one in found],
+    }
+
+
 def search_either_way(
-    request: Request, typed: Callable[[Progress | None], Report], progress: Progress | None
+    request: Request, typed: Callable[[Request, Progress | None], Report], progress: Progress | None
 ) -> Report:
     """The report of a search without types, or of `typed`, which searches the translation."""
-    request = replace(request, progress=progress)
     is_tlc = isinstance(request, TlcRequest)
-    return TwoSearches(request, typed, report_search, lambda same: same, _amend, is_tlc, skip=_skip).decide()
+    comments = SkipComments.read(request.path, request.only)
+    if not is_tlc:
+        request = comments.apply_to(request)
+    watched = replace(request, progress=progress)
+    searches = TwoSearches(
+        watched, partial(typed, request), report_search, lambda same: same, _amend, is_tlc, skip=_skip
+    )
+    report = searches.decide()
+    return report if is_tlc else settle_doubts(report, comments)
 
 
 def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | None:
@@ -141,7 +165,8 @@ def try_without_types(path: str, make_report: Callable[[], Report]) -> Report | 
 def walk_either_way(request: Request, typed: Callable[[], Report], runs: int, steps: int) -> Report:
     """Like `search_either_way`, for random walks."""
     general = partial(report_walks, runs, steps)
-    return TwoSearches(request, lambda _: typed(), general, lambda same: same, _amend, skip=_skip).walk()
+    report = TwoSearches(request, lambda _: typed(), general, lambda same: same, _amend, skip=_skip).walk()
+    return settle_doubts(report, SkipComments.read(request.path))
 
 
 def is_without_types(report: Report) -> bool:

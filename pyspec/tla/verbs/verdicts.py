@@ -101,20 +101,28 @@ def _unite(typed: EngineReport, general: EngineReport) -> list[DiagnosticReport]
 def report_misfits(
     path: str, consts: Sequence[tuple[str, str]], *, only_claims: bool = False
 ) -> tuple[list[DiagnosticReport], list[SkippedClaim]]:
-    """The warnings about a configuration, where no search without types has given them; or that they are skipped."""
+    """The doubts about a configuration, where no search without types has given them; or that they are skipped.
+
+    Raises SpecError for a constant that TLC would refuse, unless `only_claims` matter.
+    """
     from pyspec.tla.general.checking import compile_model
-    from pyspec.tla.general.misfits import list_misfits, list_weak_claims
+    from pyspec.tla.general.misfits import list_unfit_constants, list_weak_claims
     from pyspec.tla.loading import read_config
 
     try:
         files = models.with_constants(path, consts)
         with limited(MISFIT_SECONDS), compile_model(files, read_config(files)) as model:
-            return list(map(to_json, list_weak_claims(model) if only_claims else list_misfits(model))), []
+            doubts = list(map(to_json, list_weak_claims(model)))
+            refusals = [] if only_claims else list(list_unfit_constants(model))
     except SpecError:
         reason = "only the translation can read this module"
     except OutOfTime:
         reason = f"reading the module took over {MISFIT_SECONDS:g} seconds"
-    return [], [SkippedClaim("whether a claim says too little (W0705, W0727)", reason, excused=True)]
+    else:
+        if refusals:
+            raise SpecError(refusals)
+        return doubts, []
+    return [], [SkippedClaim("whether a claim says too little (U0705, U0727)", reason, excused=True)]
 
 
 @dataclass(frozen=True)

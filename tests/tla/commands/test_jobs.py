@@ -125,11 +125,12 @@ def test_tlc_has_that_exit_code(write, text, modules, config, options, code):
     assert ask_tlc(Path("Lift.tla"), options=options).exit_code == code
 
 
-@pytest.mark.parametrize(("text", "code", "said"), [(AMBIGUOUS[0], 2, "E0032"), (INVALID[0], 0, "W0725")])
-def test_check_refuses_only_what_is_ambiguous(write, text, code, said):
+@pytest.mark.parametrize("text", [AMBIGUOUS[0], INVALID[0]])
+def test_check_refuses_what_sany_rejects(write, text):
     write(text)
     result = run.check("Lift.tla", engine="python")
-    assert result.exit_code == code and said in result.text
+    assert result.exit_code == 2
+    assert "E0032" in result.text
 
 
 def test_changed_input_is_read_again(write):

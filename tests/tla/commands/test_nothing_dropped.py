@@ -110,7 +110,7 @@ def test_an_assumption_of_an_instance(command: Command, given: int, code: int, s
         ("(v = 0 => [](v = 0))", 2, "M.tla:11"),
         ("[](v = 1 => [](v = 1))", 2, "M.tla:11"),
         ("[][v' > v]_v", 2, "M.tla:11"),
-        ("v' = v", 2, "M.tla:11"),
+        ("v' = v", 2, "M.tla:10"),
         ("\\EE h : [](h = v)", 2, "M.tla:11"),
         ("<>[](v = 0)", 0, "the conjunct at M.tla:11"),
         ("(v = 0 ~> v = 1)", 0, "the conjunct at M.tla:11"),
@@ -127,7 +127,7 @@ def test_a_conjunct_of_the_specification(command: Command, conjunct: str, code: 
 @pytest.mark.parametrize(("subscript", "code"), [("<<x, y>>", 0), ("[a |-> x, b |-> <<y>>]", 0), ("x", 3)])
 def test_a_subscript_that_lets_a_variable_change_freely(command: Command, subscript: str, code: int) -> None:
     body = f"VARIABLES x, y\nSpec == x = 0 /\\ y = 0 /\\ [][x' = 1 /\\ y' = y]_{f'({subscript})'}\nZero == y = 0"
-    write("M", body, "SPECIFICATION Spec INVARIANT Zero")
+    write("M", body, "SPECIFICATION Spec INVARIANT Zero \\* pyspec: skip U0801 in Zero")
     assert command(CHECK).code == code
 
 
@@ -136,7 +136,7 @@ def test_a_subscript_that_lets_a_variable_change_freely(command: Command, subscr
     [("PROPERTY Both", "Both", 3), ("PROPERTY Both", "Low", 0), ("CONSTANT Mots = 3", "Low", 3)],
 )
 def test_one_property_keeps_the_omissions_that_concern_it(command: Command, line: str, name: str, code: int) -> None:
-    write("M", DIAL + "Both == []Low /\\ <>(v = Unknown(1))", BASIC + line)
+    write("M", DIAL + "Both == []Low /\\ \\EE h : [](h = v)", BASIC + line)
     assert command(f"{CHECK} --property {name}").code == code
 
 
@@ -191,7 +191,7 @@ def test_a_proof_names_the_constraint_that_it_does_not_use(command: Command) -> 
 
 
 def test_an_export_lacks_what_the_import_left_out(command: Command) -> None:
-    write("M", DIAL + "Odd == Unknown(v)", BASIC + "INVARIANT Odd")
+    write("M", DIAL + "Odd == v # CHOOSE n : n > v", BASIC + "INVARIANT Odd")
     done = command("export M.tla -o out --json")
     assert done.code == 1
     assert "Odd" in done.json["omitted"][0]["message"]

@@ -31,7 +31,7 @@ def model(body: str, constants: str, more: str = "") -> None:
 def about(declarations: str, claim: str, constants: str) -> None:
     """Writes a model whose invariant is a claim about its constants."""
     body = f"EXTENDS Integers, FiniteSets\n{declarations}\nVARIABLE x\nInit == x = 0\nNext == x' = x\nInv == {claim}"
-    model(body, constants)
+    model(body, constants, "\\* pyspec: skip U0705 in Inv")
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,11 @@ def refine(own: str, required: str, instance: str = "B == INSTANCE Upper\nR == B
     body = "EXTENDS Naturals\nCONSTANT K\nASSUME %s\nVARIABLE x\nInit == x = 0\nNext == x < K /\\ x' = x + 1\n"
     write("Upper", body % required + "Spec == Init /\\ [][Next]_x\nLow == x >= 0", None)
     write("Middle", "CONSTANT K\nVARIABLE x\nINSTANCE Upper", None)
-    write("M", body % own + instance, "INIT Init NEXT Next CHECK_DEADLOCK FALSE PROPERTY R CONSTANT K = 2")
+    write(
+        "M",
+        body % own + instance,
+        "INIT Init NEXT Next CHECK_DEADLOCK FALSE PROPERTY R CONSTANT K = 2\n\\* pyspec: skip U0727 in R",
+    )
 
 
 @pytest.mark.parametrize(("own", "code"), [(r"K \in Nat", 1), (r"K \in 1..2", 0)])

@@ -1,4 +1,4 @@
-"""A correct module, with one careless edit that empties a claim. Only the edited one fails `check --strict`."""
+"""A correct module, with one careless edit that empties a claim. Only the edited one is in doubt."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+import pyspec
 from pyspec import run
 from pyspec.tla.general import checking
 from tests.tla.translate.helpers import write
@@ -75,7 +76,6 @@ PROPERTIES = {
     "state_conjunct": r"$[];$(Len(log) <= 2) /\ <>(served = Node)",
     "no_prime": "[][Len(log$';$) >= Len(log)]_vars",
     "no_prime_in_premise": "[][log$';$ # log => owner' # Nil]_vars",
-    "no_prime_at_all": "[][Cardinality(served$';$) <= Len(log)]_vars",
     "subscript": "[][Len(log') > Len(log)]_$log;banned$",
     "no_trigger": EACH + r'Is(n, $"waiting";"broken"$) ~> n \in served',
     "trigger_is_goal": EACH + 'Is(n, $"waiting";"inside"$) ~> owner = n',
@@ -89,14 +89,14 @@ PROPERTIES = {
 }
 #: The text to replace in the module, what replaces it, and the warning.
 EDITS = {
-    "field": ("![n].ticket", "![n].$ticket;tickte$", "W0726"),
-    "key": ("Append(log, n)", "[Append(log, n) EXCEPT ![Len(log)$ + 1;$] = n]", "W0726"),
-    "unchanged": ("<<log, banned>>", "<<log, banned>> /\\ (Len(log) = 2 => UNCHANGED $log;owner$)", "W0728"),
-    "nameless_action": (r"\/ Leave(n)", r"\/ (n \in $Node;banned$ /\ Leave(n)) \/ UNCHANGED vars", "W0801"),
+    "field": ("![n].ticket", "![n].$ticket;tickte$", "U0726"),
+    "key": ("Append(log, n)", "[Append(log, n) EXCEPT ![Len(log)$ + 1;$] = n]", "U0726"),
+    "unchanged": ("<<log, banned>>", "<<log, banned>> /\\ (Len(log) = 2 => UNCHANGED $log;owner$)", "U0728"),
+    "nameless_action": (r"\/ Leave(n)", r"\/ (n \in $Node;banned$ /\ Leave(n)) \/ UNCHANGED vars", "U0801"),
     "inner_action": (
         r"Ask(n) \/ Enter(n) \/ Leave(n)",
         r"$TRUE;owner = Nil$ /\ (Ask(n) \/ Enter(n) \/ Leave(n))",
-        "W0801",
+        "U0801",
     ),
 }
 
@@ -106,9 +106,20 @@ def choose(text: str, side: int) -> str:
 
 
 def check(folder: Path, body: str, config: str, **options: Any) -> tuple[int, list[Any]]:
-    done = run.check(write(folder, body, CONFIG + config), strict=True, cache=False, **options)
-    assert done.to_json()["verdict"] == "holds", done.text
-    return done.exit_code, done.to_json()["warnings"]
+    done = run.check(write(folder, body, CONFIG + config), cache=False, **options)
+    return done.exit_code, list_doubts(done.to_json())
+
+
+def list_doubts(report: dict[str, Any]) -> list[Any]:
+    return [found for key in ("warnings", "doubts") for found in report.get(key, ()) if found["severity"] == "unknown"]
+
+
+def paste_remedies(folder: Path, doubts: list[Any]) -> int:
+    """The exit code once the configuration has the comments that settle the doubts."""
+    for doubt in doubts:
+        with open(doubt["remedy"]["file"], "a", encoding="utf-8") as config:
+            config.write(f"\n{doubt['remedy']['line']}\n")
+    return run.check(next(folder.glob("*.tla")), engine="python").exit_code
 
 
 @pytest.mark.parametrize("name", [*INVARIANTS, *PROPERTIES])
@@ -117,7 +128,8 @@ def test_a_slip_in_a_claim(tmp_path: Path, name: str) -> None:
     config = "INVARIANT It" if name in INVARIANTS else "PROPERTY It"
     assert check(tmp_path, choose(body, 0), config, engine="python") == (0, [])
     code, [warning] = check(tmp_path, choose(body, 1), config, engine="python")
-    assert (code, warning["code"]) == (1, {"constant": "W0705", "state_predicate": "W0727"}.get(name, "W0801"))
+    assert (code, warning["code"]) == (3, {"constant": "U0705", "state_predicate": "U0727"}.get(name, "U0801"))
+    assert paste_remedies(tmp_path, [warning]) == 0
 
 
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
@@ -127,7 +139,22 @@ def test_a_slip_in_an_action(tmp_path: Path, name: str, engine: str) -> None:
     body = LOCK.replace(old, new)
     assert check(tmp_path, choose(body, 0), "INVARIANT Safe", engine=engine) == (0, [])
     code, [warning] = check(tmp_path, choose(body, 1), "INVARIANT Safe", engine=engine)
-    assert (code, warning["code"]) == (1, expected)
+    assert (code, warning["code"]) == (3, expected)
+    assert paste_remedies(tmp_path, [warning]) == 0
+
+
+def test_a_step_property_needs_no_prime(tmp_path: Path) -> None:
+    body = f"{LOCK}It == [][Cardinality(served) < 2]_served"
+    assert check(tmp_path, body, "PROPERTY It", engine="python") == (0, [])
+
+
+def test_a_comment_leaves_out_a_claim_unless_it_is_named(tmp_path: Path) -> None:
+    path = write(tmp_path, f"{LOCK}It == log = <<>>", CONFIG + "INVARIANTS Safe It\n\\* pyspec: skip It\n")
+    done = run.check(path, engine="python")
+    assert done.exit_code == 0
+    assert [(omission.claim, omission.reason) for omission in done.skipped] == [("It", "left out by the model")]
+    assert run.check(path, engine="python", only="It").exit_code == 1
+    assert pyspec.load(path).check(engine="python").ok
 
 
 def test_a_constraint_that_allows_no_step(tmp_path: Path) -> None:
@@ -160,8 +187,8 @@ Next == n < 9 /\ n' = n + 1 /\ f' = [f EXCEPT ![n] = 1]"""
     path = write(tmp_path, body, "INIT Init NEXT Next CHECK_DEADLOCK FALSE")
     run.check(path, checkpoint=tmp_path / "saved", max_states=3)
     resumed = run.check(path, resume=tmp_path / "saved")
-    assert resumed.exit_code == 0
-    assert "W0726" in [warning["code"] for warning in resumed.to_json()["warnings"]]
+    assert resumed.exit_code == 3
+    assert "U0726" in [warning["code"] for warning in list_doubts(resumed.to_json())]
 
 
 @pytest.mark.compiler
@@ -175,4 +202,4 @@ Never == n = 10 => Len(text) = 1"""
     run.check(path, engine="native", checkpoint=tmp_path / "saved", max_states=5)
     report = run.check(path, engine="native", resume=tmp_path / "saved").to_json()
     assert "resumed with 5 states" in report["notes"]
-    assert [(warning["code"], warning["line"]) for warning in report["warnings"]] == [("W0726", 5), ("W0801", 7)]
+    assert [(warning["code"], warning["line"]) for warning in list_doubts(report)] == [("U0726", 5), ("U0801", 7)]

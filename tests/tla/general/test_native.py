@@ -188,7 +188,7 @@ def test_a_long_search_is_translated_if_that_is_enough(
     assert (report["exit_code"], report["distinct"], "inputs" not in report) == (0, 160_000, is_typed)
 
 
-@pytest.mark.parametrize(("last", "codes"), [(799, ["W0801"]), (700, ["W0726", "W0801"])])
+@pytest.mark.parametrize(("last", "codes"), [(799, ["U0801"]), (700, ["U0726", "U0801"])])
 def test_a_long_search_loses_no_warning(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, last: int, codes: list[str]
 ) -> None:
@@ -198,7 +198,7 @@ def test_a_long_search_loses_no_warning(
     body = GRID.replace("99", "399").replace('"0"', "<<0>>").replace("ToString({x})", update)
     body += "Inv == (x + y = 798 => x = y) /\\ (x + y = 799 => x > y)"
     report = run.check(write(tmp_path, body, PLAIN), threads=1).to_json()
-    assert (report["distinct"], "inputs" in report) == (160_000, "W0726" in codes)
+    assert (report["distinct"], "inputs" in report) == (160_000, "U0726" in codes)
     assert [warning["code"] for warning in report["warnings"]] == codes
     assert report["warnings"][-1]["column"] == 35
 

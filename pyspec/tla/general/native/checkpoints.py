@@ -28,9 +28,9 @@ from pyspec.tla.general.values import INPUTS, MISSES, WORDS
 
 VERSION = 3  # version 2 did not name its engine, and has no `misses` or `watches`
 _NOT_IN_VERSION_2 = {
-    "W0726": "an EXCEPT changes nothing",
-    "W0728": "an UNCHANGED contradicts its step",
-    "W0801": "a claim is vacuous",
+    "U0726": "an EXCEPT changes nothing",
+    "U0728": "an UNCHANGED contradicts its step",
+    "U0801": "a claim is vacuous",
 }
 _ARRAYS = ("states", "expansions", "targets", "arrivals", "fired")
 _DIGEST_BYTES = 32

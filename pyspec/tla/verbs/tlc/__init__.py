@@ -26,6 +26,7 @@ from pyspec.tla.verbs.tlc import searches
 from pyspec.tla.verbs.tlc.arguments import TlcOptions, parse_arguments
 from pyspec.tla.verbs.tlc.findings import WARNINGS, TlcFindings, describe_diagnostic, describe_place, report_refusal
 from pyspec.tla.verbs.tlc.messages import TlcExit, TlcMessage, TlcPrinter, read_clock
+from pyspec.tla.verbs.untyped import only_warn
 
 PROGRESS_SECONDS = 60
 
@@ -77,6 +78,7 @@ def _search_and_report(printer: TlcPrinter, options: TlcOptions) -> tuple[Report
     require_valid(path)
     progress = _Progress(printer)
     report = _simulate(printer, options, path) if options.simulates else _check(printer, options, path, progress)
+    report = only_warn(report)
     _tell_output_and_notes(printer, report)
     if _has_stopped_as_asked(options, report):
         report = _excuse_unvisited(report)
