@@ -200,7 +200,9 @@ def run(tmp_path):
 def test_a_search_that_ends_early_gives_the_arrows_that_it_saw(by_error, run, engine):
     failing = "action fail:\n    assert x < 4\n" if by_error else ""
     drawn = run(COUNTER + failing + LEVELS, machine=True, max_states=None if by_error else 4)
-    assert drawn.exit_code == 0 and "Incomplete" in drawn.notes[0] and "Incomplete" in drawn.printed
+    assert drawn.exit_code == 3
+    assert "Incomplete" in drawn.notes[0]
+    assert "Incomplete" in drawn.printed
     assert '"low" -> "middle"' in drawn.printed and '-> "high"' not in drawn.printed
 
 

@@ -54,10 +54,11 @@ class Drawn:
     printed: str | None = None
     status: dict[str, str] = field(default_factory=dict)
     complete: bool = True  # False if a part of a TLA+ model is not translated
+    may_lack_arrows: bool = False  # the search for a state machine ended early
 
     @property
     def result(self) -> RunResult:
-        """A failure for each file that --check found not up to date, and one if the translation is not complete."""
+        """A failure for each file that --check found not up to date, and one for each gap in the diagrams."""
         outcomes = [
             Outcome(path, self.protocol, path, "" if status == CURRENT else f"{path} is {status}", code="run")
             for path, status in self.status.items()
@@ -65,11 +66,14 @@ class Drawn:
         if not self.complete:
             problem = "a part of the TLA+ model is not translated"
             outcomes.append(Outcome("", self.protocol, "translation", problem, code="run", severity=exits.BUDGET))
+        if self.may_lack_arrows:
+            problem = "a state machine is incomplete"
+            outcomes.append(Outcome("", self.protocol, "machine", problem, code="run", severity=exits.BUDGET))
         return RunResult(tuple(outcomes))
 
     @property
     def exit_code(self) -> int:
-        """1 if --check found a file that is not up to date, 3 if the translation is not complete, else 0."""
+        """1 if --check found a file that is not up to date, 3 if a diagram may lack something, else 0."""
         return self.result.exit_code
 
     def report(self) -> dict[str, object]:
@@ -93,16 +97,18 @@ def _draw(wanted: Wanted) -> Drawn:
     _check_suffix(wanted.output or ".")
     key = make_key(wanted)
     rendering = load_rendering(key) if key else None
+    may_lack_arrows = False  # no such rendering is stored
     if rendering is None:
         maker = Maker(wanted)
         failed_builds = FAILED_BUILDS.count
         rendering = _render(maker, wanted)
         if FAILED_BUILDS.count != failed_builds:
             rendering.notes.append("the native engine cannot run here; where it can, it may explore and draw more")
+        may_lack_arrows = not maker.is_complete
         if key and maker.is_complete:
             store_rendering(key, rendering, maker.spec.files)
     titles = [(file.path, file.title) for file in rendering.files]
-    drawn = Drawn(rendering.protocol, titles, rendering.notes, rendering.printed)
+    drawn = Drawn(rendering.protocol, titles, rendering.notes, rendering.printed, may_lack_arrows=may_lack_arrows)
     if not wanted.check:
         write_all((Path(file.path), file.content) for file in rendering.files)
         return drawn
