@@ -1,11 +1,14 @@
 """Laws are tested on the values of a model, lemmas are checked like invariants; in both engines."""
 
+from pathlib import Path
 from random import Random
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+import pyspec
+from pyspec import run
 from pyspec.check import laws
 from pyspec.check.search import check
 from pyspec.lang import load_text
@@ -94,3 +97,25 @@ SIZED = st.recursive(
 @given(SIZED, st.randoms(use_true_random=False))
 def test_sampled_values_belong_to_their_type(of: ty.Type, chance: Random) -> None:
     assert member(draw(of, chance), of)
+
+
+LARGE = "protocol p\nvar x: bool = false\naction flip: x = not x\nlaw large(a, b, c: 0..999): "
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize(("body", "code"), [("a + b + c >= a", 0), ("(a, b, c) != (999, 998, 7)", 1)])
+def test_z3_decides_a_law_with_too_many_cases(tmp_path: Path, body: str, code: int) -> None:
+    (path := tmp_path / "p.pspec").write_text(LARGE + body)
+    done = run.check(path, engine="python")
+    assert done.exit_code == code
+    assert "sampled" not in done.text
+    assert pyspec.load(path).check(engine="python").ok == (code == 0)
+
+
+@pytest.mark.parametrize(("model", "code"), [("", 3), ("model ci: skip large", 0)])
+def test_a_law_that_z3_leaves_open_is_no_pass(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, model: str, code: int
+) -> None:
+    monkeypatch.setattr("pyspec.run.search.runner.solve_law", lambda *_: None)
+    (path := tmp_path / "p.pspec").write_text(f"{LARGE}a + b + c >= a\n{model}")
+    assert run.check(path, engine="python", cache=False).exit_code == code
