@@ -383,7 +383,8 @@ def _unused_parts(instance: Instance, result: CheckResult) -> Iterator[SkippedCl
     for prop in instance.spec.properties:
         if prop.kind == "terminal" and "deadlock_free" not in kinds:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
-    yield from list_unimported(instance.spec, dict(result.watched))
+    told = [*(prop.name for prop in result.properties), *(omission.claim for omission in result.omitted)]
+    yield from list_unimported(instance.spec, dict(result.watched), {*told, *instance.model.left_out})
     if instance.model.module is not None:
         claim = f"settings other than those of model {instance.model.name}"
         yield SkippedClaim(claim, f"it is a model of the module {instance.model.module}", excused=True)
@@ -508,16 +509,20 @@ def _omissions(instance: Instance, result: CheckResult) -> list[SkippedClaim]:
     return [*(SkippedClaim(str(warning.span), warning.message) for warning in omitted), *unapplied]
 
 
-def list_unimported(spec: core.Spec, watched: Container[str] = ()) -> Iterator[SkippedClaim]:
+def list_unimported(spec: core.Spec, watched: Container[str] = (), told: Container[str] = ()) -> Iterator[SkippedClaim]:
     """The properties of imported protocols and the assertions of refined ones, which are no claims of this one.
 
-    Also the stale flaws, which loading leaves out in the same way. A search has evaluated the `watched` protocols.
+    Also the stale flaws, which loading leaves out in the same way. A search has evaluated the `watched` protocols,
+    and reports what became of the claims that are `told`.
     """
     for flaw in spec.flaws:
         if flaw.is_stale:
             yield SkippedClaim(f"flaw {flaw.name}", STALE, excused=True)
     for protocol, names in spec.unimported:
-        yield SkippedClaim(f"{', '.join(names)} of {protocol}", NOT_IMPORTED, excused=True)
+        own = {prop.name for prop in spec.properties}
+        rest = [name for name in names if f"{protocol}.{name}" not in told and (name in own or name not in told)]
+        if rest:
+            yield SkippedClaim(f"{', '.join(rest)} of {protocol}", NOT_IMPORTED, excused=True)
     for refined in spec.refines:
         if refined.has_assertions and refined.other not in watched:
             reason = f"a refinement leaves them out: check {refined.other} itself"

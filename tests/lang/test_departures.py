@@ -68,7 +68,7 @@ def test_a_search_evaluates_the_abstract_claims(tmp_path, kind, between):
     claim, code = CLAIMS[kind]
     path = write_chain(tmp_path, gate(more=claim), *[gate()] * between, gate("F + 2"))
     assert "what other files prove" in expect(0, "check", path)
-    assert "is false" in expect(code, "check", path, "-c", "NEED=1")
+    assert "is false" in expect(1 if kind == "law" else code, "check", path, "-c", "NEED=1")
 
 
 @pytest.mark.solver
@@ -83,7 +83,7 @@ def test_a_proof_proves_them_again(tmp_path, kind):
 
 @pytest.mark.solver
 @pytest.mark.parametrize("options", [(), ("-c", "F=2")])
-@pytest.mark.parametrize(("need", "code"), [("F + 2", 0), ("F", 3)])
+@pytest.mark.parametrize(("need", "code"), [("F + 2", 0), ("F", 1)])
 def test_a_proof_goes_up_a_chain(tmp_path, options, need, code):
     expect(code, "prove", write_chain(tmp_path, gate(more=f"invariant safe: {SAFE}"), gate(), gate(need)), *options)
 
@@ -250,7 +250,7 @@ def test_whatever_a_finite_run_refutes_is_inherited(tmp_path, kind, place):
 def test_a_proof_passes_only_with_all_of_them(tmp_path, kind, code, options):
     high = gate(more=OF_RUNS[kind][0])
     expect(code, "prove", write_chain(tmp_path, high, gate("F + 2")), *options)
-    expect(3, "prove", write_chain(tmp_path, high, gate("F")), *options)
+    expect(3, "prove", write_chain(tmp_path, high, gate("F")), "--no-search", *options)
 
 
 @pytest.mark.parametrize("between", [0, 1])
@@ -275,8 +275,7 @@ def test_an_expected_violation_excuses_only_its_own_settings(tmp_path, setting, 
     claim = "invariant once: F == 1 and MOST > F and all l in Lamp: l.uses < 2\n"
     high = f"{LAMP.format(most='F + 1')}{claim}{other_model}model bad: Lamp = 1, {setting}, expect violated once"
     harmless = LAMP.format(most="F + 2") + f"model ci: Lamp = 1, {setting}"
-    # It is not demanded. But no model denies it with this value of MOST, so it is a warning.
-    assert "W0804" in expect(0, "check", "--json", write_chain(tmp_path, high, harmless))
+    assert "skipped: p0.once" in expect(0, "check", write_chain(tmp_path, high, harmless))
     expect(1, "check", write_chain(tmp_path, high, LAMP.format(most="F") + "model ci: Lamp = 1"))
 
 
@@ -291,7 +290,9 @@ def test_an_imported_claim_may_be_shadowed_or_known_false(tmp_path):
     claims = f"invariant safe: {SAFE}\ninvariant closed: door == shut\nmodel ci: F = 1, expect violated closed"
     (tmp_path / "base.pspec").write_text(f"protocol base\n{gate(more=claims)}\n")
     high = "import base\ninvariant safe: knocks < 5\nmodel ci: F = 1"
-    assert "warning W07" not in expect(0, "check", write_chain(tmp_path, high, gate("F + 2", "invariant i: asked > 0")))
+    assert "warning W07" not in expect(
+        0, "check", write_chain(tmp_path, high, gate("F + 2", "invariant i: knocks < 5"))
+    )
     expect(1, "check", write_chain(tmp_path, high, gate("F")))
 
 

@@ -1,6 +1,7 @@
 """Searches an abstract protocol for the claims that no mapping shows (see `lang/desugar/departures.py`).
 
-A violation there may be on a run that the refinement lacks, so it leaves the refinement unknown.
+A violation there may be on a run that the refinement lacks, so it leaves the refinement unknown. A false law needs no
+run, and is a violation.
 """
 
 from __future__ import annotations
@@ -31,6 +32,14 @@ AbstractSearch = Callable[[Instance], CheckResult]
 
 def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch, *, is_sample: bool = False) -> None:
     """Records the claims that hold, and takes back the pass of a refinement with one that may not."""
+
+    def search_and_keep_laws(abstract: Instance) -> CheckResult:
+        result = search(abstract)
+        ledger.state(
+            properties=[prop for prop in result.properties if (prop.kind, prop.verdict) == ("law", "violated")]
+        )
+        return result
+
     for departure in instance.departures:
         verdicts = [prop.verdict for prop in ledger.result.properties if prop.name == departure.claim]
         if departure.apart is None or not verdicts or "violated" in verdicts:
@@ -41,7 +50,7 @@ def search_abstracts(ledger: Ledger, instance: Instance, search: AbstractSearch,
             ledger.doubt(departure.claim, f"{departure.other} with these values cannot be searched")
             continue
         for recipe in list_searches(instance.recipe, departure.apart):
-            outcome = _search_apart(recipe, search, is_sample, departure.apart.bounds)
+            outcome = _search_apart(recipe, search_and_keep_laws, is_sample, departure.apart.bounds)
             if isinstance(outcome, str):
                 ledger.doubt(departure.claim, outcome)
                 break

@@ -82,7 +82,8 @@ def _refute(recipe: InstanceRecipe, abstract: AbstractSpec, search: AbstractSear
     # An error would end the search. Leaving steps out refutes no more claims.
     of_actions = ActionClaims(abstract.vars, list(abstract.functions))
     actions = tuple(spell_binders(replace(of_actions.keep_in_range(action), fair=None)) for action in abstract.actions)
-    claims = tuple(abstract.spell_out(prop) for prop in abstract.properties if prop.name in abstract.doubtful)
+    stated = (*abstract.properties, *abstract.undemanded)
+    claims = tuple(abstract.spell_out(prop) for prop in stated if prop.name in abstract.doubtful)
     while claims:
         variant = replace(abstract, actions=actions, properties=claims, scenarios=(), refines=())
         result = search(replace(recipe, spec=variant).make())

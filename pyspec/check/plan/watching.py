@@ -1,23 +1,21 @@
-"""Evaluates the claims of refined protocols under the mapping, and warns of a false one.
+"""Evaluates the claims of refined protocols under the mapping. A false one violates the refinement.
 
 They are a part of the refinement's property in a *watched* instance (`lang/desugar/watched_claims.py`), which has the
-same states and steps. That one is searched in place of the instance, so true claims cost no second search. If one ends
-the search, only a warning is kept, and the instance itself is searched. So no verdict or count depends on them.
+same states and steps. That one is searched in place of the instance, so the claims cost no second search.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.scope import NO_BUDGET_LEFT
-from pyspec.base.source import Span
 from pyspec.base.words import plural
 from pyspec.check.claims import list_unwatched
 from pyspec.check.options import SearchOptions
-from pyspec.check.plan.departures import MOST_STATES, AbstractSearch, list_searches, needs_ticks
+from pyspec.check.plan.departures import AbstractSearch, list_searches, needs_ticks
 from pyspec.check.plan.ledger import InstanceSearch, Ledger, SearchLedger
 from pyspec.check.room import SearchedInstance
 from pyspec.check.widening import widen_like
@@ -27,17 +25,16 @@ from pyspec.lang.desugar.watched_claims import WatchedClaims
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.instance import Instance, InstanceRecipe
 from pyspec.model.interpreter.machine import Machine
-from pyspec.model.traces.refinement import list_false_claims
-from pyspec.model.traces.result import CheckResult
+from pyspec.model.traces.result import CheckResult, PropertyResult
 from pyspec.model.traces.text import label
 from pyspec.model.traces.trace import Trace
 
-FALSE_CLAIM = "W0804"
+FALSE_CLAIM = "U0804"
 #: The states of an abstract protocol in which to look for a claim that no mapping shows. With constants that its own
 #: file checks, only the sizes are new, and that is not worth a compilation.
 APART_STATES = 100_000
 USUAL_APART_STATES = 200
-#: A warning lists no more steps of its run.
+#: A doubt lists no more steps of its run.
 MOST_STEPS = 30
 
 
@@ -76,50 +73,32 @@ class ClaimWatch:
         self._has_watched = False
         #: Why the claims are no longer watched.
         self._obstacle = ""
-        self._warnings: list[Diagnostic] = []
 
     def __call__(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """The result of a search of the instance."""
         watched = instance if self._obstacle else choose_searched(instance, options)
         if watched is instance:
             return self._search(instance, options)
-        spent = Ledger()
-        if searched := self._search_watched(instance, watched, options, spent):
-            return searched
-        result, instance = self._search(instance, options.deduct(spent.seconds))
-        spent.make_main(spent.charge(result))
-        return SearchedInstance(spent.result, instance)
+        return self._search_watched(instance, watched, options) or self._search(instance, options)
 
-    def _search_watched(
-        self, instance: Instance, watched: Instance, options: SearchOptions, spent: Ledger
-    ) -> SearchedInstance | None:
-        """The result for the instance itself; None if an abstract claim may have decided it."""
+    def _search_watched(self, instance: Instance, watched: Instance, options: SearchOptions) -> SearchedInstance | None:
+        """The result for the instance; None if the watched one cannot be searched."""
         try:
             result, watched = self._search(watched, options)
         except SpecError as wrong:  # if the claims are not at fault, the next search raises it again
             self._obstacle = wrong.diagnostics[0].message
             return None
-        spent.charge(result)
         self._has_watched = True
         instance = widen_like(instance, watched)
-        for trace in _list_suspect_runs(instance, result):
-            self._warnings += _warn_of_run(trace, watched)
-            self._obstacle = result.error.message if result.error else "their search ended at a false one"
-        return None if self._obstacle else SearchedInstance(_rebase(result, instance), instance)
+        return SearchedInstance(_rebase(result, instance), instance)
 
     def conclude(self, ledger: SearchLedger, interpret: InstanceSearch) -> None:
-        """Records the warnings, and which abstract claims were evaluated."""
+        """Decides the other abstract claims, and records which were evaluated."""
         asked = _list_asked(ledger.instance, ledger.options)
-        # Nothing carries over to a protocol that is no refinement.
-        unrefuted = [
-            prop.name for prop in ledger.result.properties if prop.name in asked and prop.verdict != "violated"
-        ]
         passed = [prop.name for prop in ledger.result.properties if prop.name in asked and prop.verdict == "holds"]
         watched = _make_watched(ledger.instance) if passed else None
         if watched and not self._has_watched and not self._obstacle:
             self._search_again(ledger, watched, tuple(passed))
-        if unrefuted:
-            ledger.state(warnings=tuple(self._warnings))
         if ledger.options.guided and not self._has_watched:
             ledger.state(omitted=tuple(list_unwatched(ledger.instance, ledger.result)))
         if passed and watched is None:
@@ -134,17 +113,21 @@ class ClaimWatch:
             return
         options = replace(ledger.options, checkpoint=None, resume=None, interlude=None, explain=False, ranks=None)
         options = replace(options, only=names, whole=False, keep_going=False, recheck=False, examine_traps=None)
-        options = replace(options, max_states=options.max_states or MOST_STATES, max_seconds=ledger.seconds_left)
-        searched = self._search_watched(ledger.instance, watched, options, ledger)
-        if searched and searched.result.stopped_by:
+        searched = self._search_watched(ledger.instance, watched, replace(options, max_seconds=ledger.seconds_left))
+        if searched is None:
+            return
+        found = ledger.charge(searched.result)
+        if found.verdict == "violated":
+            ledger.add(replace(found, warnings=(), stopped_by=None))
+        elif found.stopped_by:
             self._obstacle = NO_BUDGET_LEFT
-            _pass_on_interrupt(ledger, searched.result)
+            _pass_on_interrupt(ledger, found)
 
     def _record(self, ledger: SearchLedger, claims: WatchedClaims, interpret: InstanceSearch) -> None:
         if claims.problem:
             ledger.omit(f"the claims of {claims.other} with these values", claims.problem)
         if claims.mapped and self._obstacle:
-            ledger.omit(f"the {'other ' if self._warnings else ''}claims of {claims.other}", self._obstacle)
+            ledger.omit(f"the claims of {claims.other}", self._obstacle, excused=False)
         elif claims.mapped:
             is_partial = claims.unwatched or claims.problem
             ledger.state(watched=((claims.other, f"{'some' if is_partial else 'the'} claims of {claims.other}"),))
@@ -162,23 +145,12 @@ class ClaimWatch:
 
         for abstract in claims.apart:
             assert ledger.instance.recipe is not None
-            _search_apart(ledger, ledger.instance.recipe, abstract, search)
+            _search_apart(ledger, ledger.instance.recipe, abstract, search, claims.is_usual)
 
 
 def _pass_on_interrupt(ledger: Ledger, result: CheckResult) -> None:
     if result.stopped_by == "interrupt":
         ledger.interrupt()
-
-
-def _list_suspect_runs(instance: Instance, result: CheckResult) -> Iterator[Trace]:
-    """The runs that end a search of the watched instance, unless they would end one of `instance` too."""
-    trace = result.error_trace
-    is_error_of_action = trace is not None and bool(trace.steps) and trace.steps[-1].state is None
-    if result.error is not None and not is_error_of_action:
-        yield trace or Trace()
-    for prop in result.properties:
-        if prop.kind == "refines" and prop.trace is not None and not _is_refuted(instance, prop.name, prop.trace):
-            yield prop.trace
 
 
 def _is_refuted(instance: Instance, refinement: str, trace: Trace) -> bool:
@@ -193,39 +165,35 @@ def _is_refuted(instance: Instance, refinement: str, trace: Trace) -> bool:
 
 
 def _rebase(result: CheckResult, instance: Instance) -> CheckResult:
-    """The result with runs of `instance`, whose digest is in a saved trace."""
+    """The result with runs of `instance`, whose digest is in a saved trace. A false claim needs the watched one."""
 
-    def rebase(trace: Trace | None) -> Trace | None:
-        return trace and replace(trace, instance=instance)
+    def rebase(prop: PropertyResult) -> PropertyResult:
+        if prop.trace is None or (prop.kind == "refines" and not _is_refuted(instance, prop.name, prop.trace)):
+            return prop
+        return replace(prop, trace=replace(prop.trace, instance=instance))
 
-    properties = tuple(replace(prop, trace=rebase(prop.trace)) for prop in result.properties)
-    return replace(result, properties=properties, error_trace=rebase(result.error_trace))
-
-
-def _warn_of_run(trace: Trace, watched: Instance) -> Iterator[Diagnostic]:
-    """A warning for each abstract claim that is false at the end of a run."""
-    for claims in watched.watched:
-        refines = next(refines for refines in watched.spec.refines if refines.other == claims.other)
-        for claim, outcome in list_false_claims(watched.spec, refines, trace.states()[-2:]):
-            if claim.name in claims.mapped:
-                message = (
-                    f"{claim.name} {outcome} under this mapping, so the refinement does not give you that guarantee"
-                )
-                yield _warn(message, refines, claim.span, trace)
+    failed = result.error_trace
+    if failed is not None and failed.steps and failed.steps[-1].state is None:  # an action has raised the error
+        failed = replace(failed, instance=instance)
+    return replace(result, properties=tuple(map(rebase, result.properties)), error_trace=failed)
 
 
-def _warn(message: str, refines: core.Refines, claim: Span, trace: Trace) -> Diagnostic:
-    steps = [f"{number}. {label(trace, step)}" for number, step in enumerate(trace.steps) if number][-MOST_STEPS:]
-    lines = [
-        f"compare the constants and sizes with those of the models in {refines.other}",
-        f"the claim is at {claim}, and fails " + ("after these steps:" if steps else "in an initial state"),
-        *steps,
-    ]
-    return Diagnostic(FALSE_CLAIM, message, refines.span, "\n".join(lines), "warning")
+def _doubt(ledger: Ledger, model: str, refines: core.Refines, message: str, hint: str, names: Iterable[str]) -> None:
+    remedy = Remedy(f"skip {', '.join(dict.fromkeys(names))}", model=model)
+    doubt = Diagnostic(FALSE_CLAIM, message, refines.span, hint, "unknown", claim=refines.name, remedy=remedy)
+    ledger.state(warnings=(doubt,))
 
 
-def _search_apart(ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec, search: AbstractSearch) -> None:
-    """Searches an abstract protocol for the claims that no mapping shows."""
+def _describe_run(trace: Trace | None) -> str:
+    steps = [f"{number}. {label(trace, step)}" for number, step in enumerate(trace.steps) if number] if trace else []
+    head = "your protocol may lack this run; if the claim reads a ghost, map that to find out"
+    return "\n".join([head, *steps[-MOST_STEPS:]])
+
+
+def _search_apart(
+    ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec, search: AbstractSearch, is_usual: bool
+) -> None:
+    """Searches an abstract protocol for the claims that no mapping shows. If it `is_usual`, its own check has too."""
     refines = next(one for one in recipe.spec.refines if f"{abstract.name}.".startswith(f"{one.other}."))
     place = f"{abstract.name} with these values"
     reason = f"no search of {place} finished; check {abstract.name} itself"
@@ -239,10 +207,18 @@ def _search_apart(ledger: Ledger, recipe: InstanceRecipe, abstract: AbstractSpec
         _pass_on_interrupt(ledger, result)
         if result.stopped_by in ("time", "memory"):
             reason = NO_BUDGET_LEFT
-        is_complete &= result.verdict != "incomplete" and result.error is None
-        for prop in result.properties:
-            if prop.verdict == "violated":
-                message = f"{prop.name} is false in {place}, so the refinement does not give you that guarantee"
-                ledger.state(warnings=(_warn(message, refines, prop.span, prop.trace or Trace()),))
-    if not is_complete:
-        ledger.omit(f"the claims of {abstract.name} that the mapping does not show", reason)
+        is_complete &= result.verdict not in ("incomplete", "unknown") and result.error is None
+        for prop in (prop for prop in result.properties if prop.verdict == "violated"):
+            if prop.kind == "law":
+                ledger.state(properties=(prop,))
+            else:
+                message = f"{prop.name} is false in {place}, so the refinement may not give you that guarantee"
+                _doubt(ledger, recipe.model.name, refines, message, _describe_run(prop.trace), [prop.name])
+    if is_complete:
+        return
+    unshown = f"the claims of {abstract.name} that the mapping does not show"
+    ledger.omit(unshown, reason)
+    if not is_usual:
+        names = [*(prop.name for prop in abstract.properties), *(scenario.name for scenario in abstract.scenarios)]
+        hint = f"no model of {abstract.name} has these constants; give it one, or map the ghosts that the claims read"
+        _doubt(ledger, recipe.model.name, refines, f"{unshown} are not decided", hint, names)

@@ -4,9 +4,11 @@
     model hasty: Node = 2, NEEDED = 1, expect violated agreed
 
 The model `hasty` *denies* `agreed`, as it would with `skip agreed`. What tells it from `ci` is `NEEDED`, so the file
-denies the claim where `NEEDED` is 1, and makes it where `NEEDED` has its default. Of other values it says nothing.
-Sizes and bounds count only if two models differ in nothing else. A denial never extends to other constants than
-those of its model, not even if all models agree on them.
+denies the claim where `NEEDED` is 1. Sizes and bounds count only if two models differ in nothing else. A denial never
+extends to other constants than those of its model, not even if all models agree on them.
+
+Models also leave out claims to save time, as a small one for liveness does. So a `check` line denies nothing, and
+neither does a `skip` in a model that is only smaller.
 """
 
 from __future__ import annotations
@@ -14,6 +16,8 @@ from __future__ import annotations
 import math
 from collections.abc import Container, Iterator
 from dataclasses import dataclass, replace
+from functools import reduce
+from typing import Literal
 
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.rename import Decls, declared
@@ -28,20 +32,18 @@ _FAULTS = ("crashes", "disconnects", "byzantine", "pauses", *UNLIMITED_FAULTS)
 
 @dataclass(frozen=True)
 class Region:
-    """The settings that pass all `tests` and none of `unless`, and whose budgets are within these bounds."""
+    """The settings that pass all `tests` and none of `unless`, and whose budgets are at least these."""
 
     tests: tuple[s.Expr, ...] = ()
     unless: tuple[s.Expr, ...] = ()
     at_least: tuple[tuple[str, int], ...] = ()
-    at_most: tuple[tuple[str, int], ...] = ()
     #: Further tests, of which one is ignored if it names an element of its own model.
     where_typed: tuple[s.Expr, ...] = ()
 
     def intersect(self, other: Region) -> Region:
         """The settings that are in both."""
         conditions = (self.tests + other.tests, self.unless + other.unless)
-        budgets = (self.at_least + other.at_least, self.at_most + other.at_most)
-        return Region(*conditions, *budgets, self.where_typed + other.where_typed)
+        return Region(*conditions, self.at_least + other.at_least, self.where_typed + other.where_typed)
 
     def rename(self, change: Renaming) -> Region:
         """The region in other names. The elements of a model keep theirs, and typing then drops the test."""
@@ -50,32 +52,19 @@ class Region:
         return replace(self, tests=tests, unless=unless, where_typed=typed)
 
 
-@dataclass(frozen=True)
-class Denial:
-    """What one model that skips a claim, or expects its violation, says about other settings."""
-
-    claim: str
-    #: The settings that are like this model, in all that tells it from those that check the claim.
-    denied: Region
-    #: For each model that checks the claim, the settings that are like that one instead.
-    claimed: tuple[Region, ...]
-
-
-def list_denials(name: str, files: Container[str], decls: Decls) -> Iterator[Denial]:
-    """Yields one for each model that denies a claim, in the `files` that state it. `decls` has models and constants."""
+def list_denials(name: str, files: Container[str], decls: Decls) -> Iterator[Region]:
+    """For each model of the `files` that denies a claim, the settings like it. `decls` has models and constants."""
     kinds = _SettingKinds(decls)
     models = [model for model in _list_all_models(decls) if model.span.file in files]
     models = [model for model in models if not kinds.needs_absent_flaw(collect_settings(model, decls))]
-    denying = [model for model in models if _leaves_out(model, name, decls) or name in list_expected(model, decls)]
-    checking = [collect_settings(model, decls) for model in models if model not in denying]
-    for model in denying:
-        sides = [kinds.tell_apart(collect_settings(model, decls), other) for other in checking]
-        # With the settings of a model that checks the claim, a `skip` only saves time.
-        if all(denied != Region() for denied, _ in sides):
-            everywhere = kinds.pin_constants(collect_settings(model, decls))
-            for denied, _ in sides:
-                everywhere = everywhere.intersect(denied)
-            yield Denial(name, everywhere, tuple(claimed for _, claimed in sides))
+    failing = [model for model in models if name in list_expected(model, decls)]
+    checking = [model for model in models if model not in failing and _find_choice(model, name, decls) == "checked"]
+    for model in models:
+        if model in failing or _find_choice(model, name, decls) == "skipped":
+            own = collect_settings(model, decls)
+            sides = [kinds.tell_apart(own, collect_settings(other, decls), model in failing) for other in checking]
+            if Region() not in sides:  # with the settings of a model that checks the claim, a `skip` only saves time
+                yield reduce(Region.intersect, sides, kinds.pin_constants(own))
 
 
 def find_usual(decls: Decls) -> Region:
@@ -132,14 +121,14 @@ def list_sorts(decls: Decls) -> dict[str, bool]:
     return roles | {name: d.ordered for d in decls if isinstance(d, s.SortDecl) for name in declared(d)}
 
 
-def _leaves_out(model: s.ModelDecl, name: str, decls: Decls) -> bool:
+def _find_choice(model: s.ModelDecl, name: str, decls: Decls) -> Literal["checked", "skipped", "not chosen"]:
     """A `skip` line adds to the choice of the base, and a `check` line replaces it."""
     for block in list_bases(model, decls):
         if any(line.kind == "skip" and line.words[-1] == name for line in block.settings):
-            return True
+            return "skipped"
         if chosen := [line.words[-1] for line in block.settings if line.kind == "check"]:
-            return name not in chosen
-    return False
+            return "checked" if name in chosen else "not chosen"
+    return "checked"
 
 
 class _SettingKinds:
@@ -163,27 +152,27 @@ class _SettingKinds:
         tests = (s.Compare((s.Name(name), value), ("==",)) for name, value in values if value is not None)
         return Region(where_typed=tuple(tests))
 
-    def tell_apart(self, denying: Settings, checking: Settings) -> tuple[Region, Region]:
-        """The settings that are like the first model, and those that are like the second."""
+    def tell_apart(self, denying: Settings, checking: Settings, may_be_smaller: bool) -> Region:
+        """The settings that are like the first model, in all that tells it from the second."""
         constants = [name for name in self._defaults if name not in self._bounds]
+        sizes = [*self._sorts, *sorted(self._bounds)]
+        if not may_be_smaller:
+            sizes = [name for name in sizes if not self._is_smaller(name, denying, checking)]
         differences = [*self._compare_values(constants, denying, checking), *_compare_budgets(denying, checking)]
-        differences = differences or list(
-            self._compare_values([*self._sorts, *sorted(self._bounds)], denying, checking)
-        )
-        denied = claimed = Region()
-        for like_denying, like_checking in differences:
-            denied = denied.intersect(like_denying)
-            claimed = claimed.intersect(like_checking)
-        return denied, claimed
+        return reduce(Region.intersect, differences or self._compare_values(sizes, denying, checking), Region())
 
-    def _compare_values(
-        self, names: list[str], denying: Settings, checking: Settings
-    ) -> Iterator[tuple[Region, Region]]:
+    def _is_smaller(self, name: str, settings: Settings, rival: Settings) -> bool:
+        match self._find_value(name, settings), self._find_value(name, rival):
+            case s.Literal(value=int(size)), s.Literal(value=int(other)):
+                return size < other
+        return False
+
+    def _compare_values(self, names: list[str], denying: Settings, checking: Settings) -> Iterator[Region]:
         for name in names:
             first = self._find_value(name, denying)
             second = self._find_value(name, checking)
             if first != second:
-                yield self._side_with(name, first, second), self._side_with(name, second, first)
+                yield self._side_with(name, first, second)
 
     def _find_value(self, name: str, settings: Settings) -> s.Expr | None:
         value = settings[name].value if name in settings else self._defaults.get(name)
@@ -205,14 +194,14 @@ class _SettingKinds:
         return Region(tests=(s.Compare((actual, value), (relation,)),))
 
 
-def _compare_budgets(denying: Settings, checking: Settings) -> Iterator[tuple[Region, Region]]:
+def _compare_budgets(denying: Settings, checking: Settings) -> Iterator[Region]:
     """Fewer faults only remove runs, so only a larger budget can be why a claim is denied."""
     for fault in _FAULTS:
         allowed = _count_faults(fault, checking)
         breaking = _count_faults(fault, denying)
         if breaking > allowed:
             least = allowed + 1 if math.isinf(breaking) else breaking
-            yield Region(at_least=((fault, int(least)),)), Region(at_most=((fault, int(allowed)),))
+            yield Region(at_least=((fault, int(least)),))
 
 
 def _count_faults(fault: str, settings: Settings) -> float:

@@ -13,7 +13,6 @@ from itertools import combinations
 from pyspec.lang import syntax as s
 from pyspec.lang.core.quorums import list_quorum_hypotheses
 from pyspec.lang.modules.claimed_settings import (
-    Denial,
     Region,
     Settings,
     collect_settings,
@@ -51,15 +50,16 @@ def with_claims(a: Abstract) -> Abstract:
     change = replace(change, uses={**properties, **change.uses})
     waivers = [waiver for d in claims for waiver in _list_waivers(d.name, d, a)]
     waivers += (waiver for top in above for waiver in _list_waivers(f"refines_{top.alias}", top.decl, a))
-    denials = [denial for d in claims for denial in _list_denials(d.name, d, a)]
-    denials += (denial for top in above for denial in _list_denials(f"refines_{top.alias}", top.decl, a))
+    denials = [(d.name, region) for d in claims for region in _list_denials(d.name, d, a)]
+    lines = {f"refines_{top.alias}": top.decl for top in above}
+    denials += ((name, region) for name, line in lines.items() for region in _list_denials(name, line, a))
     refinements = {f"refines_{alias}": f"refines_{a.alias}.{alias}" for alias in _list_aliases(above)}
     change = replace(change, declared={**change.declared, **refinements})
     return replace(
         a,
         claims=tuple(map(change.apply, (*claims, *scenarios))),
         waivers=tuple(_rename_waiver(waiver, change) for waiver in waivers),
-        denials=tuple((change.full_name("property", one.claim), one.denied.rename(change)) for one in denials),
+        denials=tuple((change.full_name("property", name), region.rename(change)) for name, region in denials),
         usual=find_usual(a.written).rename(change),
         doubtful=frozenset(change.full_name("property", d.name) for d in claims if _is_doubtful(d, a)),
         bounds=_rename_settings(_list_bounds(a), change),
@@ -120,10 +120,10 @@ def list_parameters(a: Abstract) -> frozenset[str]:
     return a.model_settings - {line.name for line in failing if line not in passing}
 
 
-def _list_denials(name: str, claim: s.Decl, a: Abstract) -> Iterator[Denial]:
+def _list_denials(name: str, claim: s.Decl, a: Abstract) -> Iterator[Region]:
     """The models of the file that declares a claim have a say, and those of the abstract file if that cites it."""
     if _is_violated_by_flaw(name, a):
-        yield Denial(name, Region(), ())
+        yield Region()
     own = (d for d in a.written if isinstance(d, s.ModelDecl) and " " not in d.name and claim.span in a.stated)
     yield from list_denials(name, {model.span.file for model in (*list_models(claim, a.written), *own)}, a.written)
 

@@ -1,7 +1,4 @@
-"""Keeps the safety claims of imported protocols that the importer does not cite, for the search of `prove`.
-
-An import leaves them out, so a proof would pass for a protocol that breaks its other guarantees.
-"""
+"""Keeps the claims of imported protocols that the importer does not cite, for `run/search/imported.py`."""
 
 from __future__ import annotations
 
@@ -11,8 +8,25 @@ from dataclasses import dataclass, field, replace
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.rename import Decls
+from pyspec.lang.modules.terminals import claims_no_deadlock, list_terminals
 
 _KINDS = ("invariant", "lemma", "initially", "step")
+NO_CLAIMS = ("assume", "hint", "terminal")
+
+
+def name_claims(decls: tuple[s.Decl, ...]) -> tuple[str, ...]:
+    """The names of the properties that a search of these declarations decides."""
+    names = []
+    for d in decls:
+        if isinstance(d, s.RefinesDecl):
+            names.append(f"refines_{d.other.rpartition('.')[2]}")
+        elif isinstance(d, s.DeadlockDecl):
+            names.append("deadlock_free")
+        elif (
+            isinstance(d, s.LivenessDecl | s.PropertyDecl | s.ScenarioDecl) and getattr(d, "kind", "") not in NO_CLAIMS
+        ):
+            names.append(d.name)
+    return tuple(names)
 
 
 @dataclass(frozen=True)
@@ -23,6 +37,12 @@ class UncitedClaim:
     protocol: str
     written: str
     span: Span
+    is_progress: bool = False
+
+    @property
+    def full_name(self) -> str:
+        """How a `skip` line names it."""
+        return f"{self.protocol}.{self.written}"
 
 
 @dataclass(frozen=True)
@@ -30,14 +50,22 @@ class UncitedClaims:
     """What the linker has kept so far."""
 
     with_refinements: bool
+    #: Whether to keep liveness and `deadlock free` too.
+    with_progress: bool
     claims: list[UncitedClaim] = field(default_factory=list)
     #: For the place of a claim, the protocols that declare or cite it. Their models say when it is meant to hold.
     stated_in: dict[Span, set[str]] = field(default_factory=dict)
     #: For the place of a claim, the files of the protocol that declares it. Other files only add to that protocol.
     scopes: dict[Span, frozenset[str]] = field(default_factory=dict)
 
+    def restart(self) -> UncitedClaims:
+        """One for the same kinds of claims that has kept nothing yet."""
+        return UncitedClaims(self.with_refinements, self.with_progress)
+
     def keep(self, header: s.Header, decls: Decls, cited: Collection[s.Decl], own: Decls) -> tuple[Decls, list[s.Decl]]:
         """The declarations of a protocol, and those among them to keep besides the ones that `own` has `cited`."""
+        # The importer's own `deadlock free` or `terminal` says where its runs may end.
+        keeps_deadlock = self.with_progress and not (claims_no_deadlock(own) or list_terminals(own))
         refined_here = {d.other for d in own if isinstance(d, s.RefinesDecl)}
         files = frozenset(d.span.file for d in (header, *decls))
         renamed: list[s.Decl] = []
@@ -45,22 +73,27 @@ class UncitedClaims:
         for d in decls:
             is_refinement = isinstance(d, s.RefinesDecl) and self.with_refinements and d.other not in refined_here
             is_claim = is_refinement or (isinstance(d, s.PropertyDecl) and d.kind in _KINDS)
+            is_claim |= self.with_progress if isinstance(d, s.LivenessDecl) else False
+            is_claim |= keeps_deadlock and isinstance(d, s.DeadlockDecl)
             renamed.append(self._keep_claim(header, d, files, d in cited) if is_claim else d)
             if is_claim and d not in cited:
                 kept.append(renamed[-1])
-        return tuple(renamed), kept
+        return tuple(renamed), [*kept, *(list_terminals(decls) if keeps_deadlock else ())]
 
     def _keep_claim(self, header: s.Header, d: s.Decl, files: frozenset[str], is_cited: bool) -> s.Decl:
-        assert isinstance(d, s.PropertyDecl | s.RefinesDecl)
-        written = d.name if isinstance(d, s.PropertyDecl) else f"refines_{d.other.rpartition('.')[2]}"
+        (written,) = name_claims((d,))
         if any((claim.name, claim.span) == (written, d.span) for claim in self.claims):
             return d  # an import further down has kept it
         self.stated_in.setdefault(d.span, set()).add(header.span.file)
         self.scopes.setdefault(d.span, files)
         if is_cited:
             return d
-        if isinstance(d, s.RefinesDecl):
-            self.claims.append(UncitedClaim(written, header.name, written, d.span))
-            return replace(d, premises=())
-        self.claims.append(UncitedClaim(f"{header.name}.{written}", header.name, written, d.span))
-        return replace(d, name=self.claims[-1].name, premises=())
+        is_named = isinstance(d, s.PropertyDecl | s.LivenessDecl)
+        name = f"{header.name}.{written}" if is_named else written
+        is_progress = isinstance(d, s.LivenessDecl | s.DeadlockDecl)
+        self.claims.append(UncitedClaim(name, header.name, written, d.span, is_progress))
+        if isinstance(d, s.LivenessDecl):
+            return replace(d, name=name, rank=None)
+        if isinstance(d, s.PropertyDecl):
+            return replace(d, name=name, premises=())
+        return replace(d, premises=()) if isinstance(d, s.RefinesDecl) else d

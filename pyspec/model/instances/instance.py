@@ -29,6 +29,7 @@ from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.failures import Failures
 from pyspec.model.instances.given import Given, Override
 from pyspec.model.instances.hypotheses import holds_in_model
+from pyspec.model.instances.refined import leave_out_refined
 from pyspec.model.instances.symmetry import symmetric_sorts
 from pyspec.model.instances.unroll import key_by_key
 
@@ -182,7 +183,7 @@ class InstanceRecipe:
             block = dataclasses.replace(block, settings=(*block.settings, *added))
         check_flaws(spec, self.flaws)
         try:
-            spec = self.settle_edits()
+            spec = leave_out_refined(self.settle_edits(), block.left_out)
             given = Given(spec, block, self.overrides, self.capped)
             make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             departures: list[Departure] = []

@@ -1,0 +1,122 @@
+"""Checks the claims of imported protocols, which an import leaves out of the importing file.
+
+They get a search of their own in the importer's model, so they change none of its counts and no saved search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
+from pyspec.base.library import name_in_library
+from pyspec.base.scope import SkippedClaim
+from pyspec.check.plan.ledger import Ledger
+from pyspec.lang import core
+from pyspec.lang.desugar.elaborate import elaborated
+from pyspec.lang.desugar.regions import type_region
+from pyspec.lang.modules.claimed_settings import list_denials
+from pyspec.lang.modules.link import Linked
+from pyspec.lang.modules.uncited import UncitedClaim, UncitedClaims
+from pyspec.lang.queries.forged import narrow_forging
+from pyspec.model.instances.concrete import Concretizer
+from pyspec.model.instances.given import Given
+from pyspec.model.instances.hypotheses import holds_in_model
+from pyspec.model.traces.vacuity import VACUOUS
+
+if TYPE_CHECKING:
+    from pyspec.lang.typing.names import Names
+    from pyspec.model.instances.instance import Instance, InstanceRecipe
+    from pyspec.model.traces.result import CheckResult
+
+UNDECIDED = "U0805"
+DENIED = "its file does not claim it with these constants"
+#: Decides the named properties of an instance.
+Decide = Callable[["Instance", tuple[str, ...]], "CheckResult"]
+
+
+def _adds_steps(spec: core.Spec) -> bool:
+    return any(action.span.file == spec.files[0] for action in spec.actions)
+
+
+def may_break_imported(spec: core.Spec, model: core.Model, overrides: Collection[str], flaws: Collection[str]) -> bool:
+    """Whether a check searches the imported claims. It does, unless the library's own checks cover them."""
+    if not spec.unimported or spec.with_uncited is None:
+        return False
+    if flaws or _adds_steps(spec) or any(name_in_library(file) is None for file in spec.files[1:]):
+        return True
+    imported = {const.name: const for const in spec.consts if const.span.file != spec.files[0]}
+    fixed = {name for name, const in imported.items() if not (const.is_bound or const.is_budget)}
+    usual = [(name, const.default) for name, const in imported.items()]
+    passing = (other for other in spec.imported_models if all(line.kind != "violated" for line in other.expects))
+    usual += [(line.name, line.value) for other in passing for line in other.settings]
+    is_unusual = any(line.name in fixed and (line.name, line.value) not in usual for line in model.settings)
+    return is_unusual or not fixed.isdisjoint(overrides)
+
+
+@dataclass(frozen=True)
+class ImportedClaims:
+    """A specification that also has the `uncited` claims of its imports."""
+
+    spec: core.Spec
+    uncited: UncitedClaims
+    linked: Linked
+    names: Names
+
+    @classmethod
+    def load(cls, spec: core.Spec) -> ImportedClaims:
+        """Raises SpecError. Progress is included if the importer adds steps; else the imported models decide it."""
+        assert spec.with_uncited is not None
+        try:
+            return cls._link(spec.with_uncited(UncitedClaims(with_refinements=True, with_progress=_adds_steps(spec))))
+        except SpecError:  # what the importer declares may clash with a mapping, or with a `terminal`
+            return cls._link(spec.with_uncited(UncitedClaims(with_refinements=False, with_progress=False)))
+
+    @classmethod
+    def _link(cls, linked: object) -> ImportedClaims:
+        assert isinstance(linked, Linked)
+        assert linked.uncited is not None
+        spec, names = elaborated(linked)
+        return cls(spec, linked.uncited, linked, names)
+
+    def is_denied(self, claim: UncitedClaim, recipe: InstanceRecipe) -> bool:
+        """Whether a model of a file that states the claim skips it with these settings, or expects its violation."""
+        values = Concretizer(self.spec, Given(self.spec, recipe.model, recipe.overrides), recipe.flaws)
+        decls = (*self.linked.decls, *self.linked.imported_models)
+        regions = list_denials(claim.written, self.uncited.stated_in[claim.span], decls)
+        return any(holds_in_model(values, self.spec, type_region(region, self.names)) for region in regions)
+
+
+def add_imported_claims(
+    result: CheckResult, instance: Instance, without: Collection[str], decide: Decide
+) -> CheckResult:
+    """The result of a search of an instance, with the verdicts on the claims that its imports leave out."""
+    recipe = instance.recipe
+    if recipe is None or not may_break_imported(recipe.spec, recipe.model, recipe.overrides, recipe.flaws):
+        return result
+    ledger = Ledger(result)
+    left_out = {*instance.model.left_out, *without}
+    wanted = [f"{protocol}.{name}" for protocol, names in recipe.spec.unimported for name in names]
+    try:
+        imported = ImportedClaims.load(recipe.spec)
+        own = {prop.name for prop in recipe.spec.properties}
+        claims = [claim for claim in imported.uncited.claims if claim.name not in own]
+        claims = [claim for claim in claims if left_out.isdisjoint((claim.name, claim.full_name))]
+        wanted = [claim.full_name for claim in claims]
+        denied = [claim for claim in claims if imported.is_denied(claim, recipe)]
+        ledger.state(omitted=tuple(SkippedClaim(claim.full_name, DENIED, excused=True) for claim in denied))
+        if names := tuple(claim.name for claim in claims if claim not in denied):
+            narrowed = narrow_forging(imported.spec, recipe.model, names, dict(recipe.overrides))
+            found = ledger.charge(decide(replace(recipe, spec=narrowed, changes=(), load=None).make(), names))
+            # Whether a claim could fail at all is a question for the models of its own file.
+            doubts = (one for one in found.warnings if one.claim in names and one.code != VACUOUS)
+            ledger.add(replace(found, warnings=tuple(doubts), idle_actions=None))
+    except SpecError as wrong:
+        if wanted := [name for name in wanted if name not in left_out and " " not in name]:
+            message = f"the imported claims cannot be checked in this model: {wrong.diagnostics[0].message}"
+            remedy = Remedy(f"skip {', '.join(wanted)}", model=instance.model.name)
+            ledger.state(
+                warnings=(Diagnostic(UNDECIDED, message, instance.model.span, None, "unknown", remedy=remedy),)
+            )
+    return ledger.result
