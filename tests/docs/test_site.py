@@ -43,6 +43,18 @@ model ci:
 
 @pytest.mark.compiler
 @pytest.mark.processes
+def test_what_holds_only_because_a_flaw_is_off_is_no_guarantee(tmp_path: Path) -> None:
+    path = tmp_path / "belief.pspec"
+    path.write_text(
+        "protocol belief\nvar x: 0..1 = 0\naction up: x = 1\nstep rises: x' >= x\n"
+        'invariant stays: claims_rest implies x == 0\nflaw claims_rest violates stays\n    "It is said to rest."\n'
+    )
+    page = files(load_spec(path), path, None)["protocols/belief.md"]
+    guarantees, _, rest = page.partition("## What it does not guarantee")
+    assert "`stays`" not in guarantees
+    assert "`stays` claims nothing unless a flaw is on. It is said to rest." in rest
+
+
 def test_a_protocol_page_has_diagrams_and_a_chart_for_each_flaw(tmp_path: Path) -> None:
     path = tmp_path / "steps.pspec"
     path.write_text(STEPS)

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from pyspec.base.scope import SETTLED, SkippedClaim
 from pyspec.lang import core as c
@@ -31,10 +31,23 @@ def list_settled(instance: Instance) -> Iterator[SkippedClaim]:
                 yield SkippedClaim(prop.name, SETTLED, excused=True)
 
 
+def list_moot(spec: c.Spec, flaws: Collection[str] = ()) -> Iterator[SkippedClaim]:
+    """The properties that are true only because a flaw is off, as `claims_serializable implies P` is.
+
+    They record a false belief about the protocol, so nobody may take them for its guarantees.
+    """
+    as_written = _LiteralLogic(spec)
+    as_run = _LiteralLogic(spec, off={flaw.name for flaw in spec.flaws if flaw.name not in flaws})
+    for prop in spec.properties:
+        if prop.kind in _ABOUT_RUNS and as_run.is_true(prop) and not as_written.is_true(prop):
+            yield SkippedClaim(prop.name, SETTLED, excused=True)
+
+
 class _LiteralLogic:
     """Decides the formulas of a specification by their literals. None stands for any other value."""
 
-    def __init__(self, spec: c.Spec) -> None:
+    def __init__(self, spec: c.Spec, off: Collection[str] = ()) -> None:
+        self._off = off  # constants that are false
         self.functions = {function.name: function for function in spec.functions}
         self._calls: dict[tuple[str, tuple[bool | None, ...]], bool | None] = {}
 
@@ -48,6 +61,8 @@ class _LiteralLogic:
         match e:
             case c.Lit(value=bool(value)):
                 return value
+            case c.Const() if e.name in self._off:
+                return False
             case c.Local():
                 return known.get(e.name)
             case c.LetExpr():
