@@ -11,7 +11,9 @@ Evidence = Literal["exhaustive", "inductive", "bounded", "sampled"]
 NOT_CHOSEN = "left out by the model"
 #: The reason for a property that the constants of a model make true, whatever the protocol does.
 SETTLED = "true by the settings alone"
-#: The reason for a claim that only a search of a model covers.
+#: The reason for a claim that no proof covers. `pyspec prove` puts in its place what a search has found.
+NOT_PROVABLE = "no proof covers it"
+#: The reason for a claim that a test of code does not evaluate.
 ONLY_SEARCHED = "only `pyspec check` decides this"
 #: The reason for the claims of an imported file that the importer does not name.
 NOT_IMPORTED = "an import leaves out properties"

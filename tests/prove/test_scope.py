@@ -42,9 +42,7 @@ def test_the_lists_are_in_the_result_the_json_and_the_text_also_from_the_cache(t
         ("twice", "inductive"),
     ]
     assert "assumption some" in first.assumed
-    assert first.to_json()["skipped"] == [
-        {"claim": "bright", "reason": "only `pyspec check` decides this", "excused": True}
-    ]
+    assert first.to_json()["skipped"] == [{"claim": "bright", "reason": "--no-search", "excused": True}]
     assert "  skipped: bright (" in again.text
 
 

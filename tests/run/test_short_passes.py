@@ -44,8 +44,9 @@ def dial(tmp_path, monkeypatch):
 def test_a_pass(dial, verb, options, verdict):
     result = verb(dial, threads=1, **options)
     assert result.ok and result.text.splitlines()[-1].startswith(verdict)
-    assert result.text.count("stays_low") == result.text.count("moved") == 1
-    assert result.text.count("once") <= 1 and "WILD" not in result.text
+    assert result.text.count("stays_low") == 1
+    assert result.text.partition("only searched")[0].count("moved") == 1
+    assert result.text.partition("only searched")[0].count("once") <= 1 and "WILD" not in result.text
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator
 
-from pyspec.base.scope import ONLY_SEARCHED, SkippedClaim
+from pyspec.base.scope import NOT_PROVABLE, SkippedClaim
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.type_walk import nested_types
@@ -75,7 +75,7 @@ def _lines(spec: core.Spec) -> Iterator[str]:
 def skipped(spec: core.Spec, *, finite: bool) -> tuple[SkippedClaim, ...]:
     """The claims that no proof covers, and the steps that this one leaves out."""
     searched = (prop.name for prop in spec.properties if prop.kind in (*SEARCHED, "reachable"))
-    claims = [SkippedClaim(name, ONLY_SEARCHED, excused=True) for name in searched]
+    claims = [SkippedClaim(name, NOT_PROVABLE, excused=True) for name in searched]
     if not spec.actions:
         return tuple(claims)
     bounded = bounded_variables(spec, finite=finite)

@@ -1,4 +1,4 @@
-"""The search that precedes a proof. If it finds a violation, the counterexample is reported and no proof is tried."""
+"""Searches the small model for single claims: before lemmas are suggested, and to confirm a proof of liveness."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.diagnostics import SpecError
-from pyspec.run.reports.report import of_trace
 from pyspec.run.search.runner import Request, bounds
-from pyspec.run.verbs.prove.schema import BreakReport, ProofReport
+from pyspec.run.verbs.prove.schema import BreakReport
 from pyspec.run.verbs.prove.searching import search_for
 
 if TYPE_CHECKING:
@@ -21,9 +20,9 @@ if TYPE_CHECKING:
     from pyspec.model.traces.trace import Trace
     from pyspec.run.verbs.prove.request import Asked
 
-#: The CPU seconds of the search that precedes a proof.
+#: The CPU seconds of a search for claims that a proof decides anyway.
 SEARCH_SECONDS = 30.0
-#: The same in the model of an imported file, which has lost its `limit` and may not end.
+#: The same in the model of an imported file, which may not end.
 BORROWED_SECONDS = 3.0
 #: Seconds after its limit at which a search that has not stopped by itself is interrupted.
 GRACE = 2.0
@@ -85,19 +84,6 @@ def violated(searched: CheckResult | None) -> dict[str, Trace | None]:
     if searched is None:
         return {}
     return {prop.name: prop.trace for prop in searched.properties if prop.verdict == "violated"}
-
-
-def mark_false(report: ProofReport, found: dict[str, Trace | None]) -> None:
-    """Marks the violated properties in a report, each with its trace and the step that breaks the induction."""
-    from pyspec.prove.counterexamples.along import first_break
-
-    for prop in report["properties"]:
-        if prop["name"] in found:
-            trace = found[prop["name"]]
-            prop["verdict"], prop["trace"] = "false", of_trace(trace)
-            broken = first_break(trace) if trace is not None and trace.instance is not None and trace.steps else None
-            if broken is not None:
-                prop["breaks"] = {"step": broken.step, "action": broken.action, "conjuncts": list(broken.conjuncts)}
 
 
 def break_line(breaks: BreakReport) -> str:

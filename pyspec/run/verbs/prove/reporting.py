@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.report import of_trace, place
-from pyspec.run.reports.schema import ClaimVerdict
+from pyspec.run.reports.schema import ClaimVerdict, DiagnosticReport, PlaceFields, TraceReport
 from pyspec.run.verbs.prove.schema import ClaimProofReport, ObligationReport, PremiseGapReport, ProofReport
 
 if TYPE_CHECKING:
@@ -74,6 +74,22 @@ def report_claim(prop: PropertyProof) -> ClaimProofReport:
         "premise_gap": _report_gap(prop.gap) if prop.gap else None,
         **place(prop.span),
     }
+
+
+def report_false(
+    name: str, kind: str, at: PlaceFields | DiagnosticReport, trace: TraceReport | None = None
+) -> ClaimProofReport:
+    """The report of a claim that a search has refuted."""
+    from pyspec.prove.result import PropertyProof
+
+    where: PlaceFields = {
+        "file": at["file"],
+        "line": at["line"] or 0,
+        "column": at["column"] or 0,
+        "end_line": at["end_line"] or 0,
+        "end_column": at["end_column"] or 0,
+    }
+    return {**report_claim(PropertyProof(name, kind, "untried")), **where, "verdict": "false", "trace": trace}
 
 
 def _report_gap(gap: PremiseGap) -> PremiseGapReport:

@@ -1,7 +1,6 @@
 """Compares the small model of a proof with the models of an imported protocol, for `uncited.py`.
 
-The proof file may rule out runs of the protocol, which would hide a violation. It may also add faults under which the
-protocol has claimed nothing.
+The proof file may rule out runs of the protocol, which would hide a violation.
 """
 
 from __future__ import annotations
@@ -35,16 +34,6 @@ def lift_restrictions(recipe: InstanceRecipe, models: list[core.Model], foreign:
     conditions = tuple(test for test in recipe.spec.init_where if not _restricts_start(test, recipe.spec, foreign))
     spec = recipe.spec if conditions == recipe.spec.init_where else replace(recipe.spec, init_where=conditions)
     return replace(recipe, spec=spec, model=replace(model, settings=settings))
-
-
-def drop_added_faults(recipe: InstanceRecipe, models: list[core.Model]) -> InstanceRecipe:
-    """The recipe with no more faults of any kind than one of the protocol's `models` has."""
-    model = recipe.model
-    for kind in sorted(_list_faults([model, *models])):
-        if models and not any(_allows_all(recipe, own, model, kind) for own in models):
-            totals = [sum(_count_faults(recipe, own, kind)) for own in models]
-            model = _take_faults(model, models[totals.index(max(totals))], {kind})
-    return replace(recipe, model=model)
 
 
 def _restricts_start(condition: core.Expr, spec: core.Spec, foreign: Collection[str]) -> bool:

@@ -201,6 +201,7 @@ class ProofReport(FileFields):
     cached: bool
     searched: PrecedingSearch | None
     uncited: NotRequired[list[str]]  # the imported claims that were left to the search
+    only_searched: NotRequired[list[str]]  # all claims that were
     hints: NotRequired[list[str]]
     interrupted: NotRequired[bool]
     why_open: NotRequired[FragmentAnalysis]

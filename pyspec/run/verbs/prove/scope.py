@@ -22,7 +22,7 @@ from pyspec.run.verbs.prove.schema import FileFields
 
 if TYPE_CHECKING:
     from pyspec.lang import core
-    from pyspec.model.traces.result import CheckResult
+    from pyspec.run.reports.schema import Report
 
 AnyReport = TypeVar("AnyReport", bound=FileFields)
 #: The kinds of properties that a proof can cover.
@@ -52,14 +52,13 @@ def left_out(whole: core.Spec, kept: core.Spec, option: str) -> list[SkippedClai
     return [SkippedClaim(prop.name, option, excused=True) for prop in claims if prop.name not in names]
 
 
-def list_unwatched(spec: core.Spec, asked: Asked) -> list[SkippedClaim]:
+def list_unwatched(spec: core.Spec, asked: Asked, obstacle: str) -> list[SkippedClaim]:
     """A proved refinement does not show that the abstract protocol is right with these values. The search does."""
-    if spec.models and not asked.no_search:
+    if not obstacle:
         return []
-    reason = "--no-search" if asked.no_search else "there is no model"
     claimed = {prop.name for prop in spec.properties if not asked.only or prop.name in asked.only}
     others = (refines.other for refines in spec.refines if refines.name in claimed)
-    return [SkippedClaim(f"the search for a false claim of {other}", reason, excused=True) for other in others]
+    return [SkippedClaim(f"the search for a false claim of {other}", obstacle, excused=True) for other in others]
 
 
 def of_translation(spec: core.Spec) -> list[SkippedClaim]:
@@ -69,17 +68,19 @@ def of_translation(spec: core.Spec) -> list[SkippedClaim]:
     return [SkippedClaim(claim, reason, excused=True) for claim, _, reason in parts]
 
 
-def excuse_capacities(skipped: Iterable[SkippedClaim], searched: CheckResult | None) -> tuple[SkippedClaim, ...]:
+def excuse_capacities(skipped: Iterable[SkippedClaim], searched: Report | None) -> tuple[SkippedClaim, ...]:
     """Excuses the steps beyond a capacity if a search of the same model met none, and ran to its end."""
     from pyspec.prove.conditions.coverage import BEYOND_CAPACITY
 
-    if searched is None or searched.verdict != "holds" or searched.stopped_by or searched.error or searched.partial:
+    if searched is None or searched["verdict"] != "holds" or searched["stopped_by"] or searched["partial"]:
         return tuple(skipped)
-    if searched.limited or searched.viewed:  # the proof covers the states that these hide
+    if searched["limited"] or searched["viewed"]:  # the proof covers the states that these hide
         return tuple(skipped)
-    if searched.widened:  # it did meet one
+    if searched.get("widened"):  # it did meet one
         return tuple(skipped)
-    unreachable = SkippedClaim(BEYOND_CAPACITY, f"a complete search of model {searched.model} met none", excused=True)
+    unreachable = SkippedClaim(
+        BEYOND_CAPACITY, f"a complete search of model {searched['model']} met none", excused=True
+    )
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
 
 

@@ -25,7 +25,7 @@ from pyspec.run.verbs.prove.searching import LEFT_TO_THE_PROOF
 
 #: The largest sort that is tried, the states of the first pass, and their growth from one pass to the next.
 MAX_SIZE, FIRST_STATES, GROWTH = 5, 300, 20
-_OMITTED: dict[PlanStage, str] = {**LEFT_TO_THE_PROOF, "the claims of refined protocols": "a warning refutes nothing"}
+_OMITTED: dict[PlanStage, str] = {**LEFT_TO_THE_PROOF, "the claims of refined protocols": "no lemma depends on them"}
 
 
 @dataclass(frozen=True)

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Collection, Iterator
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.run.reports.paths import shown
-from pyspec.run.verbs.prove.falsifying import provable, search_model, violated
+from pyspec.run.verbs.prove.falsifying import provable
 from pyspec.run.verbs.prove.scope import name_first
 
 if TYPE_CHECKING:
     from pyspec.base.source import Source
     from pyspec.lang import core
-    from pyspec.model.traces.result import CheckResult
     from pyspec.prove.result import ProofResult
+    from pyspec.run.reports.schema import Report
     from pyspec.run.verbs.prove.request import Asked
     from pyspec.run.verbs.prove.schema import ProofReport
 
@@ -37,28 +36,32 @@ def name_supporting(source: Source, spec: core.Spec) -> set[str]:
     return names if any(prop.name not in names for prop in provable(spec)) else set()
 
 
-def search_guarantees(spec: core.Spec, asked: Asked, supporting: Collection[str], seconds: float) -> CheckResult | None:
-    """Searches the model again for the other claims, since the first search stopped at a false lemma."""
-    names = asked.only or [prop.name for prop in provable(spec)]
-    guarantees = tuple(name for name in names if name not in supporting)
-    return search_model(spec, replace(asked, only=guarantees), seconds) if guarantees else None
+def name_guarantees(spec: core.Spec, asked: Asked, supporting: Collection[str]) -> tuple[str, ...]:
+    """The other claims of a proof. A search that has stopped at a false lemma may have left them open."""
+    return tuple(name for name in asked.only or [prop.name for prop in provable(spec)] if name not in supporting)
 
 
-def explain_breaks(report: ProofReport, searched: CheckResult | None, again: CheckResult | None) -> Iterator[str]:
+def _list_violated(searched: Report) -> list[str]:
+    return [prop["name"] for prop in searched["properties"] if prop["verdict"] == "violated"]
+
+
+def explain_breaks(
+    report: ProofReport, searched: Report | None, again: Report | None, supporting: Collection[str]
+) -> Iterator[str]:
     """Yields, for the first broken claims, the action that breaks each and whether it is false in the model.
 
-    `again` is the result of `search_guarantees`, if only lemmas were false in the first search.
+    `again` is the search for the guarantees, if one of the `supporting` claims is false.
     """
     if searched is None:
         return
-    model = f"model {searched.model}"
+    model = f"model {searched['model']}"
     suggest = shlex.join(["pyspec", "prove", shown(report["file"]), "--suggest"])
     if again is not None:
-        false = [prop for prop in report["properties"] if prop["name"] in violated(searched)]
+        false = [prop for prop in report["properties"] if prop["name"] in supporting and prop["verdict"] == "false"]
         for prop in false[:_MOST_EXPLAINED]:
             where = f"after {prop['breaks']['action']}" if prop["breaks"] else "from the start"
             yield f"{prop['name']} is false in {model}: the proof breaks {where}"
-        if broken := list(violated(again)):
+        if broken := [name for name in _list_violated(again) if name not in supporting]:
             noun, verb = ("guarantee", "is") if len(broken) == 1 else ("guarantees", "are")
             yield f"the {noun} {name_first(broken)} {verb} false there too, so no other lemma can help"
         else:
@@ -97,8 +100,8 @@ def explain_negative_constants(result: ProofResult) -> Iterator[str]:
         yield f"if {name} cannot be negative, add `assume {name.lower()}_is_not_negative: {name} >= 0`"
 
 
-def _has_passed(searched: CheckResult) -> bool:
-    return searched.verdict == "holds" and not (searched.stopped_by or searched.error or searched.partial)
+def _has_passed(searched: Report) -> bool:
+    return searched["verdict"] == "holds" and not (searched["stopped_by"] or searched["errors"] or searched["partial"])
 
 
 def _list_unpreserved(report: ProofReport) -> Iterator[tuple[str, str]]:

@@ -223,13 +223,12 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
     needed.write(out, report)
     scope = VerdictScope.from_json({"assumed": report["axioms"], **report})
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if _is_clean_pass(report) else None
-    listed = {prop["name"] for prop in report["properties"]}
     write_lists(
         out,
         _shorten_skipped(scope, report["properties"]),
         report["setting"],
         kinds=kinds,
-        searched=[name for name in report.get("uncited", ()) if name not in listed],
+        searched=report.get("only_searched", ()),
     )
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
         write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
@@ -267,7 +266,10 @@ def _name_undecided(report: ProofReport) -> str:
     if causes := [*list_open(claims), *others]:
         waiting = f"; {plural(len(dependents), 'dependent claim')}" if dependents else ""
         return _name_with_places(causes) + waiting
-    unchecked = unexcused_claims(report)
+    doubts = (found for found in report.get("warnings", ()) if found["severity"] == "unknown")
+    unchecked = list(
+        dict.fromkeys([*(doubt.get("claim", doubt["code"]) for doubt in doubts), *unexcused_claims(report)])
+    )
     if not dependents and MAY_BE_VACUOUS.claim in unchecked:
         return VACUOUS
     return name_first(dependents or unchecked) or VACUOUS
@@ -282,19 +284,27 @@ def _conclusion(report: ProofReport) -> Line:
         return Line(f"not inductive: {_name_with_places(broken)}{cached}", "bold red")
     if report["exit_code"] != exits.OK:
         return Line(f"undecided: {_name_undecided(report)}{cached}", "bold yellow")
+    text, style = _describe_pass(report)
+    if report["searched"] and (names := report.get("only_searched")):
+        text += f"; only searched in model {report['searched']['model']}: {name_first(names, 60)}"
+    return Line(text + cached if style == "bold green" else text, style)
+
+
+def _describe_pass(report: ProofReport) -> tuple[str, str]:
+    """What was proved, and the style of that line."""
     if not report["properties"]:
-        return Line("nothing to prove: there is no invariant, lemma or step property", "bold yellow")
+        return "nothing to prove: there is no invariant, lemma or step property", "bold yellow"
     if not any(prop["kind"] in CLAIMS for prop in report["properties"]):
-        return Line("only assertions and well-definedness were proved: there is no invariant, lemma or step property")
-    lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
+        return "only assertions and well-definedness were proved: there is no invariant, lemma or step property", ""
+    what = "every invariant and lemma"
     if "uncited" in report:
-        return Line(f"{lead} {_name_setting(report)}: only the properties listed as inductive{cached}", "bold green")
-    if any(omission["reason"] in (NOT_NAMED, NOT_IMPORTED, SETTLED) for omission in report.get("skipped", ())):
-        return Line(f"{lead} {_name_setting(report)}: only the properties listed as checked{cached}", "bold green")
-    if report["verdict"] == "proved":
+        what = "only the properties listed as inductive"
+    elif any(omission["reason"] in (NOT_NAMED, NOT_IMPORTED, SETTLED) for omission in report.get("skipped", ())):
+        what = f"only the properties listed as {'inductive' if report.get('only_searched') else 'checked'}"
+    elif report["verdict"] == "proved":
         laws = all(prop["kind"] in ("law", "intersection") for prop in report["properties"])
         what = "every law" if laws else "every invariant, lemma and step property"
         if live := [prop["name"] for prop in report["properties"] if prop["kind"] == "liveness"]:
             what += f", and liveness {name_first(live, 40)}"
-        return Line(f"PROVED for {_name_setting(report)}: {what}{cached}", "bold green")
-    return Line(f"INDUCTIVE at {_name_setting(report)}: every invariant and lemma{cached}", "bold green")
+    lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
+    return f"{lead} {_name_setting(report)}: {what}", "bold green"
