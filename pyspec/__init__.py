@@ -51,6 +51,7 @@ def load(
     from pyspec.model.instances.instance import instantiate
     from pyspec.native.search import engine
     from pyspec.run.search.discovery import locate
+    from pyspec.run.search.laws import solve_law
     from pyspec.run.search.source import source_of
 
     if (path is None) == (text is None):
@@ -65,7 +66,7 @@ def load(
         source = read(Path(path)) if path is not None else Source("<text>", text or "")
         asker = Asker(source, model, overrides, chosen)
         loaded = {"path": source.file, "model": model, "consts": tuple(overrides.items()), "flaws": chosen}
-        return StateModel(instance, native, asker, partial(_assess, spec, loaded))
+        return StateModel(instance, native, asker, partial(_assess, spec, loaded), solve_law)
 
     return usual() if path is None else source_of(path).make_state_model(model, overrides, chosen, native, usual)
 

@@ -15,6 +15,7 @@ from functools import partial
 from pyspec.base import system
 from pyspec.base.deadline import GRACE, OutOfTime, seconds_left, time_limit
 from pyspec.base.diagnostics import Diagnostic, error
+from pyspec.check import laws
 from pyspec.check import search as interpreter
 from pyspec.check.evaluation_errors import explore as explore
 from pyspec.check.options import USUAL, NativeUnavailable, SearchOptions
@@ -40,6 +41,8 @@ class EngineChoice:
     native: Attempt | None = None
     is_required: bool = False
     interprets_small: bool = False
+    #: Without it, a law with too many cases is only sampled.
+    solve_law: laws.LawSolver | None = None
 
     def search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """`search` with these engines."""
@@ -47,7 +50,7 @@ class EngineChoice:
 
     def interpret(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """`search` with the interpreter."""
-        return search(instance, options)
+        return search(instance, options, EngineChoice(solve_law=self.solve_law))
 
 
 INTERPRETER = EngineChoice()
@@ -71,7 +74,10 @@ def search(instance: Instance, options: SearchOptions = USUAL, engines: EngineCh
                 except NativeUnavailable as problem:
                     _require_fallback(problem, options, engines)
                     rounds.record(_interpret_instead(rounds.instance, rounds.options, problem))
-    return rounds.conclude()
+    result, searched = rounds.conclude()
+    if engines.solve_law is not None and not options.guided:
+        result = laws.settle(result, searched, engines.solve_law, options.deduct(result.seconds).max_seconds)
+    return SearchedInstance(result, searched)
 
 
 def walk(

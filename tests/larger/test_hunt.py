@@ -202,14 +202,12 @@ model ci: Node = 3, Value = 2
 """
 
 
-def test_a_hunt_warns_of_an_abstract_claim_that_only_a_larger_model_breaks(check, tmp_path):
+def test_a_hunt_finds_an_abstract_claim_that_only_a_larger_model_breaks(check, tmp_path):
     (tmp_path / "tally.pspec").write_text(TALLY)
     assert check(VOTERS, larger=False, engine="python", strict=True).exit_code == 0
     result = check(VOTERS)
-    assert result.exit_code == 0
-    (warning,) = result.to_json()["warnings"]
-    assert warning["code"] == "W0804"
-    assert "Node = 4, tally.agreed is false" in warning["message"]
+    assert result.exit_code == 1
+    assert "tally.agreed" in result.text
 
 
 def test_a_sample_says_that_it_left_out_the_abstract_claims(check, tmp_path, nothing_is_small):

@@ -10,7 +10,7 @@ The stages, in order:
 6. `recheck.py`, if asked, compares the final verdicts with those of a search that takes no shortcut.
 7. `departures.py` searches a refined protocol for the claims that its mapping does not show. If `excuses.py` finds
    that a claim fails also without the departure, all begins again without that claim.
-8. `watching.py` warns of the other abstract claims that are false. Each search above has evaluated them.
+8. `watching.py` decides the other abstract claims. Each search above has evaluated those that the mapping shows.
 9. `edges.py` finds the verdicts on liveness that are owed to a `bound`.
 10. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
@@ -107,7 +107,7 @@ def decide(
     if options.recheck:
         from pyspec.check.plan.recheck import recheck
 
-        recheck(ledger, engines.interpret)
+        recheck(ledger, engines.interpret if watch is None else ClaimWatch(engines.interpret))
         if forgetting is not None:
             forgetting.recheck(ledger)
     if instance.departures:

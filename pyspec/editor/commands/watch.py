@@ -8,7 +8,6 @@ once and the next save can cancel it.
 from __future__ import annotations
 
 import os
-import signal
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -66,7 +65,6 @@ def command(specs: tuple[str, ...], **asked: object) -> int:
     console = make_console()
     warm, request = Warm(), request_of(asked)
     watched: dict[str, Watched] = {}
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     console.print(f"watching {plain(', '.join(specs))}; press Ctrl-C to stop")
     try:
         while True:

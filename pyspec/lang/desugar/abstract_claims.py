@@ -39,7 +39,7 @@ class AbstractSpec(c.Spec):
 
     #: The names of properties, each with a condition on constants under which it is known to be false.
     waivers: tuple[tuple[str, c.Expr], ...] = ()
-    #: Likewise, the conditions under which its file skips one or expects it to fail. They only silence a warning.
+    #: Likewise, the conditions under which its file skips one or expects it to fail. It is then not watched.
     denials: tuple[tuple[str, c.Expr], ...] = ()
     #: Whether its constants have values with which its own file is checked.
     is_usual: c.Expr = TRUE
@@ -53,7 +53,7 @@ class AbstractSpec(c.Spec):
     doubtful: frozenset[str] = frozenset()
     #: The constants that a hypothesis fixes.
     fixed: frozenset[str] = frozenset()
-    #: The claims that no departure demands, so that a false one is only a warning: laws without constants, and the
+    #: The claims that no departure demands, so that they are only watched: laws without constants, and the
     #: properties with a waiver that applies.
     undemanded: tuple[c.Property, ...] = ()
 

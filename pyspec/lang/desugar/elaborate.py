@@ -499,7 +499,7 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     known = [p.name for p in out.properties]
     for d in linked.decls:
         if isinstance(d, s.ModelDecl):
-            out.attempt(partial(_add_model, d, out, known, models))
+            out.attempt(partial(_add_model, d, out, known, models, linked.name_foreign_claims()))
         elif isinstance(d, s.PropertyDecl | s.RefinesDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
     for name, model in models.items():
@@ -513,12 +513,12 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     return tuple(models.values()), tuple(flaws)
 
 
-def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str, c.Model]) -> None:
+def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str, c.Model], foreign: list[str]) -> None:
     if d.name in models:
         raise SpecError([Diagnostic("E0201", f"model `{d.name}` is declared twice", d.span)])
     model = model_of(d, out.names, known, models)
     claims = [prop.name for prop in out.properties if prop.kind not in ("assume", "hint", "terminal")]
-    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims)
+    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims, foreign)
 
 
 def _describe_message(m: Message) -> c.MessageInfo:
@@ -552,6 +552,7 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         messages=tuple(map(_describe_message, names.messages.values())),
         refines=tuple(out.refines),
         unimported=linked.unimported,
+        with_uncited=linked.keep_uncited if linked.unimported else None,
         unimported_flaws=linked.unimported_flaws,
         unused_constants=linked.unused_constants,
         shadowings=tuple(linked.imports.warnings),

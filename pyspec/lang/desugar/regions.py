@@ -23,7 +23,6 @@ def type_region(region: Region, names: Names) -> c.Expr:
     required += (_type_test(test, names, TRUE) for test in region.where_typed)
     required += (_allows(fault, least, names) for fault, least in region.at_least)
     excluded = [_type_test(test, names) for test in region.unless]
-    excluded += (_allows(fault, most + 1, names) for fault, most in region.at_most)
     return spell_binders(conj([*required, *(op("not", BOOL, NOWHERE, test) for test in excluded)]))
 
 

@@ -229,12 +229,18 @@ def _resolve_kept(d: s.SettingDecl, names: Names) -> str:
     return d.name
 
 
-def choose_properties(d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str]) -> c.Model:
-    """Applies a model's `check` lines, which replace the choice of its base, and its `skip` lines, which add to it."""
+def choose_properties(
+    d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str], foreign: list[str]
+) -> c.Model:
+    """Applies a model's `check` lines, which replace the choice of its base, and its `skip` lines, which add to it.
+
+    Only a `skip` leaves out the `foreign` claims, of imported and refined protocols.
+    """
     named: dict[str, set[str]] = {"check": set(), "skip": set()}
     for line in d.settings:
         if line.kind in named:
-            named[line.kind].add(_resolve_property(line.words[1], line.span, claims))
+            known = [*claims, *foreign] if line.kind == "skip" else claims
+            named[line.kind].add(_resolve_property(line.words[1], line.span, known))
     left_out = set(base.left_out if base else ())
     if named["check"]:
         left_out = set(claims) - named["check"]
@@ -247,7 +253,9 @@ def choose_properties(d: s.ModelDecl, model: c.Model, base: c.Model | None, clai
     for expect in expects:
         if expect.name in left_out:
             raise error("E0502", f"cannot expect a violation of `{expect.name}`: the model leaves it out", expect.span)
-    return replace(model, expects=expects, left_out=tuple(dict.fromkeys(name for name in claims if name in left_out)))
+    return replace(
+        model, expects=expects, left_out=tuple(dict.fromkeys(name for name in (*claims, *foreign) if name in left_out))
+    )
 
 
 def _inherit_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:

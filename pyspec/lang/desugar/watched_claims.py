@@ -2,7 +2,7 @@
 
 A refinement that departs from no hypothesis (`departures.py`) claims only that its steps are abstract steps. Yet it may
 give the abstract protocol a constant or a size with which that one is wrong. So a search *watches* the abstract claims,
-and warns of a false one (`check/plan/watching.py`).
+and a false one violates the refinement (`check/plan/watching.py`).
 
 The dozens of invariants in the proof of a large protocol would make that search several times slower. So if the
 constants are those with which the abstract file is checked anyway, only its first guarantees are watched.

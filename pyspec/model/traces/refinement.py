@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from pyspec.lang import core
 from pyspec.lang.desugar.completes import FALSE
 from pyspec.model.data.errors import EvaluationError
-from pyspec.model.data.state import State
 from pyspec.model.data.values import show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.traces.reasons import because
@@ -64,30 +62,6 @@ def why_not_refined(refines: core.Refines, prop: core.Property, before: Scope | 
             return [*lines, f"{head}, which gives", f"    {_short(refines, name)} = {value}"]
     lines.append(f"{head}, where this is false:")
     return [*lines, *(f"    {line}" for line in (because(wrong, inner) if wrong is not None else []))]
-
-
-def list_false_claims(
-    spec: core.Spec, refines: core.Refines, states: Sequence[State]
-) -> Iterator[tuple[core.Property, str]]:
-    """Yields the mapped claims that fail in an initial state, or in the step between two states, and how they fail."""
-    functions = {function.name: function for function in spec.functions}
-    scopes = [Scope(state.values(), None, functions) for state in states]
-    if not scopes:
-        return
-    scope = Scope(scopes[0].state, scopes[-1].state, functions)
-    if len(scopes) == 2:
-        try:
-            for (_, value), ends in zip(refines.mapping, refines.ends, strict=True):
-                scope = scope.bind(**{end.name: evaluate(value, at) for end, at in zip(ends, scopes, strict=True)})
-        except EvaluationError:  # the mapping fails, and no claim
-            return
-    for claim in refines.claims:
-        test = claim.second if len(scopes) == 2 else claim.body
-        try:
-            if test is not None and not evaluate(test, scope):
-                yield claim, "is false"
-        except EvaluationError as problem:
-            yield claim, f"cannot be evaluated ({problem.message})"
 
 
 def _is_true(test: core.Expr, scope: Scope) -> bool:

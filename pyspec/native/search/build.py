@@ -16,19 +16,18 @@ import os
 import re
 import shlex
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
 from pyspec.base.cache import BLOCK, added, cache_dir, folder_for_module, used
-from pyspec.base.deadline import GRACE, POLL, OutOfTime, is_overdue, phase, seconds_left
+from pyspec.base.deadline import GRACE, POLL, OutOfTime, is_overdue, phase
 from pyspec.base.failed_builds import FAILED_BUILDS
 from pyspec.base.system import is_posix
 from pyspec.check.options import NativeUnavailable
@@ -340,21 +339,19 @@ def _produce(command: tuple[str, ...], path: Path, work: str) -> str | None:
 @phase("compiling the generated C")
 def _run_compiler(command: list[str], environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
     """Runs a compiler to its end. Raises OSError, or OutOfTime after killing it."""
-    if seconds_left(None) is None:
-        return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+    from pyspec.base.processes import process_group
+
     # The driver starts the compiler proper, which would outlive it. A group of their own lets us end both.
     pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment, process_group=0) as compiler:
-        try:
-            began = time.monotonic()
-            while time.monotonic() - began < LEAST_COMPILING or not is_overdue(GRACE):
-                with suppress(subprocess.TimeoutExpired):
-                    output, errors = compiler.communicate(timeout=POLL)
-                    return subprocess.CompletedProcess(command, compiler.returncode, output, errors)
-            raise OutOfTime
-        finally:
-            if compiler.returncode is None:
-                os.killpg(compiler.pid, signal.SIGKILL)
+    with ExitStack() as running, process_group() as group:
+        started = subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment, process_group=group)
+        compiler = running.enter_context(started)  # it is waited for after the group has been killed
+        began = time.monotonic()
+        while time.monotonic() - began < LEAST_COMPILING or not is_overdue(GRACE):
+            with suppress(subprocess.TimeoutExpired):
+                output, errors = compiler.communicate(timeout=POLL)
+                return subprocess.CompletedProcess(command, compiler.returncode, output, errors)
+        raise OutOfTime
 
 
 def _publish(made: Path, path: Path) -> None:

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from pyspec.base.scope import CheckedClaim, Evidence, SkippedClaim, VerdictScope
+from pyspec.base.scope import SETTLED, CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.refine.mapping import ProtocolMapping
-from pyspec.refine.specification.abstract import declared
+from pyspec.refine.specification.abstract import declared, name_moot
 from pyspec.refine.unevaluated import list_further
 
 Json = Mapping[str, Any]
@@ -25,8 +25,11 @@ def find_scope(mapping: ProtocolMapping, data: Json, failure: str | None) -> Ver
     skipped = [SkippedClaim(name_property(row, path.name), row["reason"], excused=True) for row in rows]
     left_out = {row["name"] for row in rows if row["spec"] == path.name and not row["partly"]}
     partly = {row["name"] for row in rows if row["spec"] == path.name and row["partly"]}
+    moot = name_moot(path)
     for prop in declared(path):
-        if prop.kind in ("invariant", "step") and prop.name not in left_out:
+        if prop.name in moot:
+            skipped.append(SkippedClaim(prop.name, SETTLED, excused=True))
+        elif prop.kind in ("invariant", "step") and prop.name not in left_out:
             checked.append(CheckedClaim(prop.name, "sampled" if prop.name in partly else evidence, extent))
     for name in dict.fromkeys(Path(kind.spec).name for kind in list_further(mapping)):
         if count := data.get("further_actions", {}).get(name):

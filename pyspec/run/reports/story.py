@@ -261,7 +261,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         scope += f", and in {count_models(report['larger'])}"
     if decisive := _name_decisive_bounds(report):
         scope += f"; liveness only up to the bound {decisive}"
-    return Line(f"holds: {which}, in {what} of the model{scope}{_samples(report)}{cached}", "bold green")
+    return Line(f"holds: {which}, in {what} of the model{scope}{cached}", "bold green")
 
 
 def _name_decisive_bounds(report: Report) -> str:
@@ -290,12 +290,6 @@ def _open_names(report: Report) -> str:
     return name_within(
         [plain(p["name"]) for p in report["properties"] if p["verdict"] in ("incomplete", "unknown")], LAST_NAMES
     )
-
-
-def _samples(report: Report) -> str:
-    """Names the laws that were only sampled, because they have too many cases."""
-    names = [plain(p["name"]) for p in report["properties"] if _is_sampled(p)]
-    return f"; tried on samples: {name_within(names, LAST_NAMES - 10)}" if names else ""
 
 
 def _strict_reason(report: Report) -> str:
