@@ -18,7 +18,7 @@ _CHAPTERS = {
     "E04": "Messages, statements, roles",
     "E05": "Models and flaws", "E06": "Evaluation errors", "E07": "A specification with a model",
     "E08": "Diagrams, traces, proofs", "E09": "Engines", "U07": "Doubts about a specification",
-    "U08": "Doubts about a run", "W00": "Warnings about files",
+    "U08": "Doubts about a run",
     "W07": "Warnings about a specification",
     "W08": "Warnings about a run", "W09": "Warnings about engines",
 }  # fmt: skip

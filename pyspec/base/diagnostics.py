@@ -9,6 +9,8 @@ from pyspec.base.source import NOWHERE, Span
 #: diagnostic is called a *doubt*. A warning is only advice.
 Severity = Literal["error", "unknown", "warning"]
 Cause = Literal["false assumption"]
+#: The name of the model of a file that declares none.
+NO_MODEL = "(none)"
 
 
 class Overflow(NamedTuple):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Container, Iterator
 from dataclasses import replace
 
+from pyspec.base.diagnostics import NO_MODEL
 from pyspec.base.scope import ASSERTION, NOT_IMPORTED, CheckedClaim, Evidence, SkippedClaim, VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.words import plural
@@ -25,7 +26,7 @@ from pyspec.model.choices.declarations import ChoiceNarrower
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.chosen import list_unchosen
 from pyspec.model.instances.given import DEFAULT_CAPACITY
-from pyspec.model.instances.instance import NO_MODEL, Instance, describe_constants
+from pyspec.model.instances.instance import Instance, describe_constants
 from pyspec.model.instances.settled import list_settled
 from pyspec.model.traces.result import CheckResult, PropertyResult, ended_at_violation
 from pyspec.model.traces.vacuity import NO_STATE_WITHIN
@@ -381,7 +382,7 @@ def _unused_parts(instance: Instance, result: CheckResult) -> Iterator[SkippedCl
     """A lone `terminal`, the claims and faults of imported protocols, and a common budget that every role overrides."""
     kinds = {prop.kind for prop in instance.spec.properties}
     for prop in instance.spec.properties:
-        if prop.kind == "terminal" and "deadlock_free" not in kinds:
+        if prop.kind == "terminal" and "deadlock_free" not in kinds and not instance.spec.processes:
             yield SkippedClaim(f"terminal {prop.name}", "it has no effect without `deadlock free`", excused=True)
     told = [*(prop.name for prop in result.properties), *(omission.claim for omission in result.omitted)]
     yield from list_unimported(instance.spec, dict(result.watched), {*told, *instance.model.left_out})

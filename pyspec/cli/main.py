@@ -19,7 +19,6 @@ from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.cli.output.help import MANUAL, LazyCommands, UncutGroup
 from pyspec.cli.output.streams import OutputLost, WatchedOutput, prepare_streams
-from pyspec.cli.output.unread_files import showing_unread_files
 from pyspec.run.reports import exits
 
 #: task -> command -> its line in `--help`, which so loads no command
@@ -148,8 +147,7 @@ def guarded(arguments: list[str]) -> int:
     """Runs a command and returns its exit code. Every exception becomes a message and a code."""
     as_json = "--json" in arguments
     try:
-        with showing_unread_files():
-            code = cli.main(arguments, prog_name="pyspec", standalone_mode=False)
+        code = cli.main(arguments, prog_name="pyspec", standalone_mode=False)
         return code if isinstance(code, int) else exits.OK
     except click.exceptions.Exit as end:
         return end.exit_code

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import NO_MODEL, Diagnostic
 from pyspec.lang import core
 from pyspec.lang.core.ranks import ClaimingProtocol, RankArgument
 from pyspec.lang.core.safety import is_fairness
 from pyspec.lang.core.typeops import BOOL, INT
 from pyspec.lang.desugar.completes import TRUE
 from pyspec.lang.desugar.conformance import conj, has_value
-from pyspec.model.instances.instance import NO_MODEL
 from pyspec.prove import capacities
 from pyspec.prove.conditions.coverage import BEYOND_CAPACITY, not_covered
 from pyspec.prove.encoding.completion import Condition, find_unmet

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from pyspec.base import implementations, user_modules
-from pyspec.base.library import find_implementation, find_in_library, warn_of_namesake
+from pyspec.base.library import find_implementation, find_in_library, refuse_namesake
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.runtime.core.protocol import Protocol
@@ -41,7 +41,7 @@ def find(name: str) -> ProtocolMapping:
     except ModuleNotFoundError as missing:
         raise LoadError(f"{name} needs the package {missing.name}: pip install {missing.name}") from None
     if path := find_in_library(name):
-        warn_of_namesake(name, path)
+        refuse_namesake(name, path)
     return mapping
 
 

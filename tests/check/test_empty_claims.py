@@ -1,7 +1,8 @@
-"""Correct claims, each with one careless edit that empties it. Only the edited claim gets a warning."""
+"""Correct claims, each with one careless edit that empties it. Only the edited claim is in doubt."""
 
 import pytest
 
+from pyspec.base.diagnostics import SpecError
 from pyspec.run.reports.report import exit_code
 from tests.check.reporting import check, codes
 
@@ -115,12 +116,16 @@ def choose(claim: str, side: int) -> str:
 
 
 @pytest.mark.parametrize("name", SLIPS)
-def test_a_slip_fails_strict(name, tmp_path):
+def test_a_slip_is_no_pass(name, tmp_path):
     correct = check(tmp_path, LOCK + choose(SLIPS[name], 0))
     assert (correct["warnings"], exit_code(correct, strict=True)) == ([], 0)
+    if name.startswith("swallowed"):
+        with pytest.raises(SpecError, match="E0118"):
+            check(tmp_path, LOCK + choose(SLIPS[name], 1))
+        return
     careless = check(tmp_path, LOCK + choose(SLIPS[name], 1))
-    assert (exit_code(careless), exit_code(careless, strict=True)) == (0, 1)
-    assert set(codes(careless)) == {"W0715" if name.startswith("swallowed") else "W0801"}
+    assert exit_code(careless) == 3
+    assert set(codes(careless)) == {"U0801"}
 
 
 @pytest.mark.compiler
@@ -147,12 +152,13 @@ def test_a_bound_may_restate_a_type(tmp_path):
 
 def test_a_line_below_the_name_of_a_claim_may_be_swallowed(tmp_path):
     claim = "invariant it: entries == 2 implies served != {}\n    and len(log) == 2"
-    assert codes(check(tmp_path, LOCK + claim)) == ["W0715"]
+    with pytest.raises(SpecError, match="E0118"):
+        check(tmp_path, LOCK + claim)
 
 
 def test_a_limit_that_allows_no_step(tmp_path):
     text = "protocol p\nvar x: 0..3 = 0\naction go: x += 1\ninvariant low: x < 2\nmodel ci: limit x < 1"
-    assert codes(check(tmp_path, text)) == ["W0801"]
+    assert codes(check(tmp_path, text)) == ["U0801"]
 
 
 BOTH_WAIT = """protocol both_wait
@@ -177,8 +183,8 @@ model ci: Node = 2
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_state_that_only_receives_again_is_shown(engine, tmp_path):
     report = check(tmp_path, BOTH_WAIT, engine)
-    assert (exit_code(report), codes(report)) == (0, ["W0802"])
-    assert report["warnings"][0]["hint"].count("receives Want") == 2
+    assert exit_code(report) == 1
+    assert report["properties"][0]["trace"]["text"].count("receives Want") == 2
     assert codes(check(tmp_path, BOTH_WAIT.replace(" and rivals == {}", " and self not in rivals"), engine)) == []
 
 
@@ -186,4 +192,4 @@ def test_sending_again_is_no_progress_either(tmp_path):
     text = BOTH_WAIT.replace(
         "    on Want", "    action repeat:\n        when asked\n        send Want to others\n    on Want"
     )
-    assert codes(check(tmp_path, text)) == ["W0802"]
+    assert exit_code(check(tmp_path, text)) == 1

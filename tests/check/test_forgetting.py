@@ -214,7 +214,7 @@ NEEDY = {
 
 def test_a_standstill_is_found_in_the_full_model():
     text = declare("deadlock free").replace("bound TERMS", "const TERMS")
-    assert "W0802" in [warning.code for warning in compare(text, keep_going=True).warnings]
+    assert "U0802" in [warning.code for warning in compare(text, keep_going=True).warnings]
 
 
 @pytest.mark.parametrize("text", NEEDY.values(), ids=NEEDY)
@@ -379,7 +379,7 @@ def test_a_saved_search_resumes(tmp_path, text, budget):
     assert first["stopped_by"] == "states" and (folder / "checkpoint").exists()
     resumed = check(tmp_path, text, resume=str(folder))
     assert resumed["verdict"] == "holds" and resumed["distinct"] in (253, 2024)
-    before, after = ([line for line in report["warnings"] if line["code"] != "W0801"] for report in (first, resumed))
+    before, after = ([line for line in report["warnings"] if line["code"] != "U0801"] for report in (first, resumed))
     assert before == after
     assert not list(folder.iterdir())
 

@@ -37,8 +37,8 @@ def compare_with_full_search(seed, engines):
         return []
     assert list_verdicts(result) == list_verdicts(expected)
     assert result.idle_actions == expected.idle_actions
-    assert {warning for warning in result.warnings if warning.code == "W0801"} == {
-        warning for warning in expected.warnings if warning.code == "W0801"
+    assert {warning for warning in result.warnings if warning.code == "U0801"} == {
+        warning for warning in expected.warnings if warning.code == "U0801"
     }
     dropped = {warning.span for warning in result.warnings if warning.code == "W0803"}
     used = [rule for rule, written in zip(RULES, reduced.forgets, strict=True) if written.span not in dropped]

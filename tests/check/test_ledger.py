@@ -49,7 +49,7 @@ def test_a_round_that_runs_out_of_time_keeps_the_violation_and_counts_of_the_las
 
 
 def test_a_warning_comes_and_goes_with_its_property():
-    about_p = Diagnostic("W0801", "vacuous", claim="p")
+    about_p = Diagnostic("U0801", "vacuous", claim="p")
     general = Diagnostic("W0902", "slow")
     ledger = Ledger(make_result(OPEN, warnings=(general,)))
     ledger.add(make_result(HOLDS, distinct=99, warnings=(general, about_p)))

@@ -3,13 +3,21 @@
 import pytest
 
 from pyspec import run
+from pyspec.base.diagnostics import SpecError
 from pyspec.check.mutation.mutants import mutants
 from pyspec.check.search import check as search
 from pyspec.lang import load_text
-from pyspec.lang.queries.lints import lint
 from pyspec.model.instances.instance import instantiate
 from pyspec.run.reports.report import exit_code
-from tests.check.reporting import check, codes
+from tests.check.reporting import check
+
+
+def list_errors(text):
+    try:
+        load_text(text)
+    except SpecError as wrong:
+        return [problem.code for problem in wrong.diagnostics]
+    return []
 
 
 @pytest.mark.parametrize(("lines", "is_misread"), [
@@ -32,19 +40,19 @@ from tests.check.reporting import check, codes
 ])  # fmt: skip
 def test_layout_and_grouping_must_agree(lines, is_misread):
     body = "".join(f"    {line}\n" for line in lines.split("\n"))
-    spec = load_text(f"protocol p\nvar a, b, c: bool = true\nvar s: set[bool] = {{}}\ninvariant it:\n{body}")
-    assert ("W0715" in [warning.code for warning in lint(spec)]) == is_misread
+    text = f"protocol p\nvar a, b, c: bool = true\nvar s: set[bool] = {{}}\ninvariant it:\n{body}"
+    assert list_errors(text) == ["E0118"] * is_misread
 
 
-@pytest.mark.parametrize(("field", "warns"), [
+@pytest.mark.parametrize(("field", "is_refused"), [
     ("volatile x: bool in {true, false}", True),
     ("stable x: bool in {true, false} unless amnesia", True),
     ("x: bool in {true, false}", False),
     ("volatile x: bool = true", False),
 ])  # fmt: skip
-def test_a_field_that_is_said_to_be_lost_and_survives(field, warns):
-    spec = load_text(f"protocol p\nrole N:\n    {field}\ninvariant it: all n in N: n.x\nflaw amnesia violates it\n")
-    assert ("W0716" in [warning.code for warning in lint(spec)]) == warns
+def test_a_field_that_is_said_to_be_lost_and_survives(field, is_refused):
+    text = f"protocol p\nrole N:\n    {field}\ninvariant it: all n in N: n.x\nflaw amnesia violates it\n"
+    assert list_errors(text) == ["E0472"] * is_refused
 
 
 SHARED_QUEUE = """protocol p
@@ -116,12 +124,6 @@ byzantine role Judge:
     action rule: ruled = not ruled
 model ci: Judge = 2, byzantine = 1
 """
-
-
-def test_a_scenario_without_an_attacker(tmp_path):
-    scenario = "scenario hasty is impossible in big:\n    when exists j in Judge: j.ruled\nmodel big: Judge = 3"
-    assert codes(check(tmp_path, COURT + scenario)) == ["W0710"]
-    assert codes(check(tmp_path, COURT + scenario + ", byzantine = 0")) == []
 
 
 @pytest.mark.parametrize(

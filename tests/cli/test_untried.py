@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from pyspec.base.library import find, in_folders, library
-from pyspec.lang.queries.idle_constants import warn_of_idle_settings
+from pyspec.lang.queries.idle_constants import refuse_idle_settings
 from tests.library import library_spec
 
 DISK = """protocol p
@@ -82,20 +82,20 @@ def test_each_file_of_a_folder_names_them(pyspec_command):
 )
 def test_a_setting_without_effect_is_reported(pyspec_command, added, is_idle):
     report = pyspec_command("check spec.pspec -c N=2 --json", f"{COUNTER}{added}\n").json
-    assert ("W0714" in [warning["code"] for warning in report["warnings"]]) == is_idle
+    assert ("E0716" in [error["code"] for error in report["errors"]]) == is_idle
 
 
 @pytest.mark.solver
 @pytest.mark.parametrize("command", ["check -c N=2", "check -m two", "simulate --runs 1 -c N=2", "prove -c N=2"])
 def test_each_command_reports_it(pyspec_command, command):
     done = pyspec_command(f"{command} spec.pspec", f"{COUNTER}model ci\nmodel two: N = 2\n")
-    assert (done.code, "setting `N` has no effect" in done.out) == (0, True)
+    assert done.code == 2
+    assert "setting `N` has no effect" in done.out + done.err
 
 
 @pytest.mark.library
 def test_every_setting_of_the_library_has_an_effect():
-    idle = []
     for name in (*library(), *in_folders().values()):
         spec = library_spec(Path(find(name)))
-        idle += [str(warning.span) for model in spec.models for warning in warn_of_idle_settings(spec, model, {})]
-    assert idle == []
+        for model in spec.models:
+            assert refuse_idle_settings(spec, model, {}) is None

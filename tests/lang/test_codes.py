@@ -10,7 +10,7 @@ import pytest
 from pyspec.base.codes import Code, codes, errors_page, whole
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.check.search import check
-from pyspec.check.warnings import list_warnings
+from pyspec.check.warnings import list_diagnostics_of_text
 from pyspec.lang import core, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.prove.conditions.obligations import Obligations
@@ -42,7 +42,7 @@ def run(spec: core.Spec) -> list[Diagnostic]:
 
 
 def warnings_of(spec: core.Spec) -> list[Diagnostic]:
-    return list_warnings(spec, core.find_default_model(spec.models))
+    return list_diagnostics_of_text(spec)
 
 
 def diagnostics(text: str) -> list[Diagnostic]:
@@ -56,7 +56,7 @@ def diagnostics(text: str) -> list[Diagnostic]:
 @pytest.mark.parametrize("entry", EXAMPLES, ids=lambda e: e.code)
 def test_wrong_example(entry: Code) -> None:
     text = whole(entry.wrong)
-    if entry.code.startswith("W"):
+    if entry.code.startswith(("U", "W", "E0716")):
         found = warnings_of(load_text(text, "example.pspec"))
     elif entry.code.startswith("E088"):
         found = list(Obligations(load_text(text, "example.pspec")).leave_out_unsupported().values())
@@ -70,7 +70,7 @@ def test_wrong_example(entry: Code) -> None:
 @pytest.mark.parametrize("entry", FIXED, ids=lambda e: e.code)
 def test_fixed_example(entry: Code) -> None:
     spec = load_text(whole(entry.fixed))
-    if entry.code.startswith("W"):
+    if entry.code.startswith(("U", "W", "E0716")):
         assert [d for d in warnings_of(spec) if d.code == entry.code] == []
     elif entry.code.startswith("E088"):
         assert Obligations(spec).leave_out_unsupported() == {}

@@ -110,7 +110,7 @@ CASES = {
     ),
     "an implication that only the last state tests": (
         steps(f"{FLAG}; step s: (flag implies flag) and (flag' or not flag)", "flag = true"),
-        "W0801 in line 3",
+        "U0801 in line 3",
     ),
     "an error in a goal that another order reaches first": (
         steps(

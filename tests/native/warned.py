@@ -18,9 +18,9 @@ model ci:
 #: Each text, and the codes of its warnings.
 WARNED = {
     "tested early": (COUNTER + "invariant early: all i in x..1: i >= y\n", []),
-    "never tested": (COUNTER + "invariant never: all i in (x + 1)..y: i > 50\n", ["W0801"]),
+    "never tested": (COUNTER + "invariant never: all i in (x + 1)..y: i > 50\n", ["U0801"]),
 }
 WARNED_OF_LIVENESS = {
     "goal open at the start": (COUNTER + "liveness goal: eventually (x == 3)\n", []),
-    "goal met at the start": (COUNTER + "liveness goal: eventually (x != 3)\n", ["W0801"]),
+    "goal met at the start": (COUNTER + "liveness goal: eventually (x != 3)\n", ["U0801"]),
 }

@@ -114,7 +114,7 @@ def explain(text, engine="python"):
 @pytest.mark.parametrize("name", IDLE)
 def test_the_design_passes_with_the_line_to_paste(name):
     result = check(f"{IDLE[name]}{explain(IDLE[name])[-1].strip()}\n")
-    assert (result.verdict, [warning for warning in result.warnings if warning.code == "W0802"]) == ("holds", [])
+    assert (result.verdict, [warning for warning in result.warnings if warning.code == "U0802"]) == ("holds", [])
 
 
 def test_the_explanation_says_that_no_run_is_stuck():

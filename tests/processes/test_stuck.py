@@ -1,4 +1,4 @@
-"""W0802: each design is stuck as it is written, and correct after one replacement."""
+"""Each design is stuck as it is written, and correct after one replacement."""
 
 import pytest
 
@@ -133,22 +133,33 @@ def check(text, engine="python", **options):
     return pyspec.load(text=f"protocol p\n{text}\ndeadlock free\n").check(engine=engine, threads=1, **options)
 
 
-def find_warning(result):
-    assert result.verdict == "holds", result
-    return next((warning for warning in result.warnings if warning.code == "W0802"), None)
+def find_stuck_run(result):
+    """The text of the violation, or else of the doubt, that shows a run after which the design is stuck."""
+    assert result.error is None
+    runs = [prop.trace.text() for prop in result.properties if prop.trace and prop.trace.failing.stuck]
+    runs += [doubt.hint for doubt in result.doubts if doubt.message.startswith("the design is stuck")]
+    return next(iter(runs), None)
+
+
+def check_unclaimed(text, engine="python"):
+    return pyspec.load(text=f"protocol p\n{text}\n").check(engine=engine, threads=1)
 
 
 def compare(name, engine):
     text, old, new = DESIGNS[name]
-    assert find_warning(check(text, engine))
+    assert find_stuck_run(check(text, engine))
     repaired = check(text.replace(old, new), engine)
-    assert not find_warning(repaired)
-    reasons = [omission.reason for omission in repaired.omitted]
-    assert reasons == (["some runs stop at the bound GRANTS"] if text is BOUNDED else [])
+    assert repaired.verdict != "violated"
+    if text is BOUNDED:
+        assert repaired.doubts[0].message.endswith("some runs stop at the bound GRANTS")
+    elif "process" in text:
+        assert check_unclaimed(text.replace(old, new), engine).ok
+    else:
+        assert repaired.ok
 
 
 @pytest.mark.parametrize("name", DESIGNS)
-def test_only_the_stuck_design_is_warned_of(name):
+def test_only_the_stuck_design_is_reported(name):
     compare(name, "python")
 
 
@@ -161,23 +172,23 @@ def test_the_native_engine_agrees(name):
 
 
 @pytest.mark.compiler
-def test_the_warning_has_the_run_and_the_lines_also_with_partial_order():
-    hint = find_warning(check(CALLS + SERVER + CLIENT, "native", partial_order=True)).hint
+def test_the_report_has_the_run_and_the_lines_also_with_partial_order():
+    hint = find_stuck_run(check(CALLS + SERVER + CLIENT, "native", partial_order=True))
     assert all(words in hint for words in ("reply Yes", "Client1 waits at line 17: receive Yes", "Server1 spins at"))
 
 
 @pytest.mark.parametrize("end", ["9", "3 * 3"])
 def test_a_state_that_a_limit_cuts_off_is_not_stuck(end):
     text = f"var n: int = 0\nprocess count:\n    while n < {end}: n += 1\nmodel ci: limit n < 3\n" + HEARTBEAT
-    assert not find_warning(check(text))
+    assert not find_stuck_run(check(text))
 
 
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
-def test_a_graph_that_does_not_fit_is_skipped(engine, monkeypatch):
+def test_a_graph_that_does_not_fit_is_no_pass(engine, monkeypatch):
     monkeypatch.setattr(standstill, "MOST_STATES", 5)
     result = check("var n: 0..9000 = 0\nprocess count:\n    while n < 9000: n += 1\n", engine)
-    assert result.ok and not find_warning(result)
-    assert ["first 5 states" in omission.reason for omission in result.skipped] == [True]
+    assert not result.ok
+    assert ["first 5 states" in doubt.message for doubt in result.doubts] == [True]
 
 
 def test_random_processes_are_stuck_if_their_coroutines_cannot_end():
@@ -195,7 +206,7 @@ def test_random_processes_are_stuck_if_their_coroutines_cannot_end():
                 before[after].append(world)
         ends = [world for world in graph if not any(node.rest for node in world.nodes)]
         answers.append(len(reach(ends, before.get)) < len(graph))
-        assert bool(find_warning(check(process.write().removeprefix("protocol p") + HEARTBEAT))) == answers[-1], seed
+        assert bool(find_stuck_run(check(process.write().removeprefix("protocol p") + HEARTBEAT))) == answers[-1], seed
     assert min(answers.count(True), answers.count(False)) >= 5
 
 
@@ -317,22 +328,25 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 
 @pytest.mark.parametrize("name", IDLE)
 @each_engine
-def test_an_idle_design_passes_and_says_what_it_assumed(name, engine):
-    result = check(IDLE[name], engine)
-    assert not find_warning(result) and not result.omitted
-    assert ["not stuck" in assumption for assumption in result.assumed].count(True) == 1
+def test_an_idle_design_passes_unless_it_claims_never_to_rest(name, engine):
+    assert check_unclaimed(IDLE[name], engine).ok
+    claimed = check(IDLE[name], engine)
+    assert claimed.verdict == "unknown"
+    assert [doubt.code for doubt in claimed.doubts] == ["U0802"]
 
 
 @pytest.mark.parametrize("name", STUCK)
 @each_engine
-def test_a_stuck_design_is_warned_of(name, engine):
-    assert find_warning(check(STUCK[name], engine))
+def test_a_stuck_design_is_reported_with_or_without_the_claim(name, engine):
+    assert find_stuck_run(check(STUCK[name], engine))
+    if "process" in STUCK[name]:
+        assert find_stuck_run(check_unclaimed(STUCK[name], engine))
 
 
 @each_engine
-def test_a_design_that_never_rests_assumes_nothing(engine):
+def test_a_design_that_never_rests_passes(engine):
     result = check(LEAKED.replace("if cached: ", ""), engine)
-    assert not find_warning(result) and not result.assumed
+    assert result.ok
 
 
 # A limit ends these runs, and the design would go on for ever. Each is correct after the replacement.
@@ -403,7 +417,7 @@ LIMITED = {
 @pytest.mark.parametrize("name", LIMITED)
 @each_engine
 def test_a_limit_hides_no_stuck_design(name, engine):
-    assert find_warning(check(LIMITED[name][0], engine))
+    assert find_stuck_run(check(LIMITED[name][0], engine))
 
 
 @pytest.mark.parametrize("name", LIMITED)
@@ -411,22 +425,22 @@ def test_a_limit_hides_no_stuck_design(name, engine):
 def test_a_design_that_gets_on_beyond_the_limit_is_clean(name, engine):
     text, old, new = LIMITED[name]
     result = check(text.replace(old, new), engine)
-    assert (find_warning(result), result.omitted) == (None, ())
+    assert result.ok
 
 
 @pytest.mark.compiler
 def test_the_native_engine_finds_the_runs_that_a_limit_ends():
-    assert find_warning(check(ROLLOUT, "native"))
+    assert find_stuck_run(check(ROLLOUT, "native"))
 
 
 def test_an_idle_server_may_count_its_polls():
     server = loop("while jobs == 0: polls += 1", "jobs -= 1")
-    assert not find_warning(check(f"var polls: int = 0\n{PRODUCER}{server}model ci: limit polls <= 3"))
+    assert check_unclaimed(f"var polls: int = 0\n{PRODUCER}{server}model ci: limit polls <= 3").ok
 
 
-def test_a_run_that_cannot_be_followed_beyond_the_limit_is_skipped(monkeypatch):
+def test_a_run_that_cannot_be_followed_beyond_the_limit_is_in_doubt(monkeypatch):
     monkeypatch.setattr(way_out, "EFFORT", 5)
-    assert ["stop at the limit" in omission.reason for omission in check(ROLLOUT).omitted] == [True]
+    assert ["stop at the limit" in doubt.message for doubt in check(ROLLOUT).doubts] == [True]
 
 
 # Only a fault leads out of these. Each is correct after the replacement.
@@ -507,7 +521,7 @@ LEANING = {
 @pytest.mark.parametrize("name", LEANING)
 @each_engine
 def test_a_fault_is_no_way_out(name, engine):
-    assert "a fault is no way out" in find_warning(check(LEANING[name][0], engine)).hint
+    assert "a fault is no way out" in find_stuck_run(check(LEANING[name][0], engine))
 
 
 @pytest.mark.parametrize("name", LEANING)
@@ -515,12 +529,12 @@ def test_a_fault_is_no_way_out(name, engine):
 def test_a_design_that_needs_no_fault_is_clean(name, engine):
     text, old, new = LEANING[name]
     result = check(text.replace(old, new), engine)
-    assert (find_warning(result), result.omitted) == (None, ())
+    assert result.ok
 
 
 @pytest.mark.compiler
 def test_the_native_engine_lets_the_faults_stop():
-    assert find_warning(check(AWAITING, "native"))
+    assert find_stuck_run(check(AWAITING, "native"))
 
 
 @pytest.mark.parametrize(
@@ -533,4 +547,4 @@ def test_the_native_engine_lets_the_faults_stop():
 )
 def test_a_fault_that_is_certain_or_has_begun_is_not_stopped(lines):
     body = "".join(f"    {line}\n" for line in lines)
-    assert not find_warning(check(SLIPPING.replace("    await slips < SLIPS\n    slips += 1\n", body)))
+    assert not find_stuck_run(check(SLIPPING.replace("    await slips < SLIPS\n    slips += 1\n", body)))

@@ -47,7 +47,7 @@ def write(tmp_path):
 @pytest.mark.parametrize(
     ("slip", "rule"),
     [
-        ("invariant warned: level == 9 implies alarm\n", "W0801"),
+        ("invariant warned: level == 9 implies alarm\n", "U0801"),
         ("invariant warned: not alarm\naction ring:\n    when level == 9\n    alarm = true\n", "never_fired"),
     ],
 )

@@ -6,7 +6,8 @@ import pytest
 
 import pyspec
 from pyspec import run
-from pyspec.base.library import UnreadFileWarning, home
+from pyspec.base.diagnostics import SpecError
+from pyspec.base.library import home
 from pyspec.cli.main import guarded
 
 BROKEN = "protocol two_phase_commit\nvar x: bool = false\ninvariant on: x\n"
@@ -41,45 +42,32 @@ def copy_module(name, folder):
     return shutil.copy(home() / "specs" / "lib" / f"{name}.pspec", folder / "lib")
 
 
-def test_a_check_of_the_library_warns_of_the_users_namesake(namesake):
+def test_a_name_that_fits_both_files_is_refused(namesake):
     result = run.check("two_phase_commit", engine="python")
-    assert result.exit_code == 0
-    assert list_codes(result) == ["W0001"]
-    assert "two_phase_commit.pspec" in result.text
+    assert result.exit_code == 2
+    assert "write `two_phase_commit.pspec` for yours" in result.text
 
 
-def test_a_namesake_fails_a_strict_check_and_is_not_cached(namesake, tmp_path):
-    assert run.check("two_phase_commit", engine="python", strict=True).exit_code == 1
-    (tmp_path / "two_phase_commit.pspec").unlink()
-    assert run.check("two_phase_commit", engine="python", strict=True).exit_code == 0
-
-
-def test_the_command_line_is_as_strict(namesake, capsys):
-    assert guarded(["check", "two_phase_commit", "--strict", "--engine", "python"]) == 1
-    assert "".join(capsys.readouterr()).count("warning W0001") == 1
-
-
-def test_a_namesake_that_is_checked_too_gives_no_warning(namesake):
-    assert "W0001" not in run.check(["two_phase_commit", "two_phase_commit.pspec"], engine="python").text
+def test_the_path_in_the_hint_names_the_librarys_file(namesake):
+    hint = run.check("two_phase_commit").error.diagnostics[0].hint
+    assert run.check(hint.split("`")[3], model="ci", engine="python").ok
 
 
 def test_the_library_is_no_namesake_of_itself(monkeypatch):
     monkeypatch.chdir(home() / "specs")
-    assert list_codes(run.check("two_phase_commit", engine="python")) == []
+    assert list_codes(run.check("two_phase_commit", model="ci", engine="python")) == []
 
 
-def test_python_gets_a_warning(namesake):
-    with pytest.warns(UnreadFileWarning, match=r"two_phase_commit\.pspec"):
+def test_python_refuses_it_too(namesake):
+    with pytest.raises(SpecError, match=r"two_phase_commit\.pspec"):
         pyspec.load("two_phase_commit")
 
 
-def test_a_folder_of_specifications_is_a_namesake_too(tmp_path, monkeypatch):
+def test_a_folder_is_no_namesake(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "two_phase_commit").mkdir()
-    pyspec.load("two_phase_commit")
     (tmp_path / "two_phase_commit" / "mine.pspec").write_text(BROKEN)
-    with pytest.warns(UnreadFileWarning):
-        pyspec.load("two_phase_commit")
+    assert pyspec.load("two_phase_commit").initial()
 
 
 @pytest.mark.parametrize(
@@ -94,16 +82,16 @@ def test_a_folder_of_specifications_is_a_namesake_too(tmp_path, monkeypatch):
         "diff two_phase_commit two_phase_commit --engine python",
     ],
 )
-def test_every_command_warns_once(namesake, capsys, command):
-    assert guarded(command.split()) == 0
-    assert capsys.readouterr().err.count("W0001") == 1
+def test_every_command_refuses_it(namesake, capsys, command):
+    assert guarded(command.split()) == 2
+    assert capsys.readouterr().err.count("E0007") == 1
 
 
 def test_a_copy_of_a_module_keeps_its_fault_bound(tmp_path):
     path = tmp_path / "retry.pspec"
     path.write_text(RETRY)
     copy_module("store", tmp_path)
-    assert list_codes(run.check(path, engine="python", cache=False)) == ["W0802"]
+    assert list_codes(run.check(path, engine="python", cache=False)) == ["U0802"]
 
 
 def test_an_ordinary_bound_of_that_name_may_be_a_way_out(tmp_path):

@@ -19,7 +19,7 @@ def check(path, **options):
 
 
 @pytest.mark.parametrize(
-    ("test", "exit_code"),
+    ("test", "violations"),
     [
         ("keys in set[0..199]", 0),
         ("{keys} <= set[0..199]", 0),
@@ -30,7 +30,7 @@ def check(path, **options):
         ("keys in set[1..199]", 1),
     ],
 )
-def test_membership_in_a_type_ignores_default_capacities(write, test, exit_code):
+def test_membership_in_a_type_ignores_default_capacities(write, test, violations):
     path = write(f"""type Pair = (set[0..199], bool)
 type Log = seq[0..9]
 var keys: set[0..199, 40] = 0..24
@@ -38,7 +38,7 @@ var log: seq[0..9, 10] = [1, 1, 1, 1, 1, 1, 1, 1, 1]
 var maybe: seq[0..9, 10]? = [1, 1, 1, 1, 1, 1, 1, 1, 1]
 invariant typed: {test}
 """)
-    assert check(path).exit_code == exit_code
+    assert check(path).reports[0]["told"] == ["typed"] * violations
 
 
 @pytest.mark.parametrize(
@@ -152,12 +152,12 @@ model ci
 
 
 @pytest.mark.parametrize(
-    ("budget", "exit_code"), [("", 1), (", byzantine = 0", 0), (", Lamp.byzantine = 0", 0), (", byzantine = 1", 0)]
+    ("budget", "exit_code"), [("", 3), (", byzantine = 0", 0), (", Lamp.byzantine = 0", 0), (", byzantine = 1", 0)]
 )
-def test_a_byzantine_role_without_a_budget_is_a_warning(write, budget, exit_code):
+def test_a_byzantine_role_without_a_budget_is_in_doubt(write, budget, exit_code):
     path = write(f"byzantine {LAMP}reachable shines: exists a in Lamp: a.lit\nmodel ci: Lamp = 2{budget}\n")
     result = check(path, strict=True)
-    assert (result.exit_code, "W0710" in result.text) == (exit_code, bool(exit_code))
+    assert (result.exit_code, "U0710" in result.text) == (exit_code, bool(exit_code))
 
 
 def test_a_flaw_that_is_searched_without_its_settings_gets_a_note(write):

@@ -31,7 +31,6 @@ flaw beyond violates in_range
 flaw leap violates in_range
     in turn: dial += 1 becomes dial += 2
 """
-SETTINGS = {"W0708": "Node = 1, byzantine = 0", "W0716": "Node = 1"}
 PYTHON = {"engine": "python"}
 
 
@@ -40,7 +39,7 @@ def write_example(code, folder):
     if code != "W0707":
         text += CLAIMS
     if "model ci" not in text:
-        text += f"model ci: {SETTINGS.get(code, 'TOP = 1')}\n"
+        text += "model ci: TOP = 1\n"
     path = folder / "example.pspec"
     path.write_text(text + "model again from ci: TOP = 1\n")
     return path
@@ -110,29 +109,23 @@ def test_prove_warns(code, tmp_path):
 @pytest.mark.parametrize("options", [{"model": "ci"}, {"explain": True}, {"suggest": True}], ids=str)
 def test_each_kind_of_proof_warns_also_from_the_cache(options, tmp_path):
     path = tmp_path / "example.pspec"
-    path.write_text(whole(EXAMPLES["W0714"]))
+    path.write_text(whole(EXAMPLES["W0706"]) + "model ci\n")
     for _ in range(2):
-        require_once("W0714", run.prove(path, threads=1, **options))
+        require_once("W0706", run.prove(path, threads=1, **options))
 
 
 @pytest.mark.compiler
 @pytest.mark.parametrize("option", ["partial_order", "bitstate", "guided"])
 def test_each_kind_of_native_search_warns(option, tmp_path):
-    require_once("W0715", run.check(write_example("W0715", tmp_path), max_states=50, memory=1, **{option: True}))
-
-
-@pytest.mark.parametrize(("budget", "warns"), [(-1, True), (0, False), (1, False)])
-def test_a_budget_can_be_given_as_an_override(budget, warns):
-    result = pyspec.load(text=whole(EXAMPLES["W0710"]), byzantine=budget).simulate(1, 1)
-    assert bool(result.warnings) == warns
+    require_once("W0706", run.check(write_example("W0706", tmp_path), max_states=50, memory=1, **{option: True}))
 
 
 @pytest.mark.mutants
 def test_mutate_warns(tmp_path):
-    require_once("W0715", run.mutate(write_example("W0715", tmp_path), jobs=1))
+    require_once("W0706", run.mutate(write_example("W0706", tmp_path), jobs=1))
 
 
-@pytest.mark.parametrize(("code", "count"), [("W0715", 1), ("W0707", 0)])
+@pytest.mark.parametrize(("code", "count"), [("W0713", 1), ("W0707", 0)])
 def test_trace_warns_unless_a_log_can_use_what_a_search_does_not(code, count, tmp_path):
     path = write_example(code, tmp_path)
     run.simulate(path, runs=2, steps=2, save=tmp_path / "runs")
@@ -143,15 +136,15 @@ def test_trace_warns_unless_a_log_can_use_what_a_search_does_not(code, count, tm
 def test_trace_warns_with_a_mapping(tmp_path):
     (tmp_path / "map.toml").write_text('[[event]]\nname = "turn"\naction = "turn"\n')
     (tmp_path / "log.jsonl").write_text('{"event": "turn"}\n')
-    path = write_example("W0715", tmp_path)
-    require_once("W0715", run.validate(path, tmp_path / "log.jsonl", mapping=tmp_path / "map.toml"))
+    path = write_example("W0713", tmp_path)
+    require_once("W0713", run.validate(path, tmp_path / "log.jsonl", mapping=tmp_path / "map.toml"))
 
 
 @pytest.mark.compiler
 @pytest.mark.parametrize("code", EXAMPLES)
 def test_pytest_shows_a_warning_and_fails_only_if_strict(code, pytester):
     write_example(code, pytester.path)
-    options = ("--pspec-models=all", "-k", "not flaw", "--assert=plain")
+    options = ("--pspec-models=all", "-k", "(in_range or search) and not flaw", "--assert=plain")
     result = pytester.runpytest_inprocess(*options, "-Werror::UserWarning")
     assert (result.ret, result.stdout.str().count(f"UserWarning: {code}")) == (0, 1)
     if code != "W0709":
@@ -163,7 +156,7 @@ def test_the_editor_warns(code, tmp_path):
     assert [warning.code for warning in Session().diagnose(write_example(code, tmp_path))].count(code) == 1
 
 
-@pytest.mark.parametrize("code", ["W0710", "W0715"])
+@pytest.mark.parametrize("code", ["W0706"])
 @pytest.mark.parametrize(
     "words",
     [
@@ -202,17 +195,17 @@ class TestDial:
 
 @pytest.mark.processes
 def test_refine_warns(tmp_path):
-    write_example("W0715", tmp_path)
+    write_example("W0713", tmp_path)
     (tmp_path / "dial.py").write_text(PROGRAM)
     result = CliRunner().invoke(cli, ["refine", "test", str(tmp_path / "dial.py")], standalone_mode=False)
-    assert (result.return_value, result.stderr.count("warning W0715")) == (0, 1), result.output
+    assert (result.return_value, result.stderr.count("warning W0713")) == (0, 1), result.output
 
 
 @pytest.mark.processes
 def test_a_test_of_a_program_warns_of_the_text_and_of_a_context_variable(pytester):
-    write_example("W0715", pytester.path)
+    write_example("W0713", pytester.path)
     result = pytester.runpytest_inprocess(pytester.makepyfile(test_dial=PROGRAM), "--assert=plain", "-Wdefault")
-    assert (result.ret, result.stdout.str().count("UserWarning: W0715")) == (0, 1)
+    assert (result.ret, result.stdout.str().count("UserWarning: W0713")) == (0, 1)
     result.stdout.fnmatch_lines(["*W0885*TENANT*context variable*"])
 
 

@@ -183,11 +183,11 @@ def test_a_released_search_resumes_after_a_change_of_the_generator(release, kind
     last = run.check(ORBITS, **options)
     assert last.ok and last.to_json()["distinct"] == STATES[kind]
     warned = [warning["code"] for warning in last.to_json()["warnings"]]
-    skipped = [omission.claim for omission in last.skipped if "W0801" in omission.claim]
+    skipped = [omission.claim for omission in last.skipped if "U0801" in omission.claim]
     if release in ("0.5.0", "0.6.0", "0.7.0"):
-        assert (warned, skipped) == (["W0801"], [])
+        assert (warned, skipped) == (["U0801"], [])
     else:
-        assert (warned, skipped) == ([], [f"whether {name} is vacuous (W0801)" for name in ("early", "never")])
+        assert (warned, skipped) == ([], [f"whether {name} is vacuous (U0801)" for name in ("early", "never")])
 
 
 @pytest.mark.compiler
@@ -227,7 +227,7 @@ def test_a_standstill_needs_no_record(tmp_path, monkeypatch):
         patched.setattr(compiled, "make_keys", lambda *given: make_keys(*given)._replace(probes=1))
         search(STANDSTILL, tmp_path, max_states=10)
     result = pyspec.load(text=STANDSTILL).check(resume=str(tmp_path))
-    assert "W0802" in [warning.code for warning in result.warnings] and not result.omitted
+    assert "U0802" in [warning.code for warning in result.warnings] and not result.omitted
 
 
 @pytest.mark.processes

@@ -14,7 +14,7 @@ The stages, in order:
 9. `edges.py` doubts the verdicts that are owed to a `bound`, and at the very end decides what those left open.
 10. `fairness_advice.py` finds out whether more fairness would repair a liveness property.
 
-Last, `standstill.py` and `pyspec.check.vacuity` warn of the passes that could not have been failures,
+Last, `standstill.py` looks for a stuck design, `pyspec.check.vacuity` doubts the passes that could not have failed,
 `idle_servers.py` explains a deadlock that is only the end of the work, and
 `pyspec.check.reorder` puts the steps of counterexamples in a readable order.
 
@@ -69,7 +69,7 @@ def decide(
     from pyspec.check.plan.safety_first import search_safety_first
     from pyspec.check.realtime.gaps import is_timed
     from pyspec.check.room import SearchedInstance
-    from pyspec.check.vacuity.demands import warn_of_empty_claims
+    from pyspec.check.vacuity.demands import doubt_empty_claims
     from pyspec.check.widening import note_widening
     from pyspec.lang.core import LIVENESS
 
@@ -149,17 +149,17 @@ def decide(
         doubt_endless_runs(ledger)
     # A TLA+ module has no `terminal`, and ends with a step that changes nothing.
     if "the search for a standstill" not in omit and instance.spec.origin is None:
-        for prop in ledger.result.properties:
-            if prop.kind == "deadlock_free" and prop.verdict == "holds":
-                from pyspec.check.plan.standstill import warn_of_standstill
+        deadlock = next((prop for prop in ledger.result.properties if prop.kind == "deadlock_free"), None)
+        if deadlock is not None or instance.spec.processes:
+            from pyspec.check.plan.standstill import search_standstill
 
-                warn_of_standstill(ledger, prop)
-            is_unexpected = prop.verdict == "violated" and prop.name not in expected and not instance.flaws
-            if prop.kind == "deadlock_free" and is_unexpected and instance.spec.processes:
-                from pyspec.check.plan.idle_servers import explain_idle_servers
+            search_standstill(ledger, deadlock)
+        is_unexpected = deadlock is not None and deadlock.name not in expected and not instance.flaws
+        if deadlock is not None and deadlock.verdict == "violated" and is_unexpected and instance.spec.processes:
+            from pyspec.check.plan.idle_servers import explain_idle_servers
 
-                explain_idle_servers(ledger, prop)
-    ledger.state(warnings=tuple(warn_of_empty_claims(ledger.instance, ledger.result)))
+            explain_idle_servers(ledger, deadlock)
+    ledger.state(warnings=tuple(doubt_empty_claims(ledger.instance, ledger.result)))
     if judges_violation:
         from pyspec.check.plan.edges import decide_the_rest
 

@@ -16,7 +16,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.check.plan.beyond import GROWTH, LEAST
 from pyspec.check.plan.ledger import SearchLedger
 from pyspec.check.realtime.gaps import is_timed
-from pyspec.check.stuck.goals import list_declared_terminals
+from pyspec.check.stuck.goals import can_end, list_declared_terminals
 from pyspec.check.stuck.losses import list_resources
 from pyspec.check.stuck.waits import FirstWait, list_first_waits
 from pyspec.lang import core as c
@@ -27,6 +27,7 @@ from pyspec.lang.core.typeops import BOOL, value_type
 from pyspec.lang.desugar.processes.step_tests import connect
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
 from pyspec.model.data.values import show
 from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance
@@ -47,9 +48,8 @@ def explain_idle_servers(ledger: SearchLedger, claim: PropertyResult) -> None:
     spec = instance.spec
     if trace is None or trace.failing is None or list_declared_terminals(spec):
         return
-    conditions = _list_conditions(spec)
-    scope = Scope(trace.states()[-1].values(), functions={function.name: function for function in spec.functions})
-    if not conditions or not all(evaluate(condition.expr, scope) for condition in conditions):
+    line = write_idle_terminal(spec, trace.states()[-1])
+    if line is None:
         return
     other = None
     if not is_timed(spec):  # a run on ticks would have to be confirmed for continuous time
@@ -58,10 +58,18 @@ def explain_idle_servers(ledger: SearchLedger, claim: PropertyResult) -> None:
     if other is not None and other.trace is not None:
         ledger.revise(replace(claim, trace=replace(other.trace, instance=instance)))
         return
-    parts = (f"({one.text})" if len(conditions) > 1 and _is_compound(one) else one.text for one in conditions)
-    line = f"terminal {name_apart('idle', _list_names(spec))}: {' and '.join(parts)}"
     end = IdleEnd(line, is_only_end=other is not None and other.verdict == "holds")
     ledger.revise(replace(claim, trace=replace(trace, failing=replace(trace.failing, idle_end=end))))
+
+
+def write_idle_terminal(spec: c.Spec, state: State) -> str | None:
+    """The `terminal` that allows a state, if each process has ended or waits for work there."""
+    conditions = _list_conditions(spec)
+    scope = Scope(state.values(), functions={function.name: function for function in spec.functions})
+    if not conditions or not all(evaluate(condition.expr, scope) for condition in conditions):
+        return None
+    parts = (f"({one.text})" if len(conditions) > 1 and _is_compound(one) else one.text for one in conditions)
+    return f"terminal {name_apart('idle', _list_names(spec))}: {' and '.join(parts)}"
 
 
 def _search_other_ends(ledger: SearchLedger, name: str) -> PropertyResult | None:
@@ -98,7 +106,7 @@ def _list_conditions(spec: c.Spec) -> list[_Condition]:
         return []
     conditions = []
     for process, idle in waits.items():
-        places = [DONE] * _can_end(process) + idle
+        places = [DONE] * can_end(process) + idle
         if not places:
             return []
         conditions.append(_write_places(spec, process, places))
@@ -111,13 +119,9 @@ def _list_conditions(spec: c.Spec) -> list[_Condition]:
 
 def _list_idle_places(spec: c.Spec, process: Process) -> Iterator[str]:
     def awaits_no_answer(wait: FirstWait) -> bool:
-        return not wait.has_asked or all(action.step and _can_end(action.step.process) for action in wait.suppliers)
+        return not wait.has_asked or all(action.step and can_end(action.step.process) for action in wait.suppliers)
 
     return iter(dict.fromkeys(wait.place for wait in list_first_waits(spec, process) if awaits_no_answer(wait)))
-
-
-def _can_end(process: Process) -> bool:
-    return process.places[-1].name == DONE
 
 
 def _write_places(spec: c.Spec, process: Process, places: list[str]) -> _Condition:

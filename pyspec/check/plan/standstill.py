@@ -1,4 +1,4 @@
-"""Warns if `deadlock free` holds of a design that can get stuck (`pyspec.check.stuck`).
+"""Decides whether a design can get stuck (`pyspec.check.stuck`): if it claims `deadlock free`, or has processes.
 
 That takes a search of its own. Symmetry exchanges the processes that it asks about, and partial order, views and
 `forget` lose steps, so it uses none of them. It is therefore the same however the main search was made or resumed.
@@ -10,13 +10,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from pyspec.base.deadline import OutOfTime, time_limit
-from pyspec.base.diagnostics import Diagnostic, SpecError
-from pyspec.base.scope import NO_ROOM_FOR_GRAPH
+from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
+from pyspec.base.scope import NO_ROOM_FOR_GRAPH, CheckedClaim
+from pyspec.base.words import plural
 from pyspec.check.edge.way_out import WayOutFinder
+from pyspec.check.edge.wider import list_premises
 from pyspec.check.options import TrapGraph
+from pyspec.check.plan.idle_servers import write_idle_terminal
 from pyspec.check.plan.ledger import SearchLedger
 from pyspec.check.stuck.calm import CALM, STOP, FaultStopper, is_fault
-from pyspec.check.stuck.goals import ProgressGoal, list_declared_terminals, list_goals, with_goals
+from pyspec.check.stuck.goals import ProgressGoal, can_end, list_declared_terminals, list_goals, with_goals
 from pyspec.check.stuck.losses import TwinSearch
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
@@ -25,12 +28,14 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.interleaving import list_places, name_actor
 from pyspec.model.traces.replay import replay, step_of
-from pyspec.model.traces.result import PropertyResult
+from pyspec.model.traces.result import CheckResult, PropertyResult
+from pyspec.model.traces.steps import Failing
 from pyspec.model.traces.text import trace_text
 from pyspec.model.traces.trace import Trace
 from pyspec.model.traces.vacuity import STANDSTILL
 
-QUESTION = f"whether the design can get stuck ({STANDSTILL})"
+QUESTION = "whether the design can get stuck"
+DEADLOCK = "deadlock_free"
 _UNDEFINED = "a `terminal` or a step cannot be evaluated in some state"
 #: The graph may have twice the states of the main search, and at least what each engine builds in a few seconds.
 LEAST_STATES = {"python": 50_000, "native": 2_000_000}
@@ -38,9 +43,11 @@ LEAST_STATES = {"python": 50_000, "native": 2_000_000}
 MOST_STATES = 10_000_000
 
 
-def warn_of_standstill(ledger: SearchLedger, claim: PropertyResult) -> None:
-    """Adds the warning to a `deadlock free` that holds, or says how far the question stays open."""
+def search_standstill(ledger: SearchLedger, claim: PropertyResult | None) -> None:
+    """Takes back a `deadlock free` that holds, or adds a doubt. `claim` is None if the search had no such property."""
     main = ledger.result
+    if not (claim.verdict == "holds" if claim else _is_implied(ledger)):
+        return
     copies = 2 if FaultStopper(ledger.instance).has_faults else 1  # before and after the faults stop
     most = min(copies * max(LEAST_STATES[main.engine], 2 * main.distinct), MOST_STATES)
     if ledger.options.ranks is not None:  # each rank builds the graph by itself
@@ -62,86 +69,110 @@ def warn_of_standstill(ledger: SearchLedger, claim: PropertyResult) -> None:
                 ranks=None,
             )
     except OutOfTime:
-        ledger.omit(QUESTION, NO_ROOM_FOR_GRAPH)
-        return
+        reason = NO_ROOM_FOR_GRAPH
     except (EvaluationError, SpecError):
-        ledger.omit(QUESTION, _UNDEFINED)
-        return
-    if finder.resting:
+        reason = _UNDEFINED
+    else:
+        if search.stopped_by == "interrupt":
+            ledger.interrupt()
+            return
+        reason = finder.explain_open(search, most)
+    if finder.violation is not None:
+        ledger.state(properties=(finder.violation,))
+    elif finder.guess is not None:
+        ledger.state(warnings=(finder.guess,))
+    elif reason == NO_ROOM_FOR_GRAPH:  # more time or memory settles that
+        ledger.omit(QUESTION, reason, excused=False)
+    elif reason:
+        ledger.state(warnings=(finder.doubt(f"cannot tell {QUESTION}: {reason}", "a smaller model may tell"),))
+    elif claim is None:
+        extent = plural(main.distinct, "state")
         ledger.state(
-            leniencies=(f"idle for ever, and not stuck: {', '.join(finder.resting)}; a `terminal` would tell",)
+            compared=(CheckedClaim("nothing gets stuck", "bounded" if main.limited else "exhaustive", extent),)
         )
-    if search.stopped_by == "interrupt":
-        ledger.interrupt()
-    elif finder.warning is not None:
-        ledger.state(warnings=(finder.warning,))
-    elif not finder.has_finished:
-        ledger.omit(QUESTION, _UNDEFINED if search.error else NO_ROOM_FOR_GRAPH)
-    elif search.stopped_by:
-        ledger.omit(QUESTION, f"without reductions, only the first {most:,} states were examined")
-    elif finder.undecided:
-        ledger.omit(QUESTION, f"too many states to tell whether {', '.join(finder.undecided)} is lost or used up")
-    elif finder.is_open_at_limit:
-        ledger.omit(QUESTION, "some runs stop at the limit, and may or may not get on beyond it")
-    elif finder.bounds:
-        ledger.omit(QUESTION, f"some runs stop at the bound {', '.join(sorted(finder.bounds))}")
+
+
+def _is_implied(ledger: SearchLedger) -> bool:
+    """Whether a check that is about to pass must show that, although the file has no `deadlock free`."""
+    instance, result = ledger.instance, ledger.result
+    written = instance.recipe.spec if instance.recipe else instance.spec
+    is_declared = any(prop.kind == "deadlock_free" for prop in written.properties)
+    is_left_out = is_declared or DEADLOCK in instance.model.left_out or ledger.options.only is not None
+    return result.verdict == "holds" and not is_left_out
 
 
 class _StandstillFinder:
-    def __init__(self, instance: Instance, claim: PropertyResult) -> None:
+    def __init__(self, instance: Instance, claim: PropertyResult | None) -> None:
         self._instance = instance
         self._claim = claim
+        self._span = claim.span if claim else instance.spec.processes[0].span
         self._way_out = WayOutFinder(instance)
-        self.warning: Diagnostic | None = None
-        self.bounds: set[str] = set()
-        self.resting: list[str] = []
-        self.undecided: list[str] = []
-        self.is_open_at_limit = False
-        self.has_finished = False
+        self.violation: PropertyResult | None = None
+        self.guess: Diagnostic | None = None  # a run after which the design is stuck, or else has run out of work
+        self._bounds: set[str] = set()
+        self._undecided: list[str] = []
+        self._is_open_at_limit = False
+        self._has_finished = False
 
     def examine(self, graph: TrapGraph) -> None:
         """Looks for a trap that lacks a goal, and that no bound or limit explains."""
-        goals = list_goals(self._instance.spec)
+        # Who claims nothing about deadlocks need not say that a server may be idle.
+        goals = [goal for goal in list_goals(self._instance.spec) if self._claim or not goal.is_restless]
         for goal in goals:
-            if self.warning is not None:
-                break
-            if goal.is_restless:
-                self._note_rest(graph, goal)
-            else:
-                self.warning = self._examine_goal(graph, goal, graph.list_runs(goal.state, goal.unchanged))
+            self._examine_goal(graph, goal, graph.list_runs(goal.state, goal.unchanged))
         for goal in goals if self._instance.limits else ():
-            if self.warning is None and not goal.is_restless:
-                self.warning = self._examine_goal(graph, goal, self._list_runs_beyond_limit(graph, goal))
-        self.has_finished = True
+            if not goal.is_restless:
+                self._examine_goal(graph, goal, self._list_runs_beyond_limit(graph, goal))
+        self._has_finished = True
 
-    def _note_rest(self, graph: TrapGraph, goal: ProgressGoal) -> None:
-        name = f"process {goal.process.name}" if goal.process else "the design"
-        is_said = name in self.resting or self.bounds or (goal.process is None and self.resting)
-        if not is_said and any(graph.list_runs(goal.state, goal.unchanged)):
-            self.resting.append(name)
+    def explain_open(self, search: CheckResult, most: int) -> str:
+        """Why a search that has found no stuck run does not show that there is none. Empty if it does."""
+        if not self._has_finished:
+            return _UNDEFINED if search.error else NO_ROOM_FOR_GRAPH
+        if search.stopped_by:
+            return f"without reductions, only the first {most:,} states were examined"
+        if self._undecided:
+            return f"there are too many states to tell whether {', '.join(self._undecided)} is lost or used up"
+        if self._is_open_at_limit:
+            return "some runs stop at the limit, and may or may not get on beyond it"
+        return f"some runs stop at the bound {', '.join(sorted(self._bounds))}" if self._bounds else ""
+
+    def doubt(self, message: str, hint: str, terminal: str | None = None) -> Diagnostic:
+        """A doubt with the line that settles it."""
+        remedy = Remedy(terminal) if terminal else Remedy("skip deadlock", self._instance.model.name)
+        return Diagnostic(STANDSTILL, message, self._span, hint, "unknown", claim=DEADLOCK, remedy=remedy)
+
+    def _is_certain(self, goal: ProgressGoal) -> bool:
+        """Whether the file says how a run should end, so that to miss this goal is an error."""
+        spec = self._instance.spec
+        processes = [goal.process] if goal.process else spec.processes
+        return bool(list_declared_terminals(spec)) or (bool(processes) and all(map(can_end, processes)))
 
     def _list_runs_beyond_limit(self, graph: TrapGraph, goal: ProgressGoal) -> Iterator[list[State]]:
         """The runs that the limit ends, and that would not reach a goal without it either."""
         for state, find_run in graph.list_ends(goal.state, goal.unchanged):
             goes_on = self._way_out.goes_on_without_limit(state, goal)
             if goes_on is None:
-                self.is_open_at_limit = True
+                self._is_open_at_limit = True
             elif not goes_on:
                 yield find_run()
             if self._way_out.is_spent:
-                self.is_open_at_limit = True
+                self._is_open_at_limit = True
                 break
 
-    def _examine_goal(self, graph: TrapGraph, goal: ProgressGoal, runs: Iterator[list[State]]) -> Diagnostic | None:
+    def _examine_goal(self, graph: TrapGraph, goal: ProgressGoal, runs: Iterator[list[State]]) -> None:
+        is_certain = self._is_certain(goal) and not goal.is_restless
+        if self.violation or (self.guess and not is_certain):
+            return
         for states in self._list_stuck_runs(graph, goal, runs):
             run = replay(graph.machine, states)
-            blamed = self._way_out.blame(run, goal)
+            blamed = set(self._way_out.blame(run, goal)) - list_premises(self._instance)
             if not blamed:
-                return self._warn(run, goal)
-            self.bounds.update(blamed)
+                self._report(run, goal, is_certain)
+                return
+            self._bounds.update(blamed)
             if self._way_out.is_spent:
-                break
-        return None
+                return
 
     def _list_stuck_runs(
         self, graph: TrapGraph, goal: ProgressGoal, runs: Iterator[list[State]]
@@ -154,10 +185,10 @@ class _StandstillFinder:
             if twins.is_lost(states[-1]):
                 yield states
             if not twins.is_complete:
-                self.undecided.append(goal.resource.name)
+                self._undecided.append(goal.resource.name)
                 break
 
-    def _warn(self, found: Trace, goal: ProgressGoal) -> Diagnostic:
+    def _report(self, found: Trace, goal: ProgressGoal, is_certain: bool) -> None:
         assert found.instance is not None
         spec = self._instance.spec
         # The run is shown as one of the design, with as much room as it needed.
@@ -185,7 +216,11 @@ class _StandstillFinder:
         if any(step.action == STOP for step in found.steps):
             enabled = f": {', '.join(faults)}" if faults else ""
             lines.append(f"a fault is no way out, since it need not come{enabled}")
+        if is_certain:
+            stuck = replace(run, failing=Failing(DEADLOCK, stuck=(f"the design is stuck: {problem}", *lines)))
+            self.violation = PropertyResult(DEADLOCK, "deadlock_free", "violated", "counterexample", stuck, self._span)
+            return
         hint = "if a run may end like this one, say so with a `terminal`"
         story = "\n".join([hint, trace_text(replace(run, failing=None)).rstrip(), "", *(f"  {line}" for line in lines)])
-        message = f"`deadlock free` holds, but the design can get stuck: {problem}"
-        return Diagnostic(STANDSTILL, message, self._claim.span, story.rstrip(), "warning", claim=self._claim.name)
+        message = f"the design is stuck, or has run out of work: {problem}"
+        self.guess = self.doubt(message, story.rstrip(), write_idle_terminal(spec, last))

@@ -3,7 +3,8 @@
 Each process must be able to end, or else to go round a loop that has no exit or to wait there for work.
 No resource may be lost. And the design as a whole must be able to change something that matters, or have converged.
 
-Only a `terminal` can say that a rest is intended. Without one, further goals find the rests that were excused.
+Only a `terminal` can say that a rest is intended. Without one, further goals find the rests that were excused: they
+leave a `deadlock free` in doubt.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ class ProgressGoal:
     node: Value = None
     #: A trap that misses such a goal is stuck only if the resource is lost there.
     resource: SharedResource | None = None
-    #: Whether it allows no rest. If only such a goal is missed, the design passes under an assumption.
+    #: Whether it allows no rest. A design that misses only such a goal may just have run out of work.
     is_restless: bool = False
 
 
@@ -62,6 +63,11 @@ def _list_goals_of(spec: c.Spec, process: Process) -> list[ProgressGoal]:
     places = next(var.type for var in spec.vars if var.name == process.var)
     nodes = values_of(places.key) if isinstance(places, t.Map) else (None,)
     return [ProgressGoal(f"{process.var} of {show(node)} gets on", process=process, node=node) for node in nodes]
+
+
+def can_end(process: Process) -> bool:
+    """Whether its text has an end."""
+    return process.places[-1].name == DONE
 
 
 def list_declared_terminals(spec: c.Spec) -> list[c.Property]:
@@ -161,7 +167,7 @@ class _GoalWriter:
         if goal.resource is not None:
             return self._is_untaken(goal.resource)
         if goal.process is None:
-            return FALSE if list_declared_terminals(self._spec) else self._is_alive(goal)
+            return self._have_all_ended() if list_declared_terminals(self._spec) else self._is_alive(goal)
         rests = [] if goal.is_restless else [self._rests(goal, wait) for wait in self._waits[goal.process]]
         return connect("or", *self._list_excuses(goal), self.has_ended(goal), self.can_go_round(goal), *rests)
 
@@ -174,6 +180,14 @@ class _GoalWriter:
         counters = (name for name in sorted(names & self._limited) if has_end or not _is_used(self._spec, name))
         rising = {name: test for name in counters if (test := _write_rise(self.tests.variables[name])) is not None}
         return spell_binders(connect("and", self.tests.is_unchanged(names - rising.keys()), *rising.values()))
+
+    def _have_all_ended(self) -> c.Expr:
+        """That needs no `terminal`, unless handlers or actions may have work left: a process may only start them."""
+        if not all(action.step or action.kind == "fault" or action.timing for action in self._spec.actions):
+            return FALSE
+        goals = [goal for process in self._spec.processes for goal in _list_goals_of(self._spec, process)]
+        ends = (connect("or", *self._list_excuses(goal), self.has_ended(goal)) for goal in goals)
+        return connect("and", *ends) if goals else FALSE
 
     def _is_alive(self, whole: ProgressGoal) -> c.Expr:
         """Nothing says what the design is for, so any sign of life will do."""

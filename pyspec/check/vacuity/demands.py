@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
 from pyspec.check.vacuity.unchanging import list_varying
@@ -22,27 +24,44 @@ from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacu
 
 #: A place, what is wrong there, and a hint.
 Complaint = tuple[Span, str, str]
+_STATED = ("invariant", "initially", "step", "reachable", *core.LIVENESS)
 _CHECK_NAMES = "check its names, primes, quantifiers and comparisons, and the sizes of the model"
 
 
-def warn_of_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diagnostic]:
-    """At most one warning for each property that holds, unless the result has one."""
+def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diagnostic]:
+    """At most one doubt for each property that holds, unless the result has one."""
     written = instance.recipe.spec if instance.recipe else instance.spec
     if written.origin is not None:  # the types of a translation are inferred, often from these very claims
         return
     holding = {prop.name for prop in result.properties if prop.verdict == "holds"}
     if any(prop.kind == "deadlock_free" and prop.name in holding for prop in result.properties):
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
-    holding -= {omission.claim for omission in list_settled(instance)}  # listed as skipped
+    settled = {omission.claim for omission in list_settled(instance)}
     critic = _ClaimCritic(written, instance.spec)
     for prop in instance.spec.properties:
-        is_open = prop.name in holding and not is_called_vacuous(prop, result.warnings)
-        if is_open and (complaint := next(critic.examine(prop), None)):
+        if prop.name not in holding or is_called_vacuous(prop, result.warnings):
+            continue
+        if prop.name not in settled and (complaint := next(critic.examine(prop), None)):
             yield warn_of_vacuity(prop, *complaint)
+        elif prop.name in settled and _is_always_settled(instance, prop.name):
+            hint = "add a model with other sizes or constants"
+            yield warn_of_vacuity(prop, prop.span, "the settings of every model make it true", hint)
     if result.verdict == "holds" and result.limited and result.depth == 0:
         message = "this limit lets no run leave its initial state"
         hint = "a `limit` says which states to search, not at which to stop"
-        yield Diagnostic(VACUOUS, message, instance.limits[0].span, hint, "warning")
+        yield Diagnostic(VACUOUS, message, instance.limits[0].span, hint, "unknown")
+
+
+def _is_always_settled(instance: Instance, name: str) -> bool:
+    """A model, a flaw or `-c` may switch a feature off, as long as some model tests its properties."""
+    recipe = instance.recipe
+    assert recipe is not None
+    for model in recipe.spec.models or (recipe.model,):
+        with suppress(SpecError):  # the check of that model reports it
+            other = replace(recipe, model=model, overrides={}, flaws=()).make()
+            if name not in {*model.left_out, *(omission.claim for omission in list_settled(other))}:
+                return False
+    return not instance.overridden
 
 
 class _ClaimCritic:
@@ -57,7 +76,9 @@ class _ClaimCritic:
     def examine(self, prop: core.Property) -> Iterator[Complaint]:
         as_written = self._written.get(prop.name, prop)
         read = variables_read(as_written, self._functions)
-        if not read:  # W0705 says so
+        if not read:
+            if prop.kind in _STATED:
+                yield prop.span, "it does not depend on the state", "a claim about constants is an `assume` or a `law`"
             return
         # As in `len(Packet) == 0 or GOAL`, which excuses the models without packets.
         has_switch = not all(variables_read(part, self._functions) for part in operands(as_written.body, "or"))

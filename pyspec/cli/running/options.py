@@ -92,16 +92,6 @@ def find_all(context: click.Context | None, parameter: click.Parameter | None, v
     return _apply_tla_options(context, value, locate)
 
 
-def _keep_names(context: click.Context | None, parameter: click.Parameter | None, value: Any) -> Any:
-    """Like `find_all`, for a command that resolves the names itself, since its result warns of a namesake."""
-
-    def validate(name: str) -> str:
-        path = locate(name, warns=False)
-        return path if source_of(path).is_translated else name
-
-    return _apply_tla_options(context, value, validate)
-
-
 def _apply_tla_options(context: click.Context | None, value: Any, resolve: Callable[[str], str]) -> Any:
     paths = tuple(map(resolve, value if isinstance(value, tuple) else (value,)))
     given = context.meta if context else {}
@@ -131,11 +121,10 @@ def spec_argument() -> Decorate:
     return _options(click.argument("spec", metavar="SPEC", callback=find_all), _tla_options())
 
 
-def specs_argument(library: bool = True, required: bool = True, *, keeps_names: bool = False) -> Decorate:
+def specs_argument(library: bool = True, required: bool = True) -> Decorate:
     """The SPEC arguments: files and folders; with `library` also names of specifications in it."""
     argument = partial(click.argument, "specs", nargs=-1, required=required, metavar="SPEC...")
-    callback = _keep_names if keeps_names else find_all
-    return _options(argument(callback=callback), _tla_options()) if library else argument()
+    return _options(argument(callback=find_all), _tla_options()) if library else argument()
 
 
 def const_option() -> Decorate:

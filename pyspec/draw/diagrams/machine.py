@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+from pyspec.base.diagnostics import NO_MODEL
 from pyspec.base.words import plural
 from pyspec.draw.analysis.guessed import initial_members, mode_vars, moves
 from pyspec.draw.analysis.observed import Observed
@@ -17,7 +18,6 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.machines import ArrowWords, StateMachine, find_enum
 from pyspec.lang.queries.unedited import is_of_flaw_off
-from pyspec.model.instances.instance import NO_MODEL
 from pyspec.model.traces.charts.parties import GLOBAL, parties
 
 GREY = "grey"  # the hue of unreachable states

@@ -24,6 +24,7 @@ from pyspec.base.program import SEARCHING, identity
 from pyspec.editor.session import Session
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import to_json
+from pyspec.run.reports.doubts import admit_doubts
 from pyspec.run.reports.outcomes import RunResult, of_search
 from pyspec.run.reports.report import of_errors
 from pyspec.run.reports.schema import JsonObject, Report
@@ -158,6 +159,7 @@ def _check_tla(session: Session, what: Asked) -> JsonObject:
 
 
 def _with_outcome(report: Report) -> JsonObject:
+    (report,) = admit_doubts([report])
     return {**report, **RunResult(tuple(of_search(report))).to_json()}
 
 
@@ -172,15 +174,13 @@ def _cached(what: Asked) -> bool:
 
 
 def _mistakes(session: Session, what: Asked) -> JsonObject:
-    from pyspec.check.warnings import list_warnings
-    from pyspec.model.instances.instance import choose_model
+    from pyspec.check.warnings import list_diagnostics_of_text
 
     path = Path(what["path"])
     try:
         alone = session.is_protocol(path) or session.version(path).wrong
         if alone:
-            spec = session.correct(path)
-            found = list_warnings(spec, choose_model(spec, None))
+            found = list_diagnostics_of_text(session.correct(path))
         else:
             found = session.diagnose(path)
     except SpecError as wrong:

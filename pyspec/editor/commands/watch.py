@@ -26,6 +26,7 @@ from pyspec.cli.running import options
 from pyspec.cli.running.calling import usage_errors
 from pyspec.editor.background.warm import Job, Warm
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.doubts import list_doubts
 from pyspec.run.reports.larger import explain_finding
 from pyspec.run.reports.outcomes import qualify_verdict
 from pyspec.run.reports.report import violated_traces
@@ -223,7 +224,9 @@ def print_result(console: Console, path: str, report: ReportWithOutcome | ErrorR
     if code == exits.BUDGET and not report["stopped_by"]:
         for omission in VerdictScope.from_json(report).unexcused:
             console.print(Text(plain(f"    SKIPPED: {omission.claim} ({omission.reason})"), "yellow"))
-    diagnostics.show(console, [diagnostics.from_json(e) for e in [*report["errors"], *report["warnings"]]])
+    diagnostics.show(
+        console, map(diagnostics.from_json, [*report["errors"], *report["warnings"], *list_doubts(report)])
+    )
     for name, trace in counterexamples(report).items():
         known = before is not None and counterexamples(before).get(name) == trace
         console.print(f"  counterexample to {plain(name)}" + (": the same as before" if known else ""))

@@ -48,7 +48,7 @@ from pyspec.lang.desugar.module_arguments import check_argument
 from pyspec.lang.desugar.processes.places import allow_end, define_early_places
 from pyspec.lang.desugar.quiescence import declare_quiescence, define_quiescence
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
-from pyspec.lang.desugar.settings import choose_properties, flaw_of, model_of
+from pyspec.lang.desugar.settings import DEADLOCK, choose_properties, flaw_of, model_of
 from pyspec.lang.desugar.signatures import declare_signatures, record_signatures
 from pyspec.lang.desugar.spelling import spell_spec
 from pyspec.lang.desugar.stale_edits import type_with_fitting_edits
@@ -57,7 +57,7 @@ from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
-from pyspec.lang.text.misreadings import warn_of_misreadings
+from pyspec.lang.text.misreadings import refuse_misreadings
 from pyspec.lang.typing.declare import Refined, declare
 from pyspec.lang.typing.functions import constant_calls, idle_primes
 from pyspec.lang.typing.names import Message, Names
@@ -73,7 +73,10 @@ def elaborate(linked: Linked) -> c.Spec:
 
     Raises SpecError with every error that was found.
     """
-    return elaborated(linked)[0]
+    spec = elaborated(linked)[0]
+    if linked.parsed and linked.origin is None:  # nobody wrote the text of a translation
+        refuse_misreadings((linked.parsed.main, *linked.parsed.others.values()))
+    return spec
 
 
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
@@ -522,7 +525,9 @@ def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str,
         raise SpecError([Diagnostic("E0201", f"model `{d.name}` is declared twice", d.span)])
     model = model_of(d, out.names, known, models)
     claims = [prop.name for prop in out.properties if prop.kind not in ("assume", "hint", "terminal")]
-    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims, foreign)
+    # Processes must not get stuck, whether or not the file says so.
+    implied = [*foreign, DEADLOCK] if out.names.processes else foreign
+    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims, implied)
 
 
 def _describe_message(m: Message) -> c.MessageInfo:
@@ -560,7 +565,6 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         unimported_flaws=linked.unimported_flaws,
         unused_constants=linked.unused_constants,
         shadowings=tuple(linked.imports.warnings),
-        misreadings=tuple(warn_of_misreadings(linked.parsed.main)) if linked.parsed else (),
         files=linked.files,
         origin=linked.origin,
         processes=tuple(names.processes),

@@ -230,16 +230,16 @@ def _resolve_kept(d: s.SettingDecl, names: Names) -> str:
 
 
 def choose_properties(
-    d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str], foreign: list[str]
+    d: s.ModelDecl, model: c.Model, base: c.Model | None, claims: list[str], implied: list[str]
 ) -> c.Model:
     """Applies a model's `check` lines, which replace the choice of its base, and its `skip` lines, which add to it.
 
-    Only a `skip` leaves out the `foreign` claims, of imported and refined protocols.
+    Only a `skip` leaves out the claims that are `implied`, such as those of imported and refined protocols.
     """
     named: dict[str, set[str]] = {"check": set(), "skip": set()}
     for line in d.settings:
         if line.kind in named:
-            known = [*claims, *foreign] if line.kind == "skip" else claims
+            known = [*claims, *implied] if line.kind == "skip" else claims
             named[line.kind].add(_resolve_property(line.words[1], line.span, known))
     left_out = set(base.left_out if base else ())
     if named["check"]:
@@ -253,9 +253,8 @@ def choose_properties(
     for expect in expects:
         if expect.name in left_out:
             raise error("E0502", f"cannot expect a violation of `{expect.name}`: the model leaves it out", expect.span)
-    return replace(
-        model, expects=expects, left_out=tuple(dict.fromkeys(name for name in (*claims, *foreign) if name in left_out))
-    )
+    in_order = tuple(dict.fromkeys(name for name in (*claims, *implied) if name in left_out))
+    return replace(model, expects=expects, left_out=in_order, skipped=frozenset(named["skip"]))
 
 
 def _inherit_elements(base: c.Model, names: Names) -> dict[str, t.Sort]:

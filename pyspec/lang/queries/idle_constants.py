@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, is_dataclass
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import core
 
 
-def warn_of_idle_settings(spec: core.Spec, model: core.Model, overrides: Mapping[str, object]) -> list[Diagnostic]:
-    """A warning for each such constant that `model` or `overrides` set."""
+def refuse_idle_settings(spec: core.Spec, model: core.Model, overrides: Mapping[str, object]) -> None:
+    """Raises SpecError for each such constant that `model` or `overrides` set."""
     if spec.origin is not None:  # a configuration of TLC must set every constant
-        return []
+        return
     declared = {const.name: const for const in spec.consts if not const.is_budget}
     settings = {setting.name: setting for setting in model.settings if setting.kind == "const"}
     idle = {*settings, *overrides} & {*declared}
@@ -20,7 +20,7 @@ def warn_of_idle_settings(spec: core.Spec, model: core.Model, overrides: Mapping
         idle.discard(name)
         if not idle:
             break
-    warnings = []
+    problems = []
     for name in sorted(idle):
         const = declared[name]
         span = const.span if name in overrides else settings[name].span
@@ -28,8 +28,9 @@ def warn_of_idle_settings(spec: core.Spec, model: core.Model, overrides: Mapping
         hint = const.doc
         if hint is None and spec.sorts:
             hint = f"to change a size, set {' or '.join(spec.sorts)}"
-        warnings.append(Diagnostic("W0714", message, span, hint, "warning"))
-    return warnings
+        problems.append(Diagnostic("E0716", message, span, hint))
+    if problems:
+        raise SpecError(problems)
 
 
 def _list_read_constants(spec: core.Spec, model: core.Model, overrides: Mapping[str, object]) -> Iterator[str]:
@@ -42,7 +43,8 @@ def _list_read_constants(spec: core.Spec, model: core.Model, overrides: Mapping[
     values |= {setting.name: setting.value for setting in model.settings if setting.kind == "const"}
     values |= dict.fromkeys(overrides)
     claims = tuple(prop for prop in spec.properties if prop.kind != "assume")
-    bounds = tuple(setting for setting in model.settings if setting.kind != "const")
+    # Another model may inherit the constant, and read it in a `limit` of its own.
+    bounds = tuple(line for block in (model, *spec.models) for line in block.settings if line.kind != "const")
     pending: list[object] = [spec.flaws, spec.scenarios, claims, spec.clocks, spec.init_where]
     pending += (spec.actions, bounds, spec.vars)  # visited first, since most constants are read here
     seen = set()

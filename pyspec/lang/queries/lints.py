@@ -12,9 +12,7 @@ from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import callees, cycles, declared_name
 from pyspec.lang.core.flaw_edits import explain_stale
 from pyspec.lang.core.type_walk import messages_in, type_parts
-from pyspec.lang.core.walk import children, descendants, descendants_through_calls, tabulate_reads, variables_named
-
-_STATED = ("invariant", "initially", "step", "reachable", *c.LIVENESS)
+from pyspec.lang.core.walk import children, descendants, descendants_through_calls, variables_named
 
 
 def _warn(code: str, message: str, span: Span, hint: str | None = None) -> Diagnostic:
@@ -28,18 +26,12 @@ def lint(spec: c.Spec) -> list[Diagnostic]:
         *_unread(spec, read),
         *_messages(spec, read),
         *_unused(spec),
-        *_constant(spec),
         *_idle(spec),
         *_unclaimed(spec),
     ]
     found += _unsigned(spec)
     main = spec.files[0] if spec.files else ""
-    here = [d for d in found if d.span.file == main] + [
-        *spec.shadowings,
-        *spec.misreadings,
-        *_unchosen(spec),
-        *_stale(spec),
-    ]
+    here = [d for d in found if d.span.file == main] + [*spec.shadowings, *_stale(spec)]
     return sorted(dict.fromkeys(here), key=lambda d: (d.span.line, d.span.column, d.code))
 
 
@@ -252,29 +244,6 @@ def _own_parameters(f: c.Function, spec: c.Spec) -> tuple[tuple[str, t.Type], ..
 
 
 # ----------------------------------------------------------------------------------------------- properties
-
-
-def _reading_functions(spec: c.Spec) -> set[str]:
-    return {name for name, read in tabulate_reads(spec.functions).items() if read}
-
-
-def _unchosen(spec: c.Spec) -> Iterator[Diagnostic]:
-    models = [model for model in spec.models if model.module is None] or spec.models
-    for prop in spec.properties:
-        if models and all(prop.name in model.left_out for model in models):
-            hint = f"add a model, which may be smaller, with `check {prop.name}`"
-            yield _warn("W0712", f"no model checks `{prop.name}`", prop.span, hint)
-
-
-def _constant(spec: c.Spec) -> Iterator[Diagnostic]:
-    reading = _reading_functions(spec)
-    for p in spec.properties:
-        if p.kind not in _STATED:
-            continue
-        nodes = [n for x in (p.body, p.second) if x is not None for n in descendants(x)]
-        reads = any(isinstance(n, c.StateVar) or (isinstance(n, c.Call) and n.name in reading) for n in nodes)
-        if not reads:
-            yield _warn("W0705", f"{p.kind.replace('_', ' ')} `{p.name}` does not depend on the state", p.span)
 
 
 def list_assertions(spec: c.Spec) -> list[Span]:

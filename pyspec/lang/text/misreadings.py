@@ -1,4 +1,4 @@
-"""Warns of text that does not mean what it looks like. These warnings need the syntax tree, which the core has lost.
+"""Refuses text that does not mean what it looks like. That takes the syntax tree, which the core has lost.
 
 The rule for layout: a reader takes a line that begins with `and` or `or`, and is not indented further, as the next item
 of a list, and each item as a unit. So nothing that is open at the end of one item may take in the next, and no looser
@@ -7,11 +7,11 @@ operator within an item may take in the one before.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import fields
 from itertools import pairwise
 
-from pyspec.base.diagnostics import Diagnostic
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Span
 from pyspec.lang import syntax as s
 
@@ -29,10 +29,13 @@ _FOREIGN_WORDS = {
 _OUR_WORDS = {s.WhileStmt: "while", s.ForStmt: "while", s.AtomicStmt: "atomic", s.EitherStmt: "either"}
 
 
-def warn_of_misreadings(file: s.File) -> Iterator[Diagnostic]:
-    """The warnings for one file."""
-    if not file.text:
-        return
+def refuse_misreadings(files: Iterable[s.File]) -> None:
+    """Raises SpecError with each such place."""
+    if problems := [problem for file in files if file.text for problem in _list_misreadings(file)]:
+        raise SpecError(problems)
+
+
+def _list_misreadings(file: s.File) -> Iterator[Diagnostic]:
     layout = _LineLayout(file)
     pending: list[tuple[object, tuple[s.Expr, ...]]] = [(file.decls, ())]
     while pending:
@@ -46,33 +49,33 @@ def warn_of_misreadings(file: s.File) -> Iterator[Diagnostic]:
                 if node.parenthesized:
                     around = ()
             if isinstance(node, s.VarDecl):
-                yield from _warn_of_survivor(node)
+                yield from _find_survivor(node)
             if isinstance(node, s.LabelStmt):
-                yield from _warn_of_foreign_word(node)
+                yield from _find_foreign_word(node)
             if isinstance(node, s.Logic):
                 yield from layout.examine(node, around)
             inner = (*around, node) if isinstance(node, s.Expr) and _name_operator(node) else ()
             pending += [(getattr(node, field.name), inner) for field in fields(node)]
 
 
-def _warn_of_foreign_word(statement: s.LabelStmt) -> Iterator[Diagnostic]:
+def _find_foreign_word(statement: s.LabelStmt) -> Iterator[Diagnostic]:
     first = statement.body[0]
     for words, spelling in _FOREIGN_WORDS.items():
         ours = _OUR_WORDS.get(type(first))
         is_spelled = len(statement.body) == 1 and ours is not None and f"`{ours}" in spelling  # `loop: while ...`
         if statement.label in words.split() and not is_spelled:
             message = f"`{statement.label}` is only a label: its statements run once, in order"
-            yield Diagnostic("W0729", message, statement.span.start, f"{spelling}. Or rename the label", "warning")
+            yield Diagnostic("E0119", message, statement.span.start, f"{spelling}. Or rename the label")
 
 
-def _warn_of_survivor(field: s.VarDecl) -> Iterator[Diagnostic]:
+def _find_survivor(field: s.VarDecl) -> Iterator[Diagnostic]:
     has_keyword = field.span.column < field.names[0].span.column
     is_said_to_be_lost = (field.storage == "volatile" and has_keyword) or field.unless
     if field.choices is not None and is_said_to_be_lost:
         name = field.names[0].name
         message = f"`{name}` survives a crash, since a field with `in SET` keeps its value"
         hint = f"write `stable`; to choose again, add a `restart action` with `any v in SET` and `{name} = v`"
-        yield Diagnostic("W0716", message, field.names[0].span, hint, "warning")
+        yield Diagnostic("E0472", message, field.names[0].span, hint)
 
 
 def _name_operator(e: s.Expr) -> str:
@@ -98,7 +101,7 @@ class _LineLayout:
         return len(text) - len(text.lstrip())
 
     def examine(self, chain: s.Logic, around: tuple[s.Expr, ...]) -> Iterator[Diagnostic]:
-        """Warns of the first line of a chain that is misread. `around` has the operators above it, up to a bracket."""
+        """Finds the first line of a chain that is misread. `around` has the operators above it, up to a bracket."""
         for before, item in pairwise(chain.items):
             if item.span.line == before.span.end_line:
                 continue
@@ -110,7 +113,7 @@ class _LineLayout:
                 else:
                     continue
                 hint = "put parentheses around what belongs together"
-                yield Diagnostic("W0715", f"{message}, although it is not indented", item.span, hint, "warning")
+                yield Diagnostic("E0118", f"{message}, although it is not indented", item.span, hint)
                 return
 
     def _takes_from_above(self, outer: s.Expr, chain: s.Logic, item: s.Expr) -> bool:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase
-from pyspec.base.diagnostics import Diagnostic, SpecError, error
+from pyspec.base.diagnostics import NO_MODEL, Diagnostic, SpecError, error
 from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Source, Span
 from pyspec.lang import core
@@ -36,9 +36,6 @@ from pyspec.model.instances.unroll import key_by_key
 if TYPE_CHECKING:
     from pyspec.lang.desugar.departures import Departure
     from pyspec.lang.desugar.watched_claims import WatchedClaims
-
-#: The name of the empty model of a specification that declares none.
-NO_MODEL = "(none)"
 
 #: The most permutations under which views are compared.
 MOST_VIEWS = 5040

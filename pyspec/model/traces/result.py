@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
-from functools import wraps
-from typing import Any, Literal, TypeVar
+from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.expectation import Expectation
@@ -72,28 +71,6 @@ class Assessment:
     scope: VerdictScope = field(default_factory=VerdictScope)
 
 
-_Class = TypeVar("_Class")
-
-
-def _accept_earlier_order(cls: type[_Class]) -> type[_Class]:
-    """Lets the constructor also take its arguments in the order of the releases that had no `guided`."""
-    construct: Callable[..., None] = cls.__init__
-    names = vars(cls)["__match_args__"]
-    guided = names.index("guided")
-    partial = names.index("partial")
-
-    @wraps(construct)
-    def construct_either(self: _Class, /, *args: Any, **named: Any) -> None:
-        # Then the number `beyond` stands where the flag `partial` does now. A shorter call fits both orders.
-        if len(args) > partial and type(args[partial]) is int:
-            args = (*args[:guided], False, *args[guided:])
-        construct(self, *args, **named)
-
-    cls.__init__ = construct_either  # type: ignore[method-assign, assignment]
-    return cls
-
-
-@_accept_earlier_order
 @dataclass(frozen=True, repr=False)
 class CheckResult:
     """The outcome of one search.
@@ -163,6 +140,11 @@ class CheckResult:
         return self._assessment.ok
 
     @property
+    def doubts(self) -> tuple[Diagnostic, ...]:
+        """Those of `warnings` that are no advice: each says what pyspec cannot tell, and keeps this from being `ok`."""
+        return tuple(warning for warning in self.warnings if warning.severity == "unknown")
+
+    @property
     def expectations(self) -> tuple[Expectation, ...]:
         """The model's `expect` lines, compared with what was found. There are none with overrides, flaws or `only`."""
         return self._assessment.expectations
@@ -184,7 +166,7 @@ class CheckResult:
 
     @cached_property
     def _assessment(self) -> Assessment:
-        return self.assess() if self.assess else Assessment(self.verdict == "holds")
+        return self.assess() if self.assess else Assessment(self.verdict == "holds" and not self.doubts)
 
     def __repr__(self) -> str:
         return f"<{self.protocol}, model {self.model}: {self.verdict}, {self.distinct:,} distinct states>"
@@ -206,6 +188,8 @@ class CheckResult:
             lines.append(f"{place}{warning.severity} {warning.code}: {warning.message}")
             if warning.hint:
                 lines.append(f"  hint: {warning.hint}")
+            if warning.remedy:
+                lines.append(f"  this line settles it: {warning.remedy.line}")
         return "\n".join(lines).rstrip()
 
     def _repr_html_(self) -> str:

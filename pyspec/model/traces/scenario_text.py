@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import NO_MODEL, error
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.action_names import declared_name, find_actions, qualify_action
@@ -13,7 +13,7 @@ from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Map, Rec, Value, show
-from pyspec.model.instances.instance import NO_MODEL, Instance
+from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.steps import Step, TraceData
 

@@ -58,6 +58,8 @@ class Failing:
     params: Arguments = ()
     #: The fairness with which a liveness property would hold. Empty if more fairness did not help; None if not tried.
     repair: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    #: Of `deadlock free`, if steps may remain: why the design is stuck all the same.
+    stuck: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     idle_end: IdleEnd | None = field(default=None, compare=False, repr=False, kw_only=True)
     beyond_bounds: BeyondBounds | None = field(default=None, compare=False, repr=False, kw_only=True)
 

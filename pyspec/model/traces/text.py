@@ -143,6 +143,8 @@ def explanation(trace: TraceData) -> list[str]:
     """Why the failing property is false at the end of a trace."""
     if trace.failing is None or trace.instance is None:
         return []
+    if trace.failing.stuck:
+        return list(trace.failing.stuck)
     name = trace.failing.name
     prop = next((one for one in trace.instance.spec.properties if one.name == name), None)
     if prop is None:

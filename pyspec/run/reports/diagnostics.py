@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from pyspec.base.diagnostics import Diagnostic, Remedy
+from pyspec.base.diagnostics import NO_MODEL, Diagnostic, Remedy
 from pyspec.base.source import Span
 from pyspec.base.text import lines_in
 from pyspec.base.text import lines_of as split_lines
+from pyspec.run.reports.paths import shown
 from pyspec.run.reports.text import Line, Printer, display_width, plain
 
 if TYPE_CHECKING:
@@ -103,11 +105,11 @@ def excerpt(line: str, span: Span) -> tuple[str, int, int]:
     left, right = max(0, start - MARGIN), max(start, min(end, start + MARGIN)) + MARGIN
     if len(line) <= 2 * MARGIN:
         left, right = 0, len(line)
-    shown = plain(line[left:right]).replace("\t", " ")
+    part = plain(line[left:right]).replace("\t", " ")
     prefix, suffix = ("..." if left else ""), ("..." if right < len(line) else "")
-    before = display_width(prefix + shown[: start - left])
-    carets = max(1, display_width(shown[start - left : min(end, right) - left]))
-    return prefix + shown + suffix, before, carets
+    before = display_width(prefix + part[: start - left])
+    carets = max(1, display_width(part[start - left : min(end, right) - left]))
+    return prefix + part + suffix, before, carets
 
 
 def pointed(span: Span, lines: SourceLines, style: str) -> list[Line]:
@@ -115,10 +117,10 @@ def pointed(span: Span, lines: SourceLines, style: str) -> list[Line]:
     line = lines.line(span)
     if line is None:
         return []
-    shown, before, carets = excerpt(line, span)
+    part, before, carets = excerpt(line, span)
     number = str(span.line)
     return [
-        Line.assemble((f"{number:>5} | ", "blue"), shown),
+        Line.assemble((f"{number:>5} | ", "blue"), part),
         Line.assemble((f"{'':>5} | ", "blue"), " " * before, ("^" * carets, f"bold {style}")),
     ]
 
@@ -157,6 +159,19 @@ def rendered(diagnostics: Iterable[Diagnostic], given: Mapping[str, str] | None 
         yield from lines_of(diagnostic, lines)
     if len(found) > MOST_SHOWN:
         yield Line(f"... and {len(found) - MOST_SHOWN:,} more", "bold")
+    yield from _write_remedies([diagnostic.remedy for diagnostic in found if diagnostic.remedy])
+
+
+def _write_remedies(remedies: Sequence[Remedy]) -> Iterator[Line]:
+    """The lines to paste, by the place where they go."""
+    places: dict[tuple[str, str], list[str]] = defaultdict(list)
+    for remedy in dict.fromkeys(remedies):
+        places[remedy.file, remedy.model].append(remedy.line)
+    for (file, model), lines in places.items():
+        place = f"model {model}" if model not in ("", NO_MODEL) else shown(file) if file else "the file"
+        yield Line(f"To settle this, add to {plain(place)}:", "bold")
+        for line in [f"model ci: {', '.join(lines)}"] if model == NO_MODEL else lines:
+            yield Line(f"    {plain(line)}")
 
 
 def show(out: Printer, diagnostics: Iterable[Diagnostic], given: Mapping[str, str] | None = None) -> None:

@@ -32,7 +32,7 @@ _OF_MAIN = (
 REPORT_RULES: Mapping[str, MergeRule] = {
     **RULES,
     **dict.fromkeys(_OF_MAIN, keep_main),
-    **dict.fromkeys(("properties", "told", "known_mistakes", "checked", "assumed", "skipped"), unite),
+    **dict.fromkeys(("properties", "told", "doubts", "known_mistakes", "checked", "assumed", "skipped"), unite),
     "verdict": lambda known, further: overall([known, further], failed=False, stopped=False),
     "errors": take_either,
     "larger": take_either,

@@ -146,6 +146,6 @@ def _advise_keeping(found: LargerFindingReport) -> Iterator[str]:
 
 
 def _has_model(found: LargerFindingReport) -> bool:
-    from pyspec.model.instances.instance import NO_MODEL
+    from pyspec.base.diagnostics import NO_MODEL
 
     return found["model"] != NO_MODEL

@@ -284,6 +284,7 @@ class ContextFields(TypedDict):
     constants: str
     each: bool  # whether the text shows every counterexample in full
     # Only of a search:
+    doubts: NotRequired[list[DiagnosticReport]]  # once `admit_doubts` has taken them from the warnings
     printed: NotRequired[list[str]]  # by Print and PrintT, in a TLA+ search without types
     error_in_step: NotRequired[bool]  # there: the error is in a step from the end of its trace, not in a property
     inputs: NotRequired[dict[str, str]]  # in every such search: a digest of each file read, and of the environment

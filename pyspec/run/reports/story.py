@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.doubts import list_doubts
 from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.larger_extent import count_models
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -162,12 +163,12 @@ def traces(out: Printer, report: Report) -> None:
 
 
 def oddities(out: Printer, report: Report, told: Container[DiagnosticReport] = ()) -> None:
-    """Writes the actions that never fire, and the warnings other than those already `told`."""
+    """Writes the actions that never fire, and the warnings and doubts other than those already `told`."""
     names = never_fired(report)
     if names:
         placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
         out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed))))
-    if warnings := [warning for warning in report["warnings"] if warning not in told]:
+    if warnings := [warning for warning in (*report["warnings"], *report.get("doubts", ())) if warning not in told]:
         out.print()
         diagnostics.show(out, map(diagnostics.from_json, warnings))
 
@@ -217,6 +218,9 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if code == exits.BUDGET and report.get("guided") and not report["stopped_by"]:
         other = " other than the expected" if violated else ""
         return Line(f"unknown: no violation{other} in {plural(report['distinct'], 'state')}; no proof", "bold yellow")
+    if code == exits.BUDGET and not report["stopped_by"] and (doubts := list_doubts(report)):
+        codes = ", ".join(dict.fromkeys(doubt["code"] for doubt in doubts))
+        return Line(f"unknown: no pass while there is doubt ({codes}){cached}", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
         parts = plural(len(omitted), "part")
         return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")

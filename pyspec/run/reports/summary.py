@@ -16,7 +16,7 @@ from pyspec.run.reports.text import Line, Printer, Transcript, plain
 from pyspec.run.reports.untried import describe_untried
 
 if TYPE_CHECKING:
-    from pyspec.run.reports.schema import DiagnosticReport, FlawGroup, ModelReport, Report
+    from pyspec.run.reports.schema import DiagnosticReport, FlawGroup, ModelReport
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
@@ -44,7 +44,7 @@ def in_short(reports: Sequence[ModelReport], group: FlawGroup | None, strict: bo
     """One line for a specification that passes without warnings; None for any other."""
     codes = [*(exit_code(report, strict=strict) for report in reports), group["exit_code"] if group else exits.OK]
     searched = only_searched(reports)
-    if any(codes) or _has_warning(searched):
+    if any(codes) or any(report["warnings"] for report in searched):
         return None
     line = Line(f"{plain(reports[0]['protocol'])}: {_count_all(reports, [group] if group else [])}")
     if untried := describe_untried(searched):
@@ -56,16 +56,6 @@ def in_short(reports: Sequence[ModelReport], group: FlawGroup | None, strict: bo
     }
     idle = sorted({name for report in searched for name in never_fired(report)} & own - fired)
     return Line.assemble(line, (f"; never fired: {plain(', '.join(idle))}", "yellow")) if idle else line
-
-
-def _has_warning(reports: Sequence[Report]) -> bool:
-    """Whether the models of a file have a warning, other than of an implication that one of them does test."""
-    for warning in (warning for report in reports for warning in report["warnings"]):
-        others = (report for report in reports if warning not in report["warnings"])
-        holding = (prop for report in others for prop in report["properties"] if prop["verdict"] == "holds")
-        if warning["code"] != "W0801" or not any(prop["name"] == warning.get("claim") for prop in holding):
-            return True
-    return False
 
 
 def _count_all(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup]) -> str:
@@ -119,10 +109,11 @@ def write_models(out: Transcript, reports: Sequence[ModelReport], strict: bool) 
 
 
 def list_file_warnings(reports: Sequence[ModelReport]) -> list[DiagnosticReport]:
-    """The warnings to show once for all models. One that qualifies a verdict stands with each such verdict instead."""
+    """The warnings and doubts to show once for all models. The doubt about a claim stands with its verdict instead."""
     warnings: list[DiagnosticReport] = []
     for report in only_searched(reports):
-        warnings += [warning for warning in report["warnings"] if "claim" not in warning and warning not in warnings]
+        shared = (warning for warning in (*report["warnings"], *report.get("doubts", ())) if "claim" not in warning)
+        warnings += [warning for warning in shared if warning not in warnings]
     return warnings
 
 

@@ -27,7 +27,6 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.replay import violates
 from pyspec.model.traces.result import CheckResult, Verdict, overall
 from pyspec.model.traces.trace import Trace
-from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.joining import join_fields
 from pyspec.run.reports.report import of_trace, place
 from pyspec.run.search.request import Request
@@ -168,7 +167,6 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
     checked: list[CheckedClaim] = []
     properties: list[PropertyReport] = []
     stopped_by = report["stopped_by"]
-    warnings = []
     for scenario in chosen:
         if stopped_by == "interrupt":
             skipped.append(SkippedClaim(f"scenario {scenario.name}", BUDGETS[stopped_by]))
@@ -180,9 +178,6 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         stopped_by = next(filter(None, (stopped_by, *(decision.run.stopped_by for decision in decisions))), None)
         for omission in dict.fromkeys(omission for run in runs for omission in run.skipped):
             skipped.append(replace(omission, claim=f"{omission.claim} for scenario {scenario.name}"))
-        for warning in dict.fromkeys(warning for run in runs for warning in run.warnings):
-            if to_json(warning) not in report["warnings"]:
-                warnings.append(to_json(replace(warning, message=f"{warning.message} in scenario {scenario.name}")))
         for decision in decisions:
             if decision.run.outcome == "undecided" or decision.is_vacuous:
                 skipped.append(SkippedClaim(scenario.name, decision.summary))
@@ -195,7 +190,6 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
         {
             "properties": properties,
             "verdict": verdict,
-            "warnings": warnings,
             "stopped_by": stopped_by,
             **scope.to_json(),
         },

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def report_warnings(
     path: str, models: Iterable[core.Model | str | None] = (), consts: Constants = ()
 ) -> list[DiagnosticReport]:
-    """The warnings of a file and of some of its models, each once. Raises SpecError."""
+    """The warnings of a file. Raises SpecError, also if a setting of one of these models has no effect."""
     return seek_warnings(path, models, consts)[0]
 
 
@@ -28,7 +28,9 @@ def report_warnings_aside(path: str, model: str | None, consts: Constants) -> li
     """Those of one model, for a command that states no verdict on the file, and may not even need that model."""
     try:
         return report_warnings(path, [model], consts)
-    except SpecError:
+    except SpecError as wrong:
+        if wrong.diagnostics[0].code == "E0716":  # the command would not do what the setting says
+            raise
         return []
 
 
@@ -47,8 +49,10 @@ def report_omissions(out: Printer, path: str) -> tuple[outcomes.Outcome, ...]:
 
 def _list_lints(path: str, models: Iterable[core.Model | str | None], consts: Constants) -> list[DiagnosticReport]:
     from pyspec.check.warnings import list_warnings
+    from pyspec.lang.queries.idle_constants import refuse_idle_settings
     from pyspec.model.instances.instance import choose_model
 
     spec = load(path)
-    lists = [list_warnings(spec, choose_model(spec, model), dict(consts)) for model in models] or [list_warnings(spec)]
-    return list(map(to_json, dict.fromkeys(warning for warnings in lists for warning in warnings)))
+    for model in models:
+        refuse_idle_settings(spec, choose_model(spec, model), dict(consts))
+    return list(map(to_json, list_warnings(spec)))

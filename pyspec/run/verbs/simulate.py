@@ -144,6 +144,7 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
     from pyspec.check import driver
     from pyspec.check.claims import scope_of_walks
     from pyspec.check.warnings import add_warnings
+    from pyspec.lang.queries.idle_constants import refuse_idle_settings
     from pyspec.model.instances.chosen import drop_properties, keep_chosen
     from pyspec.model.instances.instance import describe_constants, instantiate
 
@@ -154,6 +155,7 @@ def _walk_and_report(request: Request, runs: int, steps: int) -> Report:
         engines = driver.EngineChoice(partial(take_walks, runs, steps), is_required=request.engine == "native")
     spec = load(request.path)
     instance = instantiate(spec, request.model, dict(request.consts), request.flaws)
+    refuse_idle_settings(spec, instance.model, dict(request.consts))
     instance = keep_chosen(instance).derive(partial(drop_properties, request.without))
     result, instance = driver.walk(instance, runs, steps, request, engines)
     if spec.origin is not None:

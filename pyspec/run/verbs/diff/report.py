@@ -64,7 +64,7 @@ def _name_edit(action: ActionChangeReport) -> str:
 
 def conclude(report: DiffReport) -> str:
     """The verdict in words. Equal runs in one model do not make edited actions the same."""
-    from pyspec.model.instances.instance import NO_MODEL
+    from pyspec.base.diagnostics import NO_MODEL
 
     verdict = CONCLUSIONS[report["verdict"]]
     if not (unseen := report["not_exercised"]):

@@ -13,6 +13,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import NOT_PROVABLE, SkippedClaim, VerdictScope
 from pyspec.run.reports import exits, outcomes
+from pyspec.run.reports.doubts import admit_doubts
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.search import runner
 from pyspec.run.search.source import source_of
@@ -65,7 +66,7 @@ class SmallCheck:
 
     def list_doubts(self) -> list[DiagnosticReport]:
         """What the check cannot tell."""
-        return [found for found in self.report["warnings"] if found["severity"] == "unknown"] if self.report else []
+        return admit_doubts([self.report])[0]["doubts"] if self.report else []
 
     def list_false(self, asked: Asked) -> list[ClaimProofReport]:
         """All that fails the check, and the claims of the proof whose violation the model expects."""

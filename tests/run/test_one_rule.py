@@ -1,0 +1,160 @@
+"""Exit code 0 means that every claim was put to the test, in each way of asking. The line for a doubt settles it."""
+
+import pytest
+
+import pyspec
+from pyspec import run
+from pyspec.editor.background.copies import _check
+from pyspec.editor.session import Session
+
+pytest_plugins = ["pytester"]
+
+ELECTION = """
+role Node:
+    voted: Node? = none
+    leads: bool = false
+    action vote(n: Node):
+        when voted == none
+        voted = n
+    action win:
+        when count(n in Node where n.voted == self) >= 3
+        leads = true
+invariant one_leader: all a, b in Node: a.leads and b.leads implies a == b
+"""
+COUNTER = "var x: 0..3 = 0\naction up:\n    when x < 2\n    x += 1\ninvariant low: x < 3\n"
+TAKE = "    atomic:\n        when not {0}\n        {0} = true\n"
+RELEASE = "    atomic:\n        a = false\n        b = false\n"
+
+
+def write_locks(second="ba", *, for_ever=False):
+    text = "var a, b: bool = false\n"
+    for name, order in (("deposit", "ab"), ("withdraw", second)):
+        body = "".join(map(TAKE.format, order)) + RELEASE
+        if for_ever:
+            body = "    while true:\n" + "".join(f"    {line}\n" for line in body.splitlines())
+        text += f"process {name}:\n{body}"
+    return text + "reachable busy: a and b\n"
+
+
+ALARMS = """
+message Alarm from Node to Node
+byzantine role Node:
+    calm: bool = true
+    on Alarm: calm = false
+    action warn:
+        when not calm
+        send Alarm to others
+invariant quiet: all n in correct(Node): n.calm
+model ci: Node = 2"""
+POLLING = """
+var jobs: 0..2 = 0
+process produce: jobs = 2
+process work:
+    while true:
+        while jobs == 0: pass
+        jobs -= 1
+deadlock free
+"""
+#: Each text, its doubt, and the exit code once the line is pasted.
+DOUBTS = {
+    "nobody can win": (ELECTION + "model ci: Node = 2", "U0801", 0),
+    "a constant claim": (COUNTER + "invariant plain: 1 < 2", "U0801", 0),
+    "a claim that is always switched off": (
+        COUNTER + "const STRICT: bool = false\ninvariant lower: not STRICT or x < 1\nmodel ci: STRICT = false",
+        "U0801",
+        0,
+    ),
+    "a new guarantee": (COUNTER + "invariant lower: x < 2\nmodel ci: check low", "U0712", 0),
+    "nobody lies": (ALARMS, "U0710", 1),
+    "servers that block each other": (write_locks(for_ever=True), "U0802", 0),
+    "a server that polls for work": (POLLING, "U0802", 0),
+}
+
+
+@pytest.fixture
+def write(tmp_path):
+    def write_text(text):
+        path = tmp_path / "design.pspec"
+        path.write_text(f"protocol design\n{text}\n")
+        return path
+
+    return write_text
+
+
+def check(path, **options):
+    return run.check(path, engine="python", **options)
+
+
+def paste(text, report):
+    """Does what the report says. The model, if there is one, is the last line."""
+    heading, line = report.partition("To settle this, add to ")[2].splitlines()[:2]
+    return f"{text}, {line.strip()}" if heading.startswith("model") else f"{text}\n{line.strip()}"
+
+
+@pytest.mark.parametrize("name", DOUBTS)
+def test_a_doubt_is_no_pass_and_its_line_settles_it(name, write):
+    text, code, settled = DOUBTS[name]
+    result = check(write(text))
+    assert result.exit_code == 3
+    assert [failure.code for failure in result.failures] == [code]
+    assert result.to_json()["verdict"] == "unknown"
+    assert [doubt["code"] for doubt in result.to_json()["doubts"]] == [code]
+    assert code not in [warning["code"] for warning in result.to_json()["warnings"]]
+    assert result.text.splitlines()[-1].startswith("unknown:")
+    assert check(write(paste(text, result.text))).exit_code == settled
+
+
+@pytest.mark.parametrize("name", DOUBTS)
+def test_python_and_the_editor_agree(name, write):
+    text, code, _ = DOUBTS[name]
+    result = pyspec.load(write(text)).check(engine="python")
+    assert not result.ok
+    assert result.verdict == "unknown"
+    assert [doubt.code for doubt in result.doubts] == [code]
+    assert _check(Session(), {"path": str(write(text)), "asked": {}, "texts": {}})["exit_code"] == 3
+
+
+def test_pytest_agrees(pytester):
+    texts = [text for text, *_ in DOUBTS.values()] + [write_locks()]
+    for number, text in enumerate(texts):
+        (pytester.path / f"design{number}.pspec").write_text(f"protocol design\n{text}\n")
+    failures = pytester.inline_run("--assert=plain").getfailures()
+    assert len({failure.nodeid.partition("::")[0] for failure in failures}) == len(texts)
+
+
+def test_another_model_may_test_a_claim(write):
+    path = write(ELECTION + "model ci: Node = 2\nmodel ci_three: Node = 3")
+    assert check(path, model="ci").exit_code == 3
+    assert check(path, model="ci*").exit_code == 0
+
+
+def test_a_lemma_may_be_vacuous(write):
+    assert check(write(COUNTER + "lemma late: x == 3 implies false")).ok
+
+
+def test_a_switch_is_no_doubt_if_some_model_turns_it_on(write):
+    text = COUNTER + "const STRICT: bool = false\ninvariant lower: not STRICT or x < 3\n"
+    assert check(write(text + "model ci: STRICT = false\nmodel strict: STRICT = true"), model="ci").ok
+
+
+@pytest.mark.parametrize("model", ["", "model ci: check busy"])
+def test_processes_must_not_deadlock_without_being_asked(write, model):
+    result = check(write(write_locks() + model))
+    assert result.exit_code == 1
+    assert "withdraw waits at" in result.text
+    assert check(write(write_locks("ab") + model)).ok
+
+
+@pytest.mark.parametrize("line", ["model ci: skip deadlock", "terminal both_held: a and b"])
+def test_a_file_may_allow_that_deadlock(write, line):
+    assert check(write(write_locks() + line)).ok
+
+
+def test_processes_that_have_all_ended_need_no_terminal(write):
+    assert check(write(write_locks("ab") + "terminal both_held: a and b\ndeadlock free")).ok
+
+
+def test_misleading_text_in_a_module_is_refused(write, tmp_path):
+    (tmp_path / "part.pspec").write_text("module part\nvar y: bool = true\ninvariant it:\n    y implies y\n    and y\n")
+    result = check(write(f"import part\n{COUNTER}"))
+    assert [failure.code for failure in result.failures] == ["E0118"]
