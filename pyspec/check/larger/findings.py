@@ -157,7 +157,8 @@ class FindingJudge:
     def _plan_lowering(self, rung: LargerModel, finding: LargerFinding) -> Lowering:
         """Only the same failure is looked for, so all other lack of room is tolerated, as far as it is known."""
         violated = finding.violated
-        if violated and violated.kind not in SAFETY and not finding.result.guided:
+        is_stuck = bool(violated and violated.trace and violated.trace.failing and violated.trace.failing.stuck)
+        if violated and (violated.kind not in SAFETY or is_stuck) and not finding.result.guided:
             return Lowering(finding, [violated.name], partial(self._search_again, violated.name))
         kinds = [kind for kind in ("range", *NO_ROOM) if not has_error(finding, kind)]
         sites = set().union(*self._excused.values()) - {finding.result.error_site}

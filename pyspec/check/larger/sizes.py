@@ -132,7 +132,9 @@ class LargerModel:
         settings = [_add_room(setting) for setting in model.settings if setting.kind in _MEANINGFUL]
         if self.drops_limit:
             settings = [setting for setting in settings if setting.kind != "limit"]
-        return core.Model(model.name, tuple(settings), span=model.span, kept=model.kept)
+        # A hunt chooses among the file's properties by itself, but not among the claims that are only implied.
+        implied = set(model.left_out).difference(prop.name for prop in self.start.spec.properties)
+        return core.Model(model.name, tuple(settings), span=model.span, kept=model.kept, left_out=tuple(sorted(implied)))
 
     def write_block(self) -> core.Model:
         """`block` with the changed settings in it, for a caller that takes no overrides."""

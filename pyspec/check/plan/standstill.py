@@ -84,7 +84,8 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None) -> Non
     elif reason == NO_ROOM_FOR_GRAPH:  # more time or memory settles that
         ledger.omit(QUESTION, reason, excused=False)
     elif reason:
-        ledger.state(warnings=(finder.doubt(f"cannot tell {QUESTION}: {reason}", "a smaller model may tell"),))
+        doubt = finder.doubt(f"cannot tell {QUESTION}: {reason}", "a smaller model, or a `terminal`, may tell")
+        ledger.state(warnings=(replace(doubt, code="U0810"),))
     elif claim is None:
         extent = plural(main.distinct, "state")
         ledger.state(
