@@ -44,6 +44,11 @@ class EngineChoice:
     #: Without it, a law with too many cases is only sampled.
     solve_law: laws.LawSolver | None = None
 
+    @property
+    def is_native(self) -> bool:
+        """Whether the native engine may run."""
+        return self.native is not None
+
     def search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """`search` with these engines."""
         return search(instance, options, self)

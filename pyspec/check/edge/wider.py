@@ -30,6 +30,8 @@ from pyspec.model.traces.steps import Step
 
 #: The units for evaluating a predicate, and for comparing two states.
 TEST_COST = 5
+#: For an initial state, which is built whole, often after several that do not qualify.
+INITIAL_COST = 20
 #: What is added to each end of a range that must not end a run.
 MORE_RANGE = 10_000
 #: So many turns of a loop or a quantifier cost a further unit. Their ranges may have grown with the bounds.
@@ -122,7 +124,7 @@ class CountingMachine(Machine):
         """The initial states. Raises OutOfEffort, since higher bounds may give very many."""
         states = []
         for state in self.each_initial():
-            self.effort.spend(1)
+            self.effort.spend(INITIAL_COST)
             states.append(state)
         return states
 

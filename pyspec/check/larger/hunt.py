@@ -10,10 +10,12 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.interrupts import ending_at_interrupt
+from pyspec.check.costs import rate_compiling, rate_interpreting
 from pyspec.check.larger.findings import FindingJudge
 from pyspec.check.larger.ladder import (
     FittedModel,
@@ -49,9 +51,16 @@ LAST_CLIMB = 3
 SMALL_MODEL = 1 / 20
 ALL_SMALL_MODELS = 1 / 5
 FEWER_NODES = 1 / 4
+#: For the exhaustive search of a model whose sample has met few new states. Only that finds a bug with a single run.
+PROMISING = 1 / 2
 #: For the walks beyond the bounds of one model. The interpreter takes them, and has its own unit.
 ENDLESS_RUNS = 1 / 20
 WORK_PER_EFFORT = 1500
+#: In a brief hunt: the most for compiling, which limits its rungs, and the part of the rest for the first climb.
+BRIEF_COMPILING = 0.4
+BRIEF_FIRST_CLIMB = 1 / 3
+#: A tiny model has no more states than the interpreter would search in so many seconds.
+TINY_MODEL = 0.5
 
 
 class LargerHunt:
@@ -67,6 +76,8 @@ class LargerHunt:
         unfinished: Collection[str] = (),
         rivals: Rivals | None = None,
     ) -> None:
+        self._work = options.max_work or USUAL_WORK
+        self._is_native = engines.is_native
         self._planned = plan_ladder(starts, unfinished)
         self._rivals = rivals or Rivals()
         self._ladder = rotate_ladder(self._planned, options.seed)  # the rungs that may still have something to find
@@ -75,8 +86,8 @@ class LargerHunt:
         self._has_time_limit = options.max_seconds is not None
         self._record = HuntRecord()
         self._searches = ModelSearches(options, engines, on_model, self._record, self._rivals)
-        self._small = SmallModels(self._searches, int(SMALL_MODEL * USUAL_WORK))
-        self._judge = FindingJudge(self._record, self._searches, self._small, int(LOWERING * USUAL_WORK), without)
+        self._small = SmallModels(self._searches, int(SMALL_MODEL * self._work))
+        self._judge = FindingJudge(self._record, self._searches, self._small, int(LOWERING * self._work), without)
         self._fitted: dict[LargerModel, FittedModel] = {}
         #: The model and the claims of each, which a finding may change.
         self._fitted_for: dict[LargerModel, tuple[LargerModel, tuple[str, ...]]] = {}
@@ -89,10 +100,8 @@ class LargerHunt:
         try:
             with ending_at_interrupt(), suppress(Overtaken):
                 self._find_violation()
-                if self._judge.has_decided:
-                    self._rivals.has_won = True
-                    self._try_fewer_nodes()
-                self._mark_necessary()
+                self._rivals.has_won = self._judge.has_decided
+                self._narrow_down()
         except OutOfTime:
             self._record.is_late = True
         except KeyboardInterrupt:
@@ -100,6 +109,7 @@ class LargerHunt:
         return self._record
 
     def _find_violation(self) -> None:
+        self._check_laws()
         work = int(FIRST_CLIMB * USUAL_WORK)
         spent = work - self._climb(work)
         self._search_small()
@@ -112,6 +122,24 @@ class LargerHunt:
         while self._has_time_limit and self._ladder and not self._judge.has_decided:
             work *= 2
             self._climb(work)
+
+    def _narrow_down(self) -> None:
+        if self._judge.has_decided:
+            self._try_fewer_nodes()
+        self._mark_necessary()
+
+    def _check_laws(self) -> None:
+        """A law needs no state, so it is decided with one more element of each sort, and in the largest model."""
+        start = self._starts[0]
+        sorts = (size for size in start.growing if size.name in start.spec.sorts)
+        least = (LargerModel.of(start).change({size: size.value + 1}) for size in sorts)
+        for model in dict.fromkeys([*least, make_top(start)]) if start.laws else ():
+            with suppress(SpecError):  # the ladder reports such a model
+                result, instance = self._searches.check_laws(model)
+                if result.verdict == "violated":
+                    self._record.finding = LargerFinding(model, instance, result)
+                    self._judge.has_decided = True
+                    return
 
     def _try_fewer_nodes(self) -> None:
         """A bug often shows first with more nodes than it needs. So the other settings rise again with fewer."""
@@ -148,15 +176,17 @@ class LargerHunt:
         least = (model for start in self._starts for model in list_next_models(start))
         largest = (model for start in self._starts for model in reversed(vary_nodes(make_top(start))))
         waiting = list(dict.fromkeys([*sorted([*least, *rungs], key=self._small.rate_size), *largest]))
-        self._exhaust(waiting, rungs, ALL_SMALL_MODELS * USUAL_WORK)
+        self._exhaust(waiting, rungs, ALL_SMALL_MODELS * self._work, int(PROMISING * self._work))
 
-    def _exhaust(self, waiting: list[LargerModel], rungs: Mapping[LargerModel, LargerModel], most: float) -> None:
+    def _exhaust(
+        self, waiting: list[LargerModel], rungs: Mapping[LargerModel, LargerModel], most: float, left: int = 0
+    ) -> None:
         """Searches the small models, until all such searches have taken `most` work. A safe one leaves the ladder."""
         while waiting and not self._judge.has_decided and self._small.spent < most:
             model = waiting.pop(0)
             claims = self._judge.list_claims(model, is_exhaustive=True)
             is_wanted = model.raised and self._judge.keep_written(model) == model
-            searched = self._small.search(model, claims) if is_wanted else None
+            searched = self._small.search(model, claims, left - self._small.spent) if is_wanted else None
             if searched is None:
                 continue
             result, instance = searched
@@ -235,3 +265,34 @@ class LargerHunt:
             self._fitted[rung] = fit_model(*wanted)
             self._fitted_for[rung] = wanted
         return self._fitted[rung]
+
+
+class BriefHunt(LargerHunt):
+    """The hunt of a plain `check`, in which compiling is a large part of the work. It also runs in the interpreter."""
+
+    def _find_violation(self) -> None:
+        self._check_laws()
+        spec = self._starts[0].spec
+        self._search_tiny(int(rate_interpreting(spec) * WORK_PER_SECOND))
+        if not self._is_native:
+            return
+        compiling = int(rate_compiling(spec) * WORK_PER_SECOND)
+        self._ladder = dict(islice(self._ladder.items(), int(BRIEF_COMPILING * self._work / compiling) + 1))
+        work = self._work - compiling * len(self._ladder)
+        first = int(BRIEF_FIRST_CLIMB * work)
+        work -= first - self._climb(first)
+        rungs = {self._fitted[rung].model: rung for rung in self._ladder if rung in self._fitted}
+        promising = [model for model in rungs if self._small.is_promising(model)]
+        self._exhaust(sorted(promising, key=self._small.rate_size), rungs, PROMISING * work, int(PROMISING * work))
+        self._climb(max(work - self._small.spent, 0))
+
+    def _search_tiny(self, per_state: int) -> None:
+        """Many models have so few states that they need no sample, and most of those no compiler."""
+        usual = self._small
+        work = TINY_MODEL * WORK_PER_SECOND if self._is_native else self._work / 4
+        self._small = SmallModels(self._searches, int(work), per_state)
+        self._exhaust(list(self._ladder), {}, self._work / 2)
+        self._small = usual
+
+    def _narrow_down(self) -> None:
+        """The finding has had its settings lowered. To show that they are necessary is not worth the wait."""

@@ -126,6 +126,11 @@ class ModelSearches:
         self._record.has_failed |= result is None or result.stopped_by != "states"
         return None
 
+    def check_laws(self, model: LargerModel) -> SearchedInstance:
+        """The verdicts on the laws alone. Raises SpecError and OutOfTime."""
+        options = SearchOptions(only=model.start.laws, may_be_short=True, max_seconds=self.require_time())
+        return self._engines.search(model.instantiate(model.start.laws, is_exhaustive=True), options)
+
     def _decide(self, model: LargerModel, instance: Instance, options: SearchOptions) -> SearchedInstance:
         searched = plan.decide(instance, options, self._engines, expected=(), chosen=list_chosen(model))
         return SearchedInstance(excuse_cured(model, searched.result), searched.instance)

@@ -84,6 +84,7 @@ class StartingModel:
     #: The claims of liveness, each with the highest values of budgets and nodes for which the file makes it.
     liveness: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
     scenarios: tuple[core.Scenario, ...] = ()  # those that claim to be impossible in this model
+    laws: tuple[str, ...] = ()
     numbers: tuple[str, ...] = ()  # the constants that are given as a number, and might have been a `bound`
 
 
@@ -134,7 +135,9 @@ class LargerModel:
             settings = [setting for setting in settings if setting.kind != "limit"]
         # A hunt chooses among the file's properties by itself, but not among the claims that are only implied.
         implied = set(model.left_out).difference(prop.name for prop in self.start.spec.properties)
-        return core.Model(model.name, tuple(settings), span=model.span, kept=model.kept, left_out=tuple(sorted(implied)))
+        return core.Model(
+            model.name, tuple(settings), span=model.span, kept=model.kept, left_out=tuple(sorted(implied))
+        )
 
     def write_block(self) -> core.Model:
         """`block` with the changed settings in it, for a caller that takes no overrides."""

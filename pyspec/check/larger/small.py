@@ -16,15 +16,18 @@ from pyspec.model.traces.result import CheckResult
 
 #: To expand a state takes about as long as so many visits of a guided search, which takes only one step from each.
 VISITS_PER_STATE = 4
-MOST_STATES = 1_000_000
+MOST_STATES = 5_000_000
+#: A sample that meets each of its states so often has seen a good part of its model.
+REVISITS = 2
 #: Each model that turns out to be too large wastes a whole budget of states. After so many, no other is tried.
 MOST_FAILURES = 2
 
 
 class SmallModels:
-    """The exhaustive searches of one hunt. Each may take `work`."""
+    """The exhaustive searches of one hunt. Each may take `work`. Without a sample, a state costs `unsampled`."""
 
-    def __init__(self, searches: ModelSearches, work: int) -> None:
+    def __init__(self, searches: ModelSearches, work: int, unsampled: float = 0) -> None:
+        self._unsampled = unsampled
         self._searches = searches
         self._work = work
         self._too_large: list[LargerModel] = []
@@ -35,13 +38,17 @@ class SmallModels:
         """Takes note that a model is too large, and so is each that includes it."""
         self._too_large.append(model)
 
-    def search(self, model: LargerModel, claims: Collection[str]) -> SearchedInstance | None:
-        """The check of a model; None if it is too large, or cannot be searched. Raises OutOfTime."""
+    def search(self, model: LargerModel, claims: Collection[str], left: int = 0) -> SearchedInstance | None:
+        """The check of a model; None if it is too large, or cannot be searched. Raises OutOfTime.
+
+        If its sample suggests that it would finish, it may take the work that is `left` of the hunt.
+        """
         costs = _list_costs(self._searches.samples, model)
-        if not costs or self._failures >= MOST_FAILURES or any(map(model.includes, self._too_large)):
+        is_hopeless = self._failures >= MOST_FAILURES or any(map(model.includes, self._too_large))
+        if is_hopeless or not (costs or self._unsampled):
             return None
-        cost = VISITS_PER_STATE * min(costs)
-        most = min(int(self._work / cost) + 1, MOST_STATES)
+        cost = VISITS_PER_STATE * min(costs) if costs else self._unsampled
+        most = min(int(max(self._work, left * self.is_promising(model)) / cost) + 1, MOST_STATES)
         try:
             searched = self._searches.exhaust(model, claims, most)
         except SpecError:  # such as an `assume` that rules out these sizes; the ladder reports it
@@ -51,6 +58,11 @@ class SmallModels:
             self.rule_out(model)
             self._failures += 1
         return searched
+
+    def is_promising(self, model: LargerModel) -> bool:
+        """Whether its sample suggests that an exhaustive search would finish."""
+        own = self._searches.samples.get(model)
+        return own is not None and own.generated >= REVISITS * own.distinct
 
     def rate_size(self, model: LargerModel) -> float:
         """Lower for a model that is more likely small: the part of a sample's visits that met a new state."""

@@ -31,8 +31,13 @@ def list_starts(
     overrides: Mapping[str, str],
     flaws: tuple[str, ...] = (),
     only: Collection[str] | None = None,
+    *,
+    is_brief: bool = False,
 ) -> list[StartingModel]:
-    """The named model; for a pattern or None, one of each group of peers among the matching or the `ci` models."""
+    """The named model; for a pattern or None, one of each group of peers among the matching or the `ci` models.
+
+    For a brief hunt only bounds grow, other than those of faults.
+    """
     overrides = {setting.removeprefix("budget."): value for setting, value in overrides.items()}
     if name is not None and "*" not in name:
         candidates = [choose_model(spec, name)]
@@ -47,12 +52,28 @@ def list_starts(
         read = _ReadModel.of(spec, model, overrides)
         if all(read.constants != earlier.constants for earlier in chosen):
             chosen.append(read)
-    return [_StartReader(spec, read, overrides, flaws).read(only) for read in chosen]
+    starts = [_StartReader(spec, read, overrides, flaws).read(only) for read in chosen]
+    return list(map(_keep_to_bounds, starts)) if is_brief else starts
 
 
-def can_grow(spec: core.Spec, name: str | None, overrides: Mapping[str, str]) -> bool:
+def _keep_to_bounds(start: StartingModel) -> StartingModel:
+    of_faults = {const.name for const in start.spec.consts if const.counts_faults}
+    bounds = (size for size in start.growing if size.kind == "bound" and size.name not in of_faults)
+    return replace(start, growing=tuple(bounds))
+
+
+def list_untried_crashes(spec: core.Spec) -> list[str]:
+    """The budgets that let the roles crash which are prepared for that, unless a model says how often they do."""
+    models = [*spec.models, *spec.imported_models]
+    stated = [line.name for model in models for line in model.settings if line.kind == "budget"]
+    if any(_name_fault(name) == "crashes" for name in (*stated, *choose_model(spec, None).kept)):
+        return []
+    return _list_implied_crashes(spec)
+
+
+def can_grow(spec: core.Spec, name: str | None, overrides: Mapping[str, str], *, is_brief: bool = False) -> bool:
     """Whether a hunt would have a setting to raise."""
-    return spec.origin is None and any(start.growing for start in list_starts(spec, name, overrides))
+    return spec.origin is None and any(start.growing for start in list_starts(spec, name, overrides, is_brief=is_brief))
 
 
 def _is_meant_safe(spec: core.Spec, model: core.Model) -> bool:
@@ -124,6 +145,19 @@ def _read_number(value: object) -> int | None:
     return None
 
 
+def _list_implied_crashes(spec: core.Spec) -> list[str]:
+    """The budgets for the roles that say what survives the built-in crash."""
+    crashing = [str(action.role) for action in spec.actions if action.fault == "crash"]
+    prepared = [role for role in crashing if _is_prepared(spec, role)]
+    return ["crashes"] if prepared and prepared == crashing else [f"{role}.crashes" for role in prepared]
+
+
+def _is_prepared(spec: core.Spec, role: str) -> bool:
+    """Beside a `restart action`, a stable field tells what that keeps. The built-in crash would skip its code."""
+    telling = [var for var in spec.vars if var.kind != "field"] if _has_own_restart(spec, role) else spec.vars
+    return mentions_crashes(role, telling, (), spec.actions)
+
+
 def _has_own_restart(spec: core.Spec, role: str) -> bool:
     """Outside a role, the first parameter of a `restart action` names the node."""
     sort = next(info.sort for info in spec.roles if info.name == role)
@@ -176,6 +210,7 @@ class _StartReader:
             growing=growing,
             fixed=fixed,
             claims=tuple(self._list_claims(self._safety, only)),
+            laws=tuple(self._list_claims([prop.name for prop in self._spec.properties if prop.kind == "law"], only)),
             unclaimed={name: self._list_unclaimed(name) for name in faults},
             expected=tuple(self._list_expected()),
             liveness={name: self._list_survived(name) for name in self._list_claims(self._liveness, only)},
@@ -208,19 +243,7 @@ class _StartReader:
             lines = [line for block in blocks for line in block if line.kind == "budget"]
             if lines := [line for line in lines if _name_fault(line.name) == fault]:
                 return any(line.name == budget.name and _read_number(line.value) for line in lines)
-        return budget.name in self._list_implied_crashes()
-
-    def _list_implied_crashes(self) -> list[str]:
-        """The budgets for the roles that say what survives the built-in crash."""
-        crashing = [str(action.role) for action in self._spec.actions if action.fault == "crash"]
-        prepared = [role for role in crashing if self._is_prepared(role)]
-        return ["crashes"] if prepared == crashing else [f"{role}.crashes" for role in prepared]
-
-    def _is_prepared(self, role: str) -> bool:
-        """Beside a `restart action`, a stable field tells what that keeps. The built-in crash would skip its code."""
-        spec = self._spec
-        telling = [var for var in spec.vars if var.kind != "field"] if _has_own_restart(spec, role) else spec.vars
-        return mentions_crashes(role, telling, (), spec.actions)
+        return budget.name in _list_implied_crashes(spec)
 
     def _is_kept(self, size: GrowingSetting) -> bool:
         """A premise of the default model, or of an imported protocol, is one of all models. A limit is one model's."""

@@ -21,6 +21,10 @@ from pyspec.model.traces.result import CheckResult, ended_at_violation, name_bou
 class Engines(Protocol):
     """The engines that a caller allows: a `pyspec.check.driver.EngineChoice`."""
 
+    @property
+    def is_native(self) -> bool:
+        """Whether the native engine may run."""
+
     def search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """Runs one of them, with as much room as the instance needs."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from pyspec.base.diagnostics import NO_MODEL, Diagnostic, Remedy
 from pyspec.base.source import Span
@@ -73,18 +73,22 @@ def to_json(diagnostic: Diagnostic) -> DiagnosticReport:
     return report
 
 
-def from_json(report: DiagnosticReport) -> Diagnostic:
-    """The inverse of `to_json` (for cached reports)."""
+def read_span(report: Mapping[str, Any]) -> Span:
+    """The place of a diagnostic or a property."""
     start = report.get("line") or 0, report.get("column") or 0
     end = report.get("end_line") or 0, report.get("end_column") or 0
-    span = Span(report["file"] or "<none>", *start, *end)
+    return Span(report["file"] or "<none>", *start, *end)
+
+
+def from_json(report: DiagnosticReport) -> Diagnostic:
+    """The inverse of `to_json` (for cached reports)."""
     notes = tuple(
         (note["message"], Span(note["file"], note["line"], note["column"])) for note in report.get("notes", ())
     )
     return Diagnostic(
         report["code"],
         report["message"],
-        span,
+        read_span(report),
         report["hint"],
         report["severity"],
         notes,

@@ -25,6 +25,7 @@ _OF_MAIN = (
     "seed",
     "scenarios",
     "not_tried",
+    "further",
     "growth",
     "expectations",
 )

@@ -22,6 +22,7 @@ ENDED = "the search ended at a violation in another model"
 def of_no_hunt(seed: int, reason: str, *, excused: bool = True) -> LargerReport:
     """The report on a hunt that did not take place."""
     return {
+        "is_brief": False,
         "seed": seed,
         "seconds": 0.0,
         "cached": False,
@@ -39,7 +40,7 @@ def of_no_hunt(seed: int, reason: str, *, excused: bool = True) -> LargerReport:
 def join_larger(report: Report, larger: LargerReport) -> Report:
     """The report with a hunt. Its counts stay those of the model, and a violation takes the place of its verdict."""
     notes = [*report.get("notes", ()), *larger["notes"]]
-    if larger["sampled"]:
+    if larger["sampled"] and not larger["is_brief"]:
         models = plural(len(larger["sampled"]), "larger model")
         notes.append(f"hunted in {models} for {duration(larger['seconds'])}, with seed {larger['seed']}")
     warned = set(map(_place, report["warnings"]))
@@ -49,10 +50,11 @@ def join_larger(report: Report, larger: LargerReport) -> Report:
         "notes": notes,
         "warnings": [*report["warnings"], *(one for one in larger["warnings"] if _place(one) not in warned)],
         "cached": report["cached"] and (larger["cached"] or not larger["seconds"]),
-        "checked": [*report["checked"], *summarize_checked(larger)],
-        "assumed": [*report["assumed"], *larger["assumed"]],
-        "skipped": [*report["skipped"], *larger["skipped"]],
     }
+    if not larger["is_brief"]:  # nobody has asked for that one, so it gets a row and keeps its lists to itself
+        joined["checked"] = [*report["checked"], *summarize_checked(larger)]
+        joined["assumed"] = [*report["assumed"], *larger["assumed"]]
+        joined["skipped"] = [*report["skipped"], *larger["skipped"]]
     if larger["found"]:
         return _with_finding(joined, larger["found"])
     return {**joined, "stopped_by": "interrupt", "verdict": "incomplete"} if larger["interrupted"] else joined

@@ -26,13 +26,19 @@ def summarize_checked(larger: LargerReport) -> list[CheckedFields]:
     ]
 
 
-def count_models(larger: LargerReport) -> str:
-    """As in `2 larger ones and samples of 9 more`."""
-    sampled = sum(model["evidence"] == "sampled" for model in larger["sampled"])
-    searched = len(larger["sampled"]) - sampled
+def describe_by_evidence(larger: LargerReport) -> dict[Evidence, str]:
+    """The extent of the models that have each kind of evidence."""
+    kinds = sorted({model["evidence"] for model in larger["sampled"]})
+    return {kind: _describe_models([one for one in larger["sampled"] if one["evidence"] == kind]) for kind in kinds}
+
+
+def count_models(evidence: Sequence[Evidence]) -> str:
+    """As in `2 other models and samples of 9 more`."""
+    searched = evidence.count("exhaustive")
+    sampled = len(evidence) - searched
     if not searched:
-        return f"samples of {plural(sampled, 'larger one')}"
-    return plural(searched, "larger one") + (f" and samples of {sampled} more" if sampled else "")
+        return f"samples of {plural(sampled, 'other model')}"
+    return plural(searched, "other model") + (f" and samples of {sampled} more" if sampled else "")
 
 
 def _describe_models(models: Sequence[LargerModelReport]) -> str:

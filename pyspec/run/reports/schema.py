@@ -219,11 +219,19 @@ class SavedRunsReport(TypedDict):
 
 
 class UntriedFields(TypedDict):
-    """What the file offers beyond the model that was searched."""
+    """What lies beyond the models that were searched."""
 
-    models: list[str]
-    crashes: bool  # whether no node crashes although a field is `stable`
+    models: NotRequired[list[str]]  # those of the file for which a plain check had no work left
     larger: NotRequired[list[str]]  # the options that hunt in larger models, if a setting can grow
+
+
+class ModelRow(TypedDict):
+    """A model that a plain `check` has searched after the default one."""
+
+    name: str  # or the settings with which it differs from the default one
+    verdict: str  # a word of the text, such as "holds" or, for a part of the states, "no violation"
+    evidence: Evidence
+    distinct: int
 
 
 class LargerModelReport(TypedDict):
@@ -264,8 +272,9 @@ class LargerRankReport(TypedDict):
 
 
 class LargerReport(ScopeFields):
-    """The hunt of `check --larger`."""
+    """The hunt of `check --larger`, or that of a plain `check`."""
 
+    is_brief: bool  # the latter, which raises only bounds
     seed: int
     seconds: float
     cached: bool
@@ -296,6 +305,7 @@ class ContextFields(TypedDict):
     notes: NotRequired[list[str]]
     scenarios: NotRequired[list[str]]  # the names of those that are declared, if any
     not_tried: NotRequired[UntriedFields]
+    further: NotRequired[list[ModelRow]]
     larger: NotRequired[LargerReport]
     hunted: NotRequired[bool]  # a guided search beside this one found a counterexample
     growth: NotRequired[GrowthReport]  # if it did not finish
@@ -309,6 +319,24 @@ class ContextFields(TypedDict):
 
 class Report(EngineReport, ContextFields, ScopeFields):
     """The report on one model, with what it checked, assumed and skipped."""
+
+
+class FurtherModelReport(TypedDict):
+    """The search of a model that follows the default one."""
+
+    name: str
+    evidence: Evidence
+    distinct: int
+    report: Report | None  # if it is a model of the file, and was decided or has failed
+    doubts: list[DiagnosticReport]  # otherwise
+
+
+class FurtherReport(TypedDict):
+    """All that a plain `check` does after the default model."""
+
+    models: list[FurtherModelReport]
+    unsearched: list[str]  # the models of the file for which no work was left
+    larger: LargerReport | None  # the hunt with higher bounds
 
 
 class FailureReport(TypedDict):

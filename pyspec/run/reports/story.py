@@ -9,6 +9,7 @@ from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.doubts import list_doubts
+from pyspec.run.reports.further import is_of_further_model, list_rows
 from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.larger_extent import count_models
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -210,11 +211,12 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     """The last line: the verdict in a sentence."""
     code = exit_code(report, strict=strict)
     cached = " (cached)" if report["cached"] else ""
+    place = _name_failing_model(report) + cached
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
     if report["errors"] and report["verdict"] == "unknown":
         return Line(f"failed: a flaw changes nothing{cached}", "bold red")
     if report["errors"]:
-        return Line(f"error: the specification has an evaluation error{cached}", "bold red")
+        return Line(f"error: the specification has an evaluation error{place}", "bold red")
     if code == exits.BUDGET and report.get("guided") and not report["stopped_by"]:
         other = " other than the expected" if violated else ""
         return Line(f"unknown: no violation{other} in {plural(report['distinct'], 'state')}; no proof", "bold yellow")
@@ -238,10 +240,10 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         why = STOPS.get(str(report["stopped_by"]), "the search did not finish")
         return Line(f"incomplete: {why}; the results above cover only the states seen so far{cached}", "bold yellow")
     if code == exits.FAILED and (unexpected := unexpected_violations(report)):
-        return Line(f"violated: {plain(name_within(unexpected, 2 * LAST_NAMES))}{cached}", "bold red")
+        return Line(f"violated: {plain(name_within(unexpected, 2 * LAST_NAMES))}{place}", "bold red")
     if code == exits.FAILED:
         why = "an expectation is not met" if exit_code(report) else f"strict: {_strict_reason(report)}"
-        return Line(f"failed: {why}{cached}", "bold red")
+        return Line(f"failed: {why}{place}", "bold red")
     if violated:
         return Line(f"as expected, violated: {plain(name_within(violated, 2 * LAST_NAMES))}{cached}", "bold green")
     names = report.get("asked") or [p["name"] for p in report["properties"]]
@@ -261,9 +263,19 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = _name_checked(report)
-    if "larger" in report and report["larger"]["sampled"] and not report["larger"]["notes"]:
-        scope += f", and in {count_models(report['larger'])}"
+    is_hunted = "larger" in report and not report["larger"]["notes"]  # a note tells of a violation
+    others = [*report.get("further", ()), *(report["larger"]["sampled"] if is_hunted else ())]
+    if others:
+        scope += f", and in {count_models([model['evidence'] for model in others])}"
     return Line(f"holds: {which}, in {what} of the model{scope}{cached}", "bold green")
+
+
+def _name_failing_model(report: Report) -> str:
+    """Empty if that is the model which the user has asked for."""
+    if found := get_finding(report):
+        settings = ", ".join(found["needs"].values())
+        return plain(f", with {settings}" if settings else f", in model {found['model']}")
+    return plain(f", in model {report['model']}") if is_of_further_model(report) else ""
 
 
 def _name_checked(report: Report) -> str:
@@ -335,16 +347,27 @@ def _write_verdicts(out: Printer, report: Report) -> None:
     # The line SKIPPED names the undecided ones, with the reason.
     undecided = {claim.claim for claim in VerdictScope.from_json(report).unexcused}
     repeated = [p for p in report["properties"] if p["verdict"] == "incomplete" and p["name"] in undecided]
+    found = get_finding(report)
     for prop in list_unsettled(report):
-        if len(repeated) > MAX_NAMED and prop in repeated:
+        # What holds here may be false in the model of a hunt's counterexample.
+        if (len(repeated) > MAX_NAMED and prop in repeated) or (found and prop["verdict"] == "holds"):
             continue
-        out.print(wrap(property_line(prop, width, report["file"])))
+        place = _name_failing_model(report) if found and prop == found["property"] else ""
+        out.print(wrap(Line.assemble(property_line(prop, width, report["file"]), place)))
 
 
 def write(
     out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
 ) -> None:
     """Writes the whole report. `untried` is a line on what the whole run has left out of the file."""
+    write_opening(out, report)
+    for row in list_rows(report):
+        out.print(row)
+    write_ending(out, report, strict=strict, untried=untried, told=told)
+
+
+def write_opening(out: Printer, report: Report) -> None:
+    """Writes what the search of the report's own model has found."""
     out.print(wrap(heading(report)))
     out.print(wrap(f"  {numbers(report)}"))
     for note in [*reductions(report), *report.get("notes", [])]:
@@ -362,6 +385,12 @@ def write(
     in_heading.append(plural(report["distinct"], "state"))
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if is_clean else None
     write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
+
+
+def write_ending(
+    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
+) -> None:
+    """Writes the warnings, the counterexamples and the verdict."""
     if untried:
         out.print(wrap(Line(f"  {untried}", "yellow")))
     write_tests(out, report)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
+from pyspec.run.reports.further import is_of_further_model, list_rows
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, only_searched
@@ -16,7 +17,7 @@ from pyspec.run.reports.text import Line, Printer, Transcript, plain
 from pyspec.run.reports.untried import describe_untried
 
 if TYPE_CHECKING:
-    from pyspec.run.reports.schema import DiagnosticReport, FlawGroup, ModelReport
+    from pyspec.run.reports.schema import DiagnosticReport, FlawGroup, ModelReport, Report
 
 COLUMNS = ("protocol", "model", "result", "states", "depth", "time", "")
 
@@ -47,8 +48,8 @@ def in_short(reports: Sequence[ModelReport], group: FlawGroup | None, strict: bo
     if any(codes) or any(report["warnings"] for report in searched):
         return None
     line = Line(f"{plain(reports[0]['protocol'])}: {_count_all(reports, [group] if group else [])}")
-    if untried := describe_untried(searched):
-        line = Line.assemble(line, (f"; {untried}", "dim"))
+    if unsearched := searched[0].get("not_tried", {}).get("models"):
+        line = Line.assemble(line, (f"; not tried: {plural(len(unsearched), 'model')}", "dim"))
     # A model often exercises only a part of a protocol, and an importer only a part of what it imports.
     fired = {action["name"] for report in searched for action in report["actions"] if action["fired"]}
     own = {
@@ -62,6 +63,8 @@ def _count_all(reports: Sequence[ModelReport], flawed: Sequence[FlawGroup]) -> s
     text = plural(sum(report["distinct"] for report in only_searched(reports)), "state")
     if len(reports) > 1:
         text += f" in {len(reports)} models"
+    if further := sum(len(report.get("further", ())) for report in only_searched(reports)):
+        text += f", {plural(further, 'further model')}"
     if larger := sum(len(report["larger"]["sampled"]) for report in only_searched(reports) if "larger" in report):
         text += f", {plural(larger, 'larger model')} hunted"
     if caught := sum(len(group["flaws"]) for group in flawed):
@@ -99,13 +102,40 @@ def write(
         story.write(out, report, strict=strict, untried=untried, told=told)
 
 
-def write_models(out: Transcript, reports: Sequence[ModelReport], strict: bool) -> None:
-    """Writes the reports of one file. If they all pass, the last one names what none of them tried."""
-    has_passed = not any(exit_code(report, strict=strict) for report in reports)
-    for number, report in enumerate(reports):
-        is_last_pass = has_passed and report is reports[-1]
-        untried = describe_untried(only_searched(reports), with_command=True) if is_last_pass else ""
-        write(out, report, strict, untried, list_file_warnings(reports[:number]))
+class Narrator:
+    """Writes the reports of one file after another. A plain check that passes so far is written while it goes on."""
+
+    def __init__(self, out: Transcript, strict: bool) -> None:
+        self.out = out
+        self.strict = strict
+        self._rows: int | None = None  # those that are written, once the default model is
+
+    def write_so_far(self, report: Report) -> None:
+        """Writes what is new. A doubt must wait, since a later model may settle it."""
+        if exit_code(report):
+            return
+        if self._rows is None:
+            story.write_opening(self.out, report)
+        rows = list(list_rows(report))
+        for row in rows[self._rows :]:
+            self.out.print(row)
+        self._rows = len(rows)
+
+    def write_models(self, reports: Sequence[ModelReport]) -> None:
+        """Writes the rest. If all pass, the last report says how to try larger models."""
+        has_passed = not any(exit_code(report, strict=self.strict) for report in reports)
+        for number, report in enumerate(reports):
+            untried = describe_untried(only_searched(reports)) if has_passed and report is reports[-1] else ""
+            if self._rows is None or report["verdict"] == "error":
+                write(self.out, report, self.strict, untried, list_file_warnings(reports[:number]))
+                continue
+            for row in list(list_rows(report))[self._rows :]:
+                self.out.print(row)
+            if is_of_further_model(report):
+                self.out.print()
+                story.write_opening(self.out, report)
+            story.write_ending(self.out, report, strict=self.strict, untried=untried)
+        self._rows = None
 
 
 def list_file_warnings(reports: Sequence[ModelReport]) -> list[DiagnosticReport]:

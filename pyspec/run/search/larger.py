@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.run.reports.schema import LargerReport, Report
 
-#: A violation of one of these is the bug itself. A helper, a lemma, a goal or a count also fails after a harmless edit.
-GUARANTEES = ("invariant", "initially", "step", "deadlock_free")
+#: Like a helper, these also fail after a harmless edit. A violation of any other kind is the bug itself.
+SUPPORTING = {"lemma", "refines", "reachable", "scenario"}
 #: What a model gets before the hunt. The states cover the library's `ci` models; the seconds are for costly states.
 FIRST_STATES = 1_000_000
 FIRST_SECONDS = 10.0
@@ -107,7 +107,7 @@ def add_larger(
 
 def _is_large(report: Report) -> bool:
     """Whether a search takes more than the work before a hunt. The cache may have it whole, and must change no hunt."""
-    is_cut_short = bool(report["stopped_by"]) or _has_too_many_sets(report)
+    is_cut_short = bool(report["stopped_by"]) or has_too_many_sets(report)
     return is_cut_short or report["distinct"] > FIRST_STATES or report["seconds"] > FIRST_SECONDS
 
 
@@ -118,7 +118,7 @@ def _join(reports: Sequence[Report], larger: LargerReport) -> list[Report]:
     return [join_larger(report, larger) if report is chosen else report for report in reports]
 
 
-def _has_too_many_sets(report: Report) -> bool:
+def has_too_many_sets(report: Report) -> bool:
     """Whether a search has ended at a choice among too many sets. A hunt tries fewer of them."""
     from pyspec.model.data.operators import TOO_MANY_SUBSETS
 
@@ -129,15 +129,15 @@ def shows_bug(report: Report) -> bool:
     """Whether a search has found what a hunt would look for."""
     broken = set(unexpected_violations(report)).difference(report.get("helpers", ()))
     kinds = {prop["kind"] for prop in report["properties"] if prop["name"] in broken}
-    has_error = report["verdict"] == "violated" and bool(report["errors"]) and not _has_too_many_sets(report)
-    return has_error or not kinds.isdisjoint(GUARANTEES)
+    has_error = report["verdict"] == "violated" and bool(report["errors"]) and not has_too_many_sets(report)
+    return has_error or not kinds <= SUPPORTING
 
 
 def _cached_or_hunt(
     request: Request, unfinished: Sequence[str], progress: ProgressLine | None, spec: core.Spec | None
 ) -> LargerReport:
     if reason := source_of(request.path).why_fixed_size:
-        return of_no_hunt(request.seed, reason)
+        return of_no_hunt(request.seed, reason, excused=False)
     if request.ranks is not None:
         return _hunt_on_ranks(request.ranks, request, unfinished, progress)
     # How far a hunt gets in a given time depends on the machine. Its memory decides the size of its tables.

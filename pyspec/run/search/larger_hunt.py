@@ -12,7 +12,7 @@ from pyspec.base.resources import processors
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, duration
 from pyspec.check.claims import BUDGETS, claims_of, scope_of_search
-from pyspec.check.larger.hunt import LargerHunt
+from pyspec.check.larger.hunt import BriefHunt, LargerHunt
 from pyspec.check.larger.lowering import LargerFinding
 from pyspec.check.larger.model_line import choose_name, write_model_line
 from pyspec.check.larger.record import HuntRecord
@@ -45,14 +45,20 @@ def hunt_and_report(
     unfinished: Collection[str] = (),
     rivals: Rivals | None = None,
 ) -> tuple[LargerReport, bool]:
-    """The report, and whether another machine would give the same. The `unfinished` models are hunted as well."""
-    starts = list_starts(spec, request.model, dict(request.consts), request.flaws, request.only)
+    """The report, and whether another machine would give the same. The `unfinished` models are hunted as well.
+
+    Without `request.larger` the hunt is brief: it raises only bounds, and does `request.max_work`.
+    """
+    is_brief = not request.larger
+    starts = list_starts(spec, request.model, dict(request.consts), request.flaws, request.only, is_brief=is_brief)
     if not any(start.growing for start in starts):
         reason = ", ".join(f"{name} ({why})" for name, why in starts[0].fixed.items())
         reason = reason or "there is no `bound`, sort, role or budget"
         reason += f"; {', '.join(numbers)}: {STAYS}" if (numbers := _list_numbers(starts)) else ""
         return of_no_hunt(request.seed, f"nothing can grow: {reason}"), True
-    if not _has_compiler():
+    if is_brief and request.engine != "python" and not has_compiler():
+        return hunt_and_report(replace(request, engine="python"), spec, progress)[0], False
+    if not is_brief and not has_compiler():
         return of_no_hunt(request.seed, "they need the native engine, and so a C compiler", excused=False), False
     began = time.monotonic()
     record = _hunt(starts, request, progress, unfinished, rivals)
@@ -62,6 +68,7 @@ def hunt_and_report(
     assumed = (SPARED,) if is_spared else ()
     scope = VerdictScope(tuple(claim for claims in checked.values() for claim in claims), assumed, tuple(skipped))
     report: LargerReport = {
+        "is_brief": is_brief,
         "seed": request.seed,
         "seconds": round(time.monotonic() - began, 3),
         "cached": False,
@@ -77,7 +84,8 @@ def hunt_and_report(
     return report, not (record.is_interrupted or record.has_failed)
 
 
-def _has_compiler() -> bool:
+def has_compiler() -> bool:
+    """Whether the native engine can run here."""
     if not system.is_posix():
         return False
     from pyspec.native.search.build import available
@@ -115,7 +123,8 @@ def _hunt(
     with AheadCompiler(request.threads or processors()) as compiler:
         options = replace(request, progress=show_states)
         engines = replace(choose_engines(request), interprets_small=request.engine == "auto")
-        return LargerHunt(starts, options, engines, begin_model, request.without, unfinished, rivals).run()
+        hunt = LargerHunt if request.larger else BriefHunt
+        return hunt(starts, options, engines, begin_model, request.without, unfinished, rivals).run()
 
 
 def _of_model(model: LargerModel, result: CheckResult, checked: Sequence[CheckedClaim]) -> LargerModelReport:
@@ -149,7 +158,7 @@ def _of_finding(finding: LargerFinding, request: Request) -> LargerFindingReport
 
 
 def _list_options(request: Request) -> list[str]:
-    options = [*request.list_instance_options(), "--larger"]
+    options = [*request.list_instance_options(), *["--larger"] * request.larger]
     options += [word for name in request.only or () for word in ("--property", name)]
     options += ["--seed", str(request.seed)] if request.seed else []
     options += ["--max-seconds", f"{request.max_seconds:g}"] if request.max_seconds else []

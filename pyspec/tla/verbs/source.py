@@ -33,7 +33,7 @@ class TlaSource(SpecSource):
 
     is_translated = True
     packages = PACKAGES
-    why_fixed_size = "nothing can grow: a TLA+ module does not say which constants are sizes"
+    why_fixed_size = "a TLA+ module does not say which constants are sizes; choose larger ones with -c NAME=N"
     path: TlaModel
 
     def __init__(self, path: str) -> None:

@@ -1,0 +1,85 @@
+"""Joins the models that a plain `check` searches after the default one into one report, with a row for each."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from pyspec.base.words import plural
+from pyspec.run.reports import exits
+from pyspec.run.reports.doubts import admit_doubts, list_doubts
+from pyspec.run.reports.larger import join_larger
+from pyspec.run.reports.larger_extent import describe_by_evidence
+from pyspec.run.reports.outcomes import label
+from pyspec.run.reports.report import exit_code
+from pyspec.run.reports.text import Line, plain, wrap
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.schema import FurtherModelReport, FurtherReport, ModelRow, Report
+
+NAME_COLUMNS = 20
+_STYLES = {"holds": "green", "as expected": "green", "no violation": ""}
+_EXTENTS = {"exhaustive": "in all {}", "bounded": "in the first {}", "sampled": "in a sample of {}"}
+
+
+def join_further(first: Report, further: FurtherReport, *, is_fresh: bool = False) -> Report:
+    """The report on the model with the worst outcome, which for a pass is the default one. It has all doubts."""
+    if further["larger"] is not None:
+        first = join_larger(first, further["larger"])
+    models = further["models"]
+    first, *others = admit_doubts([first, *(model["report"] for model in models if model["report"])])
+    by_name = {report["model"]: report for report in others}
+    codes = [exit_code({**report, "doubts": []}) for report in (first, *others)]
+    worst = next((report for report in others if report["stopped_by"] == "interrupt"), None)
+    worst = worst or (first, *others)[codes.index(exits.worst(codes))]
+    doubts = list_doubts(first)
+    for model in models:
+        for doubt in (*model["doubts"], *list_doubts(by_name.get(model["name"], {}))):
+            if doubt not in doubts:
+                is_elsewhere = model["report"] is not None and by_name[model["name"]] is not worst
+                place = f"in model {model['name']}, " if is_elsewhere else ""
+                doubts.append({**doubt, "message": place + doubt["message"]})
+    rows = [_make_row(model, by_name.get(model["name"])) for model in models]
+    is_cached = first["cached"] and not (is_fresh and (models or further["larger"]))
+    joined: Report = {**worst, "doubts": doubts, "further": rows, "cached": is_cached}
+    if further["unsearched"]:
+        joined["not_tried"] = {**joined["not_tried"], "models": further["unsearched"]}
+    return admit_doubts([joined])[0]
+
+
+def _make_row(model: FurtherModelReport, report: Report | None) -> ModelRow:
+    if report is not None:
+        verdict = label(report, exit_code(report))
+        verdict = "as expected" if verdict == "violated" and not exit_code(report) else verdict
+    elif model["doubts"]:
+        verdict = "unknown"
+    else:
+        verdict = "holds" if model["evidence"] == "exhaustive" else "no violation"
+    return {
+        "name": model["name"],
+        "verdict": verdict,
+        "evidence": model["evidence"],
+        "distinct": model["distinct"],
+    }
+
+
+def is_of_further_model(report: Report) -> bool:
+    """Whether the report of a plain check is about another model than the default one."""
+    return any(row["name"] == report["model"] for row in report.get("further", ()))
+
+
+def list_rows(report: Report) -> Iterator[Line]:
+    """A line for each further model but that of the report itself."""
+    for row in report.get("further", ()):
+        if row["name"] != report["model"]:
+            title = f"with {row['name']}" if "<=" in row["name"] else f"model {row['name']}"
+            extent = _EXTENTS[row["evidence"]].format(plural(row["distinct"], "state"))
+            style = _STYLES.get(row["verdict"], "yellow")
+            yield Line.assemble(f"  {plain(title):<{NAME_COLUMNS}}  ", (row["verdict"], style), f" {extent}")
+    if "larger" in report and report["larger"]["is_brief"] and not report["larger"]["found"]:
+        for evidence, extent in describe_by_evidence(report["larger"]).items():
+            verdict = "no violation" if evidence == "sampled" else "holds"
+            title = f"  {'higher bounds':<{NAME_COLUMNS}}  "
+            yield wrap(
+                Line.assemble(title, (verdict, _STYLES[verdict]), f" {_EXTENTS[evidence].format(plain(extent))}")
+            )

@@ -1,0 +1,177 @@
+"""What a plain `check` does once the default model holds: the file's other models, higher bounds, and one crash."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING, cast
+
+from pyspec.base.diagnostics import Diagnostic, Remedy
+from pyspec.run.reports import exits
+from pyspec.run.reports.diagnostics import read_span, to_json
+from pyspec.run.reports.doubts import VACUOUS, list_doubts
+from pyspec.run.reports.further import join_further
+from pyspec.run.reports.report import exit_code, violated_runs
+from pyspec.run.search import cache, runner
+from pyspec.run.search.request import Request
+from pyspec.run.search.source import source_of
+
+if TYPE_CHECKING:
+    from pyspec.run.reports.progress import ProgressLine
+    from pyspec.run.reports.schema import DiagnosticReport, FurtherModelReport, FurtherReport, Report
+
+#: All of it, in seconds of a typical core. Loading, replaying and judging come on top.
+WORK = 11.0
+#: The part that stays for higher bounds, however many models the file has.
+FOR_BOUNDS = 0.25
+#: What a model gets beyond compiling, even if later ones then get less. A smaller search is not worth the compiler.
+LEAST_SHARE = 0.6
+#: Takes the report so far.
+OnReport = Callable[["Report"], object]
+
+
+def goes_on(request: Request, report: Report) -> bool:
+    """Whether the user has left the scope to pyspec, and the default model is searched without a failure."""
+    has_chosen = request.model or request.consts or request.flaws or request.only
+    is_sample = request.guided or request.bitstate
+    has_failed = exit_code(report) not in (exits.OK, exits.BUDGET) or report["stopped_by"]
+    return not (has_chosen or is_sample or has_failed or source_of(request.path).is_translated)
+
+
+def add_further(first: Report, asked: Request, progress: ProgressLine | None, on_report: OnReport | None) -> Report:
+    """The report on the default model with all that follows it. Raises SpecError."""
+    # The other options say how to search the model that the user has in mind, or where to save it.
+    request = Request(asked.path, engine=asked.engine, use_cache=asked.use_cache, larger=asked.larger)
+    request = replace(request, threads=1 if asked.ranks else asked.threads, symmetry=asked.symmetry)
+    request = replace(request, memory=asked.memory, max_states=asked.max_states, max_seconds=asked.max_seconds)
+    is_cacheable = request.use_cache and not (request.memory or request.max_states or request.max_seconds)
+    name = cache.key_of_search(request.path, {"with": "further", **request.decides()}) if is_cacheable else None
+    if name and (stored := cache.load(name)):
+        return join_further(first, cast("FurtherReport", stored))
+    searches = _FurtherSearches(first, request.deduct(first["seconds"]), progress, on_report)
+    further = searches.run()
+    if name and searches.is_repeatable:
+        runner.remember(name, further, searches.spec)
+    return join_further(first, further, is_fresh=True)
+
+
+class _FurtherSearches:
+    def __init__(
+        self, first: Report, request: Request, progress: ProgressLine | None, on_report: OnReport | None
+    ) -> None:
+        from pyspec.run.search.rationed import RationedSearches
+
+        self.spec = runner.load(request.path)
+        self._first = first
+        self._request = replace(request, larger=False)
+        self._has_hunted = request.larger  # that hunt has had the higher bounds and the crash
+        self._progress = progress
+        self._on_report = on_report or (lambda _: None)
+        self._began = time.monotonic()
+        # Half of a time limit, since this machine may be slower than the typical one.
+        self._work = min(WORK, (request.max_seconds or 2 * WORK) / 2)
+        self._rationed = RationedSearches(self.spec, request.engine, progress)
+        self._further: FurtherReport = {"models": [], "unsearched": [], "larger": None}
+        self.is_repeatable = True
+
+    def run(self) -> FurtherReport:
+        """Searches until something fails."""
+        from pyspec.check.larger.starts import can_grow, list_untried_crashes
+        from pyspec.model.instances.instance import choose_model
+
+        others = [model for model in self.spec.models if not model.module and model.name != self._first["model"]]
+        crashes = [] if self._has_hunted else list_untried_crashes(self.spec)
+        has_bounds = not self._has_hunted and can_grow(self.spec, None, {}, is_brief=True)
+        if others or crashes or has_bounds:
+            self._on_report(join_further(self._first, self._further))
+        untested = set(choose_model(self.spec, None).left_out)
+        for number, model in enumerate(others):
+            share = self._share(len(others) - number + bool(crashes), has_bounds)
+            # However little work is left, each claim gets a model.
+            if share < self._rationed.compiling + LEAST_SHARE and untested.issubset(model.left_out):
+                self._further["unsearched"].append(model.name)
+                continue
+            untested.intersection_update(model.left_out)
+            report = self._rationed.search(replace(self._ask(), model=model.name), max(share, LEAST_SHARE))
+            if not self._add(_describe_model(model.name, report)):
+                return self._further
+        if crashes and not self._add(self._try_crash(crashes, max(self._share(1, has_bounds), LEAST_SHARE))):
+            return self._further
+        if has_bounds:
+            self._raise_bounds()
+        return self._further
+
+    def _ask(self) -> Request:
+        return self._request.deduct(time.monotonic() - self._began)
+
+    def _share(self, waiting: int, has_bounds: bool) -> float:
+        """The work for the next model. Higher bounds get as much as two models, and what the models leave."""
+        left = self._work - self._rationed.spent
+        fair = max(left / (waiting + 2 * has_bounds), self._rationed.compiling + LEAST_SHARE)
+        return min(fair, left - has_bounds * FOR_BOUNDS * self._work)
+
+    def _add(self, model: FurtherModelReport) -> bool:
+        """Returns whether to go on."""
+        self._further["models"].append(model)
+        self.is_repeatable = self._rationed.is_repeatable
+        so_far = join_further(self._first, self._further)
+        self._on_report(so_far)
+        return exit_code(so_far) != exits.FAILED and so_far["stopped_by"] != "interrupt"
+
+    def _try_crash(self, budgets: list[str], work: float) -> FurtherModelReport:
+        """Neither progress nor deadlock is checked, since few protocols promise to go on after any crash."""
+        from pyspec.model.traces.result import SAFETY
+
+        others = {prop.name for prop in self.spec.properties if prop.kind not in SAFETY} | {"deadlock_free"}
+        others |= {prop["name"] for prop in self._first["properties"] if prop["verdict"] == "violated"}
+        request = replace(self._ask(), consts=tuple((name, "1") for name in budgets), without=tuple(sorted(others)))
+        report = self._rationed.search(request, work)
+        model = _describe_model(", ".join(f"{name} <= 1" for name in budgets), report)
+        if report["stopped_by"] == "interrupt":
+            return model
+        has_failed = model["report"] is not None and exit_code(report) == exits.FAILED
+        return {**model, "report": None, "doubts": [_doubt_crash(report, budgets)] if has_failed else []}
+
+    def _raise_bounds(self) -> None:
+        from pyspec.check.options import WORK_PER_SECOND
+        from pyspec.run.search.larger_hunt import hunt_and_report
+
+        work = max(self._work - self._rationed.spent, FOR_BOUNDS * self._work)
+        request = replace(self._ask(), max_work=int(work * WORK_PER_SECOND))
+        self._further["larger"], is_lasting = hunt_and_report(request, self.spec, self._progress)
+        self.is_repeatable &= is_lasting
+
+
+def _describe_model(name: str, report: Report) -> FurtherModelReport:
+    from pyspec.run.search.rationed import is_decided
+
+    counts = is_decided(report) or report["stopped_by"] == "interrupt"
+    return {
+        "name": name,
+        "evidence": "sampled" if report.get("guided") else "bounded" if report["stopped_by"] else "exhaustive",
+        "distinct": report["distinct"],
+        "report": report if counts else None,
+        # A part of the states cannot show that a claim is vacuous.
+        "doubts": [] if counts else [doubt for doubt in list_doubts(report) if doubt["code"] != VACUOUS],
+    }
+
+
+def _doubt_crash(report: Report, budgets: list[str]) -> DiagnosticReport:
+    """The author may know that no node crashes, or that this one does harm."""
+    violated = next(iter(violated_runs(report)), None)
+    trace = violated["trace"] if violated else report["error_trace"]
+    failure = f"{violated['name']} is violated" if violated else report["errors"][0]["message"]
+    place = violated or report["errors"][0]
+    once, never = (", ".join(f"{name} <= {number}" for name in budgets) for number in (1, 0))
+    hint = f"if nodes may crash, this is a bug, and `{once}` in the model shows it\n{trace['text'] if trace else ''}"
+    doubt = Diagnostic(
+        "U0809",
+        f"after one crash, {failure}; no model says whether nodes crash",
+        read_span(place),
+        hint.rstrip(),
+        "unknown",
+        claim=violated["name"] if violated else None,
+        remedy=Remedy(never, report["model"]),
+    )
+    return to_json(doubt)

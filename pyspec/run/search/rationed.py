@@ -1,0 +1,116 @@
+"""Searches a model with a given amount of work: exhaustively if that suffices, and else by a sample.
+
+Work is counted in seconds of a typical core, and never timed, so every machine gets as far. An exhaustive search does
+not count its work, and the cost of a state differs by a factor of thousands among protocols. So the first sample of a
+file measures that cost, and from it follows a budget of states.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from pyspec.check.costs import rate_compiling, rate_interpreting
+from pyspec.check.options import WORK_PER_SECOND
+from pyspec.model.instances.instance import choose_model
+from pyspec.run.reports import exits
+from pyspec.run.reports.report import exit_code
+from pyspec.run.search import runner
+from pyspec.run.search.larger import has_too_many_sets
+from pyspec.run.search.larger_hunt import has_compiler
+
+if TYPE_CHECKING:
+    from pyspec.lang import core
+    from pyspec.run.reports.progress import ProgressLine
+    from pyspec.run.reports.schema import Report
+    from pyspec.run.search.request import Request
+
+#: The states that a model may have before their cost is known; more if it pins its count, since its author has run it.
+FIRST_STATES, FIRST_PINNED = 20_000, 300_000
+#: What such a state is taken to cost. Most protocols of the library are within a factor of three.
+USUAL_STATE = 5e-6
+#: To expand a state takes about as long as so many visits of a sample, which takes only one step from each.
+VISITS_PER_STATE = 2
+#: The part of a model's work that goes into its sample, within limits. Longer ones are for `--guided`.
+SAMPLE, LEAST_SAMPLE, MOST_SAMPLE = 0.4, 0.2, 3.0
+#: For a model that is so small that the interpreter searches it in less time than the compiler would need.
+TINY = 0.1
+#: Ends a search whose states cost far more than the sample's did. Such a result is not the same on every machine.
+LONGEST_SEARCH = 30.0
+
+
+def is_decided(report: Report) -> bool:
+    """Whether a search has found a failure, or has seen all that its model has."""
+    if has_too_many_sets(report):
+        return False
+    is_cut_short = report["stopped_by"] or report.get("guided")
+    return exit_code({**report, "expectations": []} if is_cut_short else report) == exits.FAILED or not is_cut_short
+
+
+class RationedSearches:
+    """The searches of the models of one file."""
+
+    def __init__(self, spec: core.Spec, engine: str, progress: ProgressLine | None) -> None:
+        self._spec = spec
+        self._progress = progress
+        self._is_native = engine != "python" and has_compiler()
+        self._per_state: float | None = None
+        self.compiling = rate_compiling(spec) if self._is_native else 0.0
+        self.spent = 0.0
+        #: Whether another machine would get the same results.
+        self.is_repeatable = self._is_native or engine == "python"
+
+    def search(self, request: Request, work: float) -> Report:
+        """The report of the search that got furthest. Raises SpecError."""
+        if not self._is_native:
+            per_state = rate_interpreting(self._spec)
+            return self._exhaust(replace(request, engine="python"), int(work / per_state) + 1, per_state)
+        end = self.spent + work
+        pinned = self._read_pinned_count(request)
+        seen = 0
+        sampled = None
+        is_usual = 0 < pinned <= FIRST_PINNED
+        if self._per_state is None or is_usual:
+            report = self._exhaust(request, FIRST_PINNED + 1 if is_usual else FIRST_STATES, USUAL_STATE)
+            if not _may_go_on(report):
+                return report
+            seen = report["distinct"]
+            sampled = self._sample(request, SAMPLE * work)
+            if not _may_go_on(sampled):
+                return sampled
+        assert self._per_state is not None
+        affordable = int((end - self.spent - self.compiling * (not seen)) / self._per_state)
+        # A model that pins no count may turn out too large, and then needs some work for its sample.
+        most = affordable if sampled or pinned else int((1 - SAMPLE) * affordable)
+        if most > max(pinned, 2 * seen):
+            report = self._exhaust(request, most, self._per_state, is_compiled=bool(seen))
+            if not _may_go_on(report):
+                return report
+        return sampled or self._sample(request, end - self.spent - self.compiling)
+
+    def _read_pinned_count(self, request: Request) -> int:
+        expects = choose_model(self._spec, request.model).expects if runner.is_pristine(request) else ()
+        return min((line.number for line in expects if line.kind in ("states", "symmetric states")), default=0)
+
+    def _exhaust(self, request: Request, most: int, per_state: float, is_compiled: bool = False) -> Report:
+        limited = replace(request, max_states=min(most, request.max_states or most))
+        limited = replace(limited, max_seconds=min(request.max_seconds or LONGEST_SEARCH, LONGEST_SEARCH))
+        # The check of the default model has decided the scenarios.
+        report = runner.cached_or_search(limited, self._progress, self._spec)
+        # Which engine answers a small model is the same on every machine.
+        setting_up = TINY if is_compiled or report["engine"] == "python" else self.compiling
+        self.spent += setting_up + per_state * min(report["distinct"], most)
+        self.is_repeatable &= report["stopped_by"] in (None, "states")
+        return report
+
+    def _sample(self, request: Request, work: float) -> Report:
+        work = min(max(work, LEAST_SAMPLE), MOST_SAMPLE)
+        guided = replace(request, guided=True, symmetry=False, max_work=int(work * WORK_PER_SECOND), max_states=None)
+        report = runner.cached_or_search(guided, self._progress, self._spec)
+        self.spent += self.compiling + work
+        self._per_state = VISITS_PER_STATE * work / max(report["generated"], 1)
+        return report
+
+
+def _may_go_on(report: Report) -> bool:
+    return not is_decided(report) and report["stopped_by"] != "interrupt"
