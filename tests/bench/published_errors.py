@@ -1,6 +1,6 @@
-"""How many errors of published protocols `check --larger` finds, with nobody choosing the model.
+"""How many errors of published protocols `check` and `check --larger` find, with nobody choosing the model.
 
-    python -m tests.bench.published_errors [--seed N]... [--set-aside | --tuned] [--kind KIND] [--repairs] [NAME ...]
+    python -m tests.bench.published_errors [--seed N | --plain]... [--set-aside | --tuned] [--kind KIND] [--repairs] [NAME ...]
 
 Each run has one thread and an empty cache, so its CPU time includes compiling. The exit code is 1 if an error is missed
 that is no `known_miss`, if a repair is accused or warned, or if pyspec fails.
@@ -29,7 +29,7 @@ from tests.nightly import shard
 CHECKOUT = Path(__file__).parents[2]
 ENDED_BY_BOUND = "U0807"
 #: A stuck design, a run that only a bound ends, and a violation that a higher bound may cure.
-NO_PROGRESS = ("W0802", ENDED_BY_BOUND, "U0808")
+NO_PROGRESS = ("U0802", ENDED_BY_BOUND, "U0808")
 
 
 @dataclass(frozen=True)
@@ -52,13 +52,12 @@ def describe_place(report: dict[str, Any]) -> str:
 
 
 def describe_warning(warning: dict[str, Any]) -> str:
-    return f"warning {warning['code']}: {warning['message']}"
+    return f"doubt {warning['code']}: {warning['message']}"
 
 
-def list_warnings(report: dict[str, Any]) -> list[dict[str, Any]]:
-    """The warnings that tell of a run without progress, in the first model or a larger one."""
-    warnings = [*report.get("warnings", []), *report.get("larger", {}).get("warnings", [])]
-    return [warning for warning in warnings if warning["code"] in NO_PROGRESS]
+def list_doubts(report: dict[str, Any]) -> list[dict[str, Any]]:
+    """The doubts that tell of a run without progress, in the first model or a larger one."""
+    return [doubt for doubt in report.get("doubts", []) if doubt["code"] in NO_PROGRESS]
 
 
 def list_cured(report: dict[str, Any]) -> set[str]:
@@ -76,7 +75,7 @@ def judge_report(error: PublishedError, report: dict[str, Any], *, repaired: boo
         return Outcome("failed", f"exit code {report['exit_code']}")
     broken = [failure["name"] for failure in report["failures"] if failure["exit_code"] == 1]
     violation = f"{', '.join(broken)} {describe_place(report)}" if broken else ""
-    warnings = list_warnings(report) if error.kind == "liveness" else []
+    warnings = list_doubts(report) if error.kind == "liveness" else []
     undecided = "undecided" if report["exit_code"] == 3 else ""
     if repaired:
         if broken:
@@ -100,11 +99,13 @@ def judge_report(error: PublishedError, report: dict[str, Any], *, repaired: boo
     return Outcome("missed", undecided)
 
 
-def run_hunt(error: PublishedError, command: list[str], *, seed: int, repaired: bool, limit: int) -> Outcome:
+def run_hunt(error: PublishedError, command: list[str], *, seed: int | None, repaired: bool, limit: int) -> Outcome:
+    """Without a seed it is a plain check."""
+    options = [] if seed is None else ["--larger", "--seed", str(seed)]
     with tempfile.TemporaryDirectory() as work:
         path = error.write_protocol(Path(work), repaired=repaired)
         done = subprocess.run(
-            [*command, "check", path, "--larger", "--seed", str(seed), "--threads", "1", "--json"],
+            [*command, "check", path, *options, "--threads", "1", "--json"],
             cwd=CHECKOUT,
             # A search that is killed cannot delete what it spilled to disk, so that goes here too.
             env={**os.environ, "PYSPEC_CACHE": f"{work}/cache", "TMPDIR": work},
@@ -137,6 +138,7 @@ def parse_arguments(words: list[str] | None, names: list[str]) -> argparse.Names
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME", help="folders of tests/bench/published (default: all)")
     parser.add_argument("--seed", type=int, action="append", dest="seeds", metavar="N", help="repeatable (default: 0)")
+    parser.add_argument("--plain", dest="seeds", action="append_const", const=None, help="`check` without --larger")
     groups = parser.add_mutually_exclusive_group()
     for group in GROUPS:
         groups.add_argument(f"--{group.replace(' ', '-')}", action="store_const", const=group, dest="group")
@@ -187,7 +189,7 @@ def main(words: list[str] | None = None) -> int:
             began = read_cpu_of_children()
             outcome = run_hunt(error, asked.command, seed=seed, repaired=asked.repairs, limit=asked.limit)
             seconds = read_cpu_of_children() - began
-            line = f"{error.name:20} seed {seed:<3} {outcome.word:8}{seconds:4.0f} s  {outcome.detail}".rstrip()
+            line = f"{error.name:20} {'plain' if seed is None else f'seed {seed}':9}{outcome.word:8}{seconds:4.0f} s  {outcome.detail}".rstrip()
             if outcome.word == "missed" and error.known_miss:
                 line += f" (known: {error.known_miss})"
             print(line, flush=True)
