@@ -14,10 +14,13 @@ BUDGET = 3  # as in pyspec.run.reports.exits, which may not be loaded yet
 
 
 def main() -> None:
-    """Runs the command line. Ctrl-C gives a message and no traceback, even during imports."""
+    """Runs the command line. Ctrl-C and SIGTERM give a message and no traceback, even during imports."""
     gc.set_threshold(400_000, 20, 20)  # syntax trees and states are many objects, and hardly any is in a cycle
     sys.unraisablehook = repeat_interrupt
     try:
+        from pyspec.base.interrupts import interrupt_at_sigterm
+
+        interrupt_at_sigterm()
         from pyspec.cli.main import main as run
 
         run()
@@ -69,10 +72,11 @@ def interrupted(as_json: bool) -> int:
 
 
 def quietly() -> None:
-    """Ignores Ctrl-C, so that the interpreter shuts down without a traceback."""
+    """Ignores Ctrl-C and SIGTERM, so that the interpreter shuts down without a traceback."""
     import signal
 
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
 
 
 if __name__ == "__main__":

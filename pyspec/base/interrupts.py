@@ -1,4 +1,4 @@
-"""Lets Ctrl-C end a task for which a search is only a means.
+"""Makes SIGTERM act like Ctrl-C, and lets either end a task for which a search is only a means.
 
 An engine catches KeyboardInterrupt and returns what it has found, which `check` wants to report. A task that tolerates
 unfinished searches would take that for a spent budget, go on, and pass.
@@ -6,11 +6,44 @@ unfinished searches would take that for a spent budget, go on, and pass.
 
 from __future__ import annotations
 
+import os
+import signal
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
 _ends_task = ContextVar("ends_task", default=False)
+#: `timeout` signals the command and then its whole group. A SIGTERM within these seconds of the last is that echo.
+ECHO_SECONDS = 2.0
+
+
+class _Termination:
+    """The handler of SIGTERM."""
+
+    def __init__(self) -> None:
+        self._process = os.getpid()
+        self.received_at: float | None = None
+
+    def __call__(self, number: int, frame: object) -> None:
+        if os.getpid() != self._process:  # a fork, which has no report to write
+            signal.signal(number, signal.SIG_DFL)
+            signal.raise_signal(number)
+        if self.received_at is None or time.monotonic() - self.received_at > ECHO_SECONDS:
+            self.received_at = time.monotonic()
+            raise KeyboardInterrupt
+
+
+def interrupt_at_sigterm() -> None:
+    """Has SIGTERM raise KeyboardInterrupt, unless whoever started this process has turned it off."""
+    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+        signal.signal(signal.SIGTERM, _Termination())
+
+
+def is_terminated() -> bool:
+    """Whether SIGTERM has arrived. A prompt goes on after Ctrl-C, but must end then."""
+    handler = signal.getsignal(signal.SIGTERM)
+    return isinstance(handler, _Termination) and handler.received_at is not None
 
 
 @contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -167,3 +168,54 @@ def test_requests_that_make_no_sense(arguments: tuple[str, ...], message: str) -
     assert done.returncode == exits.WRONG
     assert message in done.stderr
     assert not os.path.exists(ROOT / arguments[1])
+
+
+#: Runs the program so that it gets SIGTERM twice, as from `timeout`, in place of Ctrl-C.
+TERMINATED = """
+import runpy, signal, sys
+def watch(frame, event, argument):
+    if event == "call" and frame.f_code.co_name == {function!r} and {file!r} in frame.f_code.co_filename:
+        sys.setprofile(None)
+        try:
+            signal.raise_signal(signal.SIGTERM)
+        finally:
+            signal.raise_signal(signal.SIGTERM)
+sys.setprofile(watch)
+sys.argv = {arguments!r}
+runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
+"""
+
+
+def terminate(file: str, function: str, arguments: list[str], **options: object) -> subprocess.CompletedProcess[str]:
+    text = TERMINATED.format(file=file, function=function, arguments=arguments)
+    return subprocess.run(
+        [sys.executable, "-c", text], capture_output=True, text=True, cwd=ROOT, check=False, **options
+    )
+
+
+@pytest.mark.compiler
+def test_sigterm_gives_a_report_and_saves_the_search(tmp_path: Path) -> None:
+    arguments = command("--threads", "1", "--no-hunt", "--checkpoint", str(tmp_path / "saved"))[2:]
+    done = terminate("native/search/library", "wait", arguments)
+    assert done.returncode == exits.BUDGET
+    assert "continue with --resume" in done.stdout
+
+
+def test_sigterm_ends_the_prompt_that_ctrl_c_does_not() -> None:
+    done = terminate("commands/repl", "_take", ["pyspec", "repl", str(SPEC)], input="1\nthe_next_line\n")
+    assert "interrupted" in done.stdout + done.stderr
+    assert "the_next_line" not in done.stdout
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+def test_the_compiler_ends_with_the_command(tmp_path: Path, number: int) -> None:
+    os.mkfifo(pipe := tmp_path / "pipe")
+    compiler = tmp_path / "cc"
+    compiler.write_text(f'#!/bin/sh\ncase "$*" in *-shared*) sleep 600 > {pipe} & wait;; *) exec cc "$@";; esac\n')
+    compiler.chmod(0o755)
+    environment = {**os.environ, "CC": str(compiler), "PYSPEC_CACHE": str(tmp_path / "cache")}
+    child = subprocess.Popen(command("--engine", "native"), cwd=ROOT, env=environment, stdout=subprocess.DEVNULL)
+    with child, pipe.open() as held:  # it opens once the compiler's own child runs
+        child.send_signal(number)
+        assert select.select([held], [], [], WAIT_LIMIT)[0], "the end of the file shows that it has ended"

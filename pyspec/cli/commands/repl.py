@@ -14,6 +14,7 @@ from rich.text import Text
 
 from pyspec.base import system
 from pyspec.base.diagnostics import SpecError
+from pyspec.base.interrupts import is_terminated
 from pyspec.base.words import plural
 from pyspec.cli.output.console import make_console
 from pyspec.cli.output.streams import OutputLost
@@ -104,7 +105,7 @@ def typed(name: str, repl: Repl) -> Iterator[str]:
         readline.set_completer(lambda text, state: ([*repl.completions(text), None])[state])
         readline.set_completer_delims(" ")
         readline.parse_and_bind("tab: complete")
-    while True:
+    while not is_terminated():
         try:
             yield input(f"{name}:{repl.walk.at}> ")
         except EOFError:
@@ -156,7 +157,7 @@ class Repl:
             self._wrong(str(wrong))
         except SpecError as wrong:
             self._wrong_expression(wrong, rest.strip())
-        return True
+        return not is_terminated()
 
     def completions(self, text: str) -> list[str | None]:
         """Returns the commands, properties and steps that start with `text`."""

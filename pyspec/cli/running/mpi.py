@@ -26,7 +26,8 @@ PATIENCE = 5.0
 def on_all_ranks(work: Callable[[Ranks], tuple[int, bool]]) -> int:
     """Runs `work` on this rank and returns its exit code. `work` also returns whether it reached a result."""
     world = _world()
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # checkpoints are consistent at any moment
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_DFL)  # checkpoints are consistent at any moment
     try:
         with open(os.devnull, "w", encoding="utf-8") as nowhere, redirect_stdout(nowhere if world.rank else sys.stdout):
             code, whole = work(world.Dup())
