@@ -48,7 +48,7 @@ from pyspec.lang.desugar.module_arguments import check_argument
 from pyspec.lang.desugar.processes.places import allow_end, define_early_places
 from pyspec.lang.desugar.quiescence import declare_quiescence, define_quiescence
 from pyspec.lang.desugar.scenarios import lower_conditions, lower_scenarios, take_conditions
-from pyspec.lang.desugar.settings import choose_properties, flaw_of, model_of
+from pyspec.lang.desugar.settings import DEADLOCK, choose_properties, flaw_of, model_of
 from pyspec.lang.desugar.signatures import declare_signatures, record_signatures
 from pyspec.lang.desugar.spelling import spell_spec
 from pyspec.lang.desugar.stale_edits import type_with_fitting_edits
@@ -57,7 +57,7 @@ from pyspec.lang.desugar.temporal import is_assumption, lower_assumption, lower_
 from pyspec.lang.modules.link import Linked
 from pyspec.lang.modules.refined import Abstract
 from pyspec.lang.modules.resolved import ModuleArgument
-from pyspec.lang.text.misreadings import warn_of_misreadings
+from pyspec.lang.text.misreadings import refuse_misreadings
 from pyspec.lang.typing.declare import Refined, declare
 from pyspec.lang.typing.functions import constant_calls, idle_primes
 from pyspec.lang.typing.names import Message, Names
@@ -73,7 +73,10 @@ def elaborate(linked: Linked) -> c.Spec:
 
     Raises SpecError with every error that was found.
     """
-    return elaborated(linked)[0]
+    spec = elaborated(linked)[0]
+    if linked.parsed and linked.origin is None:  # nobody wrote the text of a translation
+        refuse_misreadings((linked.parsed.main, *linked.parsed.others.values()))
+    return spec
 
 
 def elaborated(linked: Linked) -> tuple[c.Spec, Names]:
@@ -194,7 +197,7 @@ def _run_phases(
     fairness = (*declared_fairness(linked.decls, out), *list_time_fairness(out))
     out.raise_if_errors()
     if names.quiescence:
-        define_quiescence(out, fairness)
+        fairness = define_quiescence(out, fairness)
     # The order matters from here. Byzantine nodes change the actions and add to the state; `taken` compares every
     # variable, so it needs both to be final; and refinement uses the result.
     is_byzantine = _has_byzantine_role(out)
@@ -285,6 +288,10 @@ def _list_observers(linked: Linked, out: Lowered) -> Iterator[StateObserver]:
             yield from (StateObserver(value, f"refines {a.alias}", claim=f"refines_{a.alias}") for value in values)
 
 
+def _define_abstract_quiescence(a: Abstract, below: Lowered) -> None:
+    define_quiescence(below, declared_fairness(a.decls, below), f"{a.alias}.")
+
+
 def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
     diagnostics: list[Diagnostic] = []
     names = declare(linked.decls + a.decls, diagnostics, linked.imports)
@@ -309,7 +316,7 @@ def _lower_abstract(a: Abstract, linked: Linked, out: Lowered) -> Lowered:
         record_signatures(below)
         below.attempt(lambda: settle(below))
         if names.quiescence and not below.found:
-            below.attempt(lambda: define_quiescence(below, declared_fairness(a.decls, below)))
+            below.attempt(partial(_define_abstract_quiescence, a, below))
     diagnostics += below.found + constant_calls(below.functions, names)
     if diagnostics:
         raise SpecError(diagnostics)
@@ -499,7 +506,7 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     known = [p.name for p in out.properties]
     for d in linked.decls:
         if isinstance(d, s.ModelDecl):
-            out.attempt(partial(_add_model, d, out, known, models))
+            out.attempt(partial(_add_model, d, out, known, models, linked.name_foreign_claims()))
         elif isinstance(d, s.PropertyDecl | s.RefinesDecl) and d.premises:
             out.attempt(partial(check_premises, d, linked.decls))
     for name, model in models.items():
@@ -513,12 +520,14 @@ def models_of(linked: Linked, out: Lowered) -> tuple[tuple[c.Model, ...], tuple[
     return tuple(models.values()), tuple(flaws)
 
 
-def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str, c.Model]) -> None:
+def _add_model(d: s.ModelDecl, out: Lowered, known: list[str], models: dict[str, c.Model], foreign: list[str]) -> None:
     if d.name in models:
         raise SpecError([Diagnostic("E0201", f"model `{d.name}` is declared twice", d.span)])
     model = model_of(d, out.names, known, models)
     claims = [prop.name for prop in out.properties if prop.kind not in ("assume", "hint", "terminal")]
-    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims)
+    # Processes must not get stuck, whether or not the file says so.
+    implied = [*foreign, DEADLOCK] if out.names.processes else foreign
+    models[d.name] = choose_properties(d, model, models[d.base.name] if d.base else None, claims, implied)
 
 
 def _describe_message(m: Message) -> c.MessageInfo:
@@ -552,10 +561,10 @@ def _assemble_spec(linked: Linked, out: Lowered, models: tuple[c.Model, ...], fl
         messages=tuple(map(_describe_message, names.messages.values())),
         refines=tuple(out.refines),
         unimported=linked.unimported,
+        with_uncited=linked.keep_uncited if linked.unimported else None,
         unimported_flaws=linked.unimported_flaws,
         unused_constants=linked.unused_constants,
         shadowings=tuple(linked.imports.warnings),
-        misreadings=tuple(warn_of_misreadings(linked.parsed.main)) if linked.parsed else (),
         files=linked.files,
         origin=linked.origin,
         processes=tuple(names.processes),

@@ -31,13 +31,14 @@ class Step:
 
 @dataclass(frozen=True)
 class BeyondBounds:
-    """What becomes of a verdict on liveness if these `bounds` are higher (`pyspec.check.edge`).
+    """What becomes of a verdict on liveness or deadlock if these `bounds` are higher (`pyspec.check.edge`).
 
     A counterexample "stands", or is "cured", or that is "unknown". A pass "fails" if a run goes on without progress.
     """
 
     outcome: Literal["stands", "cured", "unknown", "fails"]
     bounds: tuple[str, ...] = ()
+    more: int = field(default=0, compare=False)  # what cures it, if added to each
 
 
 @dataclass(frozen=True)
@@ -57,6 +58,8 @@ class Failing:
     params: Arguments = ()
     #: The fairness with which a liveness property would hold. Empty if more fairness did not help; None if not tried.
     repair: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    #: Of `deadlock free`, if steps may remain: why the design is stuck all the same.
+    stuck: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     idle_end: IdleEnd | None = field(default=None, compare=False, repr=False, kw_only=True)
     beyond_bounds: BeyondBounds | None = field(default=None, compare=False, repr=False, kw_only=True)
 
