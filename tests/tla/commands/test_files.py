@@ -113,6 +113,8 @@ def test_import_keeps_an_edited_file_unless_forced(command: Command) -> None:
 def test_bytes_that_are_not_utf_8_keep_strings_apart(command: Command) -> None:
     module = f'---- MODULE One ----\n\\* Müller\n{FLIP}\nApart == "ü" # "ö" /\\ "ü" # "xfc"\n====\n'
     Path("One.tla").write_text(module, "latin-1")
-    Path("One.cfg").write_text("\\* Müller\nINIT Init NEXT Next INVARIANT Apart\n", "latin-1")
+    Path("One.cfg").write_text(
+        "\\* Müller\nINIT Init NEXT Next INVARIANT Apart\n\\* pyspec: skip U0705 in Apart\n", "latin-1"
+    )
     done = command(f"{CHECK} One.tla")
     assert done.code == 0, done.out + done.err

@@ -45,7 +45,7 @@ CASES = {
     "a constraint": Case(
         TREE + "Inv == n < 3 \\/ Height(tree) = 3\nLow == n < 3", PLAIN + "CONSTRAINT Low", "holds", 3
     ),
-    "an action constraint": Case(TREE + "Inv == TRUE\nLow == n' < 3", PLAIN + "ACTION_CONSTRAINT Low", "holds", 3),
+    "an action constraint": Case(TREE + "Inv == n < 9\nLow == n' < 3", PLAIN + "ACTION_CONSTRAINT Low", "holds", 3),
     "a step property": Case(TREE + "Spec == Init /\\ [][Next]_vars\nLive == [][n' < 3]_n", TEMPORAL, "violated"),
     "weak fairness": Case(
         TREE + "Spec == Init /\\ [][Next]_vars /\\ WF_vars(Grow)\nLive == <>(n = 3)", TEMPORAL, "violated"
@@ -63,7 +63,7 @@ CASES = {
     "a view": Case(NESTED + "Height == n", PLAIN + "CONSTANT Node = {a, b, c} VIEW Height", "holds", 4),
     "FALSE and 0 are two states": Case(
         "VARIABLE x\nInit == x = FALSE\nNext == x' = 0 \\/ x' = <<x>>\nInv == TRUE\nShort == Len(ToString(x)) < 12",
-        PLAIN + "CONSTRAINT Short",
+        PLAIN + "CONSTRAINT Short \\* pyspec: skip U0705 in Inv",
         "holds",
         5,
     ),

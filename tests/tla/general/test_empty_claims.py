@@ -107,11 +107,7 @@ def choose(text: str, side: int) -> str:
 
 def check(folder: Path, body: str, config: str, **options: Any) -> tuple[int, list[Any]]:
     done = run.check(write(folder, body, CONFIG + config), cache=False, **options)
-    return done.exit_code, list_doubts(done.to_json())
-
-
-def list_doubts(report: dict[str, Any]) -> list[Any]:
-    return [found for key in ("warnings", "doubts") for found in report.get(key, ()) if found["severity"] == "unknown"]
+    return done.exit_code, done.to_json()["doubts"]
 
 
 def paste_remedies(folder: Path, doubts: list[Any]) -> int:
@@ -188,7 +184,7 @@ Next == n < 9 /\ n' = n + 1 /\ f' = [f EXCEPT ![n] = 1]"""
     run.check(path, checkpoint=tmp_path / "saved", max_states=3)
     resumed = run.check(path, resume=tmp_path / "saved")
     assert resumed.exit_code == 3
-    assert "U0726" in [warning["code"] for warning in list_doubts(resumed.to_json())]
+    assert "U0726" in [warning["code"] for warning in resumed.to_json()["doubts"]]
 
 
 @pytest.mark.compiler
@@ -202,4 +198,4 @@ Never == n = 10 => Len(text) = 1"""
     run.check(path, engine="native", checkpoint=tmp_path / "saved", max_states=5)
     report = run.check(path, engine="native", resume=tmp_path / "saved").to_json()
     assert "resumed with 5 states" in report["notes"]
-    assert [(warning["code"], warning["line"]) for warning in list_doubts(report)] == [("U0726", 5), ("U0801", 7)]
+    assert [(warning["code"], warning["line"]) for warning in report["doubts"]] == [("U0726", 5), ("U0801", 7)]

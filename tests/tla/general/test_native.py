@@ -199,8 +199,8 @@ def test_a_long_search_loses_no_warning(
     body += "Inv == (x + y = 798 => x = y) /\\ (x + y = 799 => x > y)"
     report = run.check(write(tmp_path, body, PLAIN), threads=1).to_json()
     assert (report["distinct"], "inputs" in report) == (160_000, "U0726" in codes)
-    assert [warning["code"] for warning in report["warnings"]] == codes
-    assert report["warnings"][-1]["column"] == 35
+    assert [warning["code"] for warning in report["doubts"]] == codes
+    assert report["doubts"][-1]["column"] == 35
 
 
 @pytest.mark.parametrize(("formula", "code"), [("n < 4", 0), ("n < 3", 12), ("n < 3 \\/ tree = 1", 76)])
