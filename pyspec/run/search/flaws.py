@@ -15,6 +15,7 @@ from pyspec.run.reports.progress import progress_line
 from pyspec.run.reports.report import of_spec_error, place
 from pyspec.run.search import cache, runner
 from pyspec.run.search.runner import Request
+from pyspec.run.search.source import source_of
 from pyspec.run.search.warnings import report_warnings
 
 if TYPE_CHECKING:
@@ -255,3 +256,13 @@ def verdict(flaw: Flaw, flawed: Report, violated: set[str], clean: Report, alrea
         return "incomplete"
     undecided = any(p["verdict"] in ("incomplete", "unknown") for p in clean["properties"])
     return "incomplete" if clean["stopped_by"] or clean["verdict"] == "unknown" or undecided else "caught"
+
+
+def take_flaw_settings(request: Request) -> Request:
+    """The request with the model and the settings that its flaw declares, unless it names a model. Raises SpecError."""
+    if not request.flaws or request.model is not None or source_of(request.path).is_translated:
+        return request
+    with refusing_after(request.max_seconds):
+        declared = runner.load(request.path).flaws
+    own = next((flaw for flaw in declared if flaw.name in request.flaws and (flaw.model or flaw.overrides)), None)
+    return request if own is None else replace(request, model=own.model, bounds_of=own.name)
