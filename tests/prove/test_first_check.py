@@ -81,3 +81,9 @@ def test_what_holds_only_because_a_flaw_is_off_is_not_called_proved(tmp_path: Pa
     done = run.prove(write(tmp_path, belief + MODEL), threads=1)
     assert "idle" not in [claim.claim for claim in done.checked]
     assert "only the properties listed as checked" in done.text
+
+
+@pytest.mark.parametrize(("other", "code"), [("", 3), ("model pair: Client = 2\n", 0)])
+def test_a_vacuous_claim_needs_a_model_that_tests_it(tmp_path: Path, other: str, code: int) -> None:
+    claim = "invariant known: all a, b in Client: a != b and holder == a implies a in served\n"
+    assert run.prove(write(tmp_path, f"{claim}model ci: Client = 1\n{other}"), threads=1).exit_code == code

@@ -13,9 +13,10 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import NOT_PROVABLE, SkippedClaim, VerdictScope
 from pyspec.run.reports import exits, outcomes
-from pyspec.run.reports.doubts import admit_doubts
+from pyspec.run.reports.doubts import VACUOUS, admit_doubts
 from pyspec.run.reports.progress import ProgressLine
 from pyspec.run.search import runner
+from pyspec.run.search.flaws import take_flaw_settings
 from pyspec.run.search.source import source_of
 from pyspec.run.verbs.prove.falsifying import BORROWED_SECONDS, GRACE, SEARCH_SECONDS, instantiate_searched
 from pyspec.run.verbs.prove.reporting import report_false
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
 
 #: A file without a model need not be finite. If the proof covers all its claims, so many states are searched.
 STATES_WITHOUT_MODEL = 2_000
+#: The most states of another model, in which a claim is sought that the default one does not test.
+STATES_OF_OTHER_MODELS = 2_000_000
 #: A capacity, a machine word or the stack is exhausted. A proof has none of these limits.
 _OUTGROWN = ("E0602", "E0608", "E0612")
 
@@ -58,6 +61,8 @@ class SmallCheck:
     is_declined: bool = False
     #: The options with which `pyspec check` searches the same model.
     options: tuple[str, ...] = ()
+    #: Searches of the file's other models, for the claims that are vacuous in this one.
+    others: tuple[Report, ...] = ()
 
     @property
     def is_cut_short(self) -> bool:
@@ -66,7 +71,7 @@ class SmallCheck:
 
     def list_doubts(self) -> list[DiagnosticReport]:
         """What the check cannot tell."""
-        return admit_doubts([self.report])[0]["doubts"] if self.report else []
+        return admit_doubts([self.report, *self.others])[0]["doubts"] if self.report else []
 
     def list_false(self, asked: Asked) -> list[ClaimProofReport]:
         """All that fails the check, and the claims of the proof whose violation the model expects."""
@@ -161,6 +166,9 @@ class SmallCheck:
 
 def check_small_model(path: str, spec: core.Spec, asked: Asked, seconds: float) -> SmallCheck:
     """Checks the default model, or the one of the flaw or the options, for at most `seconds` of CPU time."""
+    from pyspec.prove.conditions.limits import cpu_time
+
+    until = cpu_time() + seconds
     if asked.no_search:
         return SmallCheck(obstacle="--no-search", is_declined=True)
     request = _make_request(path, spec, asked)
@@ -189,7 +197,26 @@ def check_small_model(path: str, spec: core.Spec, asked: Asked, seconds: float) 
         return SmallCheck(obstacle=obstacle, is_declined=is_declined)
     if not is_own_model and any(problem["code"] in _OUTGROWN for problem in report["errors"]):
         report = {**report, "verdict": "incomplete", "errors": [], "error_trace": None}
-    return SmallCheck(report, spec=spec, options=tuple(request.list_instance_options()))
+    checked = SmallCheck(report, spec=spec, options=tuple(request.list_instance_options()))
+    is_plain = not (asked.model or asked.consts or asked.flaws or spec.origin)
+    return _test_vacuous(checked, request, until) if is_plain else checked
+
+
+def _test_vacuous(checked: SmallCheck, request: runner.Request, until: float) -> SmallCheck:
+    """Looks for a model that tests what the default one does not. A plain `check` asks no more either."""
+    from pyspec.prove.conditions.limits import cpu_time
+
+    assert checked.spec is not None and checked.report is not None
+    claims = {prop.name for prop in checked.spec.properties}
+    for model in (model for model in checked.spec.models if model.name != checked.report["model"]):
+        vacuous = {doubt.get("claim") for doubt in checked.list_doubts() if doubt["code"] == VACUOUS}
+        names = tuple(sorted(name for name in claims if name in vacuous and name not in model.left_out))
+        if names and cpu_time() < until:
+            asked = replace(request, model=model.name, only=names, max_states=STATES_OF_OTHER_MODELS)
+            with suppress(OutOfTime):
+                other = _run(asked, checked.spec, min(SEARCH_SECONDS, until - cpu_time()))
+                checked = replace(checked, others=(*checked.others, other))
+    return checked
 
 
 def has_imported_claims(spec: core.Spec, asked: Asked) -> bool:
@@ -210,10 +237,7 @@ def _make_request(path: str, spec: core.Spec, asked: Asked) -> runner.Request:
     """Without options it is that of a plain check, so the two share their record in the cache."""
     path = source_of(path).fit("tight", asked.consts)
     request = runner.Request(path, asked.model, asked.consts, asked.flaws, threads=asked.threads)
-    request = replace(request, use_cache=not asked.no_cache)
-    own = [flaw for flaw in spec.flaws if flaw.name in asked.flaws and (flaw.model or flaw.overrides)]
-    if own and asked.model is None:
-        request = replace(request, model=own[0].model, bounds_of=own[0].name)
+    request = take_flaw_settings(replace(request, use_cache=not asked.no_cache))
     written = spec.origin.name if spec.origin else str
     if asked.only or asked.laws:
         names = asked.only or [prop.name for prop in spec.properties if prop.kind == "law"]
