@@ -171,15 +171,23 @@ def test_requests_that_make_no_sense(arguments: tuple[str, ...], message: str) -
 
 
 #: Runs the program so that it gets SIGTERM twice, as from `timeout`, in place of Ctrl-C.
-TERMINATED = ON_ENTRY.replace("import runpy, sys", "import runpy, signal, sys").replace(
-    "        raise KeyboardInterrupt\n",
-    "        try:\n            signal.raise_signal(signal.SIGTERM)\n"
-    "        except KeyboardInterrupt:\n            signal.raise_signal(signal.SIGTERM)\n            raise\n",
-)
+TERMINATED = """
+import runpy, signal, sys
+def watch(frame, event, argument):
+    if event == "call" and frame.f_code.co_name == {function!r} and {file!r} in frame.f_code.co_filename:
+        sys.setprofile(None)
+        try:
+            signal.raise_signal(signal.SIGTERM)
+        finally:
+            signal.raise_signal(signal.SIGTERM)
+sys.setprofile(watch)
+sys.argv = {arguments!r}
+runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
+"""
 
 
 def terminate(file: str, function: str, arguments: list[str], **options: object) -> subprocess.CompletedProcess[str]:
-    text = TERMINATED.format(file=file, function=function, after="pyspec.cli", arguments=arguments)
+    text = TERMINATED.format(file=file, function=function, arguments=arguments)
     return subprocess.run(
         [sys.executable, "-c", text], capture_output=True, text=True, cwd=ROOT, check=False, **options
     )
