@@ -1,6 +1,6 @@
 """How many errors of published protocols `check` and `check --larger` find, with nobody choosing the model.
 
-    python -m tests.bench.published_errors [--seed N | --plain]... [--set-aside | --tuned] [--kind KIND] [--repairs] [NAME ...]
+    python -m tests.bench.published_errors [--seed N | --plain]... [--set-aside | --tuned] [--repairs] [NAME ...]
 
 Each run has one thread and an empty cache, so its CPU time includes compiling. The exit code is 1 if an error is missed
 that is no `known_miss`, if a repair is accused or warned, or if pyspec fails.
@@ -189,7 +189,8 @@ def main(words: list[str] | None = None) -> int:
             began = read_cpu_of_children()
             outcome = run_hunt(error, asked.command, seed=seed, repaired=asked.repairs, limit=asked.limit)
             seconds = read_cpu_of_children() - began
-            line = f"{error.name:20} {'plain' if seed is None else f'seed {seed}':9}{outcome.word:8}{seconds:4.0f} s  {outcome.detail}".rstrip()
+            way = "plain" if seed is None else f"seed {seed}"
+            line = f"{error.name:20} {way:9}{outcome.word:8}{seconds:4.0f} s  {outcome.detail}".rstrip()
             if outcome.word == "missed" and error.known_miss:
                 line += f" (known: {error.known_miss})"
             print(line, flush=True)

@@ -116,7 +116,7 @@ def test_only_the_known_violation_counts_as_found(report: dict[str, object], as_
     assert judge_report(PAXOS, report, repaired=True).word == as_repair
 
 
-def make_warnings(code: str, claim: str = "stable_leader") -> list[dict[str, str]]:
+def make_doubts(code: str, claim: str = "stable_leader") -> list[dict[str, str]]:
     return [{"code": code, "claim": claim, "message": "no progress"}]
 
 
@@ -138,22 +138,21 @@ def make_finding(outcome: str) -> dict[str, object]:
         (make_report(1, "stable_leader", properties=[make_property("cured")]), "missed", "accused"),
         (make_report(1, "stable_leader", larger=make_finding("stands")), "found", "accused"),
         (make_report(1, "stable_leader", larger=make_finding("cured")), "missed", "accused"),
-        (make_report(0, warnings=make_warnings("U0807")), "found", "warned"),
-        (make_report(3, larger={"warnings": make_warnings("U0807")}), "found", "warned"),
-        (make_report(0, warnings=make_warnings("U0807", "another")), "missed", "warned"),
-        (make_report(0, larger={"warnings": make_warnings("U0808")}), "missed", "warned"),
-        (make_report(0, warnings=make_warnings("W0802")), "missed", "warned"),
-        (make_report(0, warnings=make_warnings("W0711")), "missed", "clean"),
+        (make_report(3, doubts=make_doubts("U0807")), "found", "warned"),
+        (make_report(3, doubts=make_doubts("U0807", "another")), "missed", "warned"),
+        (make_report(3, doubts=make_doubts("U0808")), "missed", "warned"),
+        (make_report(3, doubts=make_doubts("U0802")), "missed", "warned"),
+        (make_report(3, doubts=make_doubts("U0712")), "missed", "clean"),
     ],
 )
-def test_liveness_is_judged_by_warnings_too(report: dict[str, object], as_published: str, as_repair: str) -> None:
+def test_liveness_is_judged_by_doubts_too(report: dict[str, object], as_published: str, as_repair: str) -> None:
     assert judge_report(RAFT, report, repaired=False).word == as_published
     assert judge_report(RAFT, report, repaired=True).word == as_repair
 
 
-def test_a_line_says_that_a_warning_found_the_error() -> None:
-    report = make_report(0, warnings=make_warnings("U0807"))
-    assert judge_report(RAFT, report, repaired=False).detail == "warning U0807: no progress"
+def test_a_line_says_that_a_doubt_found_the_error() -> None:
+    report = make_report(3, doubts=make_doubts("U0807"))
+    assert judge_report(RAFT, report, repaired=False).detail == "doubt U0807: no progress"
 
 
 def test_a_kind_of_error_can_be_chosen() -> None:

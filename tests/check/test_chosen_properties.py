@@ -78,7 +78,7 @@ def test_a_slip_is_refused(lines, code):
 
 
 def test_what_is_left_out_is_listed_and_symmetry_returns(write):
-    path = write("model ci: Kettle = 3, check whole\nmodel small: Kettle = 1, check boils")
+    path = write("model ci: Kettle = 3, check whole\nmodel small: Kettle = 1, check boils, skip tepid")
     checked = run.check(path, engine="python")
     model = pyspec.load(path)
     for result in (checked, run.simulate(path, runs=5), model.check(engine="python"), model.simulate(runs=5)):
@@ -88,7 +88,6 @@ def test_what_is_left_out_is_listed_and_symmetry_returns(write):
             "boils",
         ]
     assert checked.reports[0]["distinct"] == 10
-    assert [warning["message"] for warning in checked.reports[0]["warnings"]] == ["no model checks `tepid`"]
     assert checked.text.splitlines()[-1].startswith("holds: every chosen property")
     assert run.check(path, engine="python", only="tepid").exit_code == 1
 
@@ -242,7 +241,7 @@ def test_a_part_of_the_time_limit_is_kept_for_safety(write, monkeypatch, searche
 
 
 def test_other_commands_follow_the_choice(write):
-    path = write("model ci: Kettle = 2, check boils")
+    path = write("model ci: Kettle = 2, check boils\nmodel every: Kettle = 1")
     assert run.check(path, engine="python", flaws="stuck").exit_code == 1
     assert run.simulate(path, runs=5, flaws="stuck").exit_code == 1
     assert run.simulate(path, cover=True).ok

@@ -87,7 +87,7 @@ ENGINES = ["python", "native"]
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_spec_that_holds(call: Any, engine: str) -> None:
-    done = call(f"check lights.pspec --engine {engine}")
+    done = call(f"check lights.pspec -m ci --engine {engine}")
     assert done.code == exits.OK, done.err
     assert "holds: every property" in done.out
     assert "checked: safe, busy" in done.out

@@ -76,7 +76,7 @@ def test_no_shared_variable_is_not_the_same(diff: Any) -> None:
 
 def test_models_and_constants(diff: Any) -> None:
     old, new = OLD + "model ci\nmodel low: MAX = 1\n", OLD + "const K: int = 0\nmodel ci\nmodel low: MAX = 0\n"
-    assert [diff(old, new, line).code for line in ("", "-m low", "-m low -c MAX=1 -c K=1", "-c Z=1")] == [0, 1, 0, 2]
+    assert [diff(old, new, line).code for line in ("", "-m low", "-m low -c MAX=1", "-c K=1")] == [0, 1, 0, 2]
 
 
 def test_a_sort_of_another_size(diff: Any) -> None:

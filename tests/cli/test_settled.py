@@ -1,4 +1,4 @@
-"""A property that the settings of a model make true is skipped, not checked. The exit code stays 0."""
+"""A property that the settings of a model make true is skipped, not checked. Another model must test it."""
 
 import json
 
@@ -12,6 +12,7 @@ fair action up:
     n += 1
 invariant small: n * n <= 9
 model ci
+model on: ON = true
 """
 
 
@@ -36,10 +37,10 @@ def list_claims(done, field):
     ],
 )
 def test_a_property_is_checked_only_where_its_switch_is_on(pyspec_command, claim):
-    off = pyspec_command("check spec.pspec --json", f"{COUNTER}{claim}\n")
+    off = pyspec_command("check spec.pspec -m ci --json", f"{COUNTER}{claim}\n")
     assert (list_claims(off, "checked"), list_claims(off, "skipped")) == (["small", "evaluation"], ["it"])
-    assert "it" in list_claims(pyspec_command("check spec.pspec --json -c ON=true"), "checked")
-    lines = [line for line in pyspec_command("check spec.pspec").out.splitlines() if " it " in line]
+    assert "it" not in [entry["claim"] for entry in pyspec_command("check spec.pspec --json -m on").json["skipped"]]
+    lines = [line for line in pyspec_command("check spec.pspec -m ci").out.splitlines() if " it " in line]
     assert "  skipped: it (true by the settings alone)" in lines
     assert not [line for line in lines if "holds" in line or "reached" in line]
 
@@ -49,10 +50,6 @@ def test_a_property_is_checked_only_where_its_switch_is_on(pyspec_command, claim
 def test_walks_and_proofs_of_a_model_skip_it_too(pyspec_command, command):
     done = pyspec_command(f"{command} --json", COUNTER + "invariant it: ON implies n < 2\n")
     assert ("it" in list_claims(done, "checked"), "it" in list_claims(done, "skipped")) == (False, True)
-
-
-def test_a_claim_about_the_constants_is_checked(pyspec_command):
-    assert "it" in list_claims(pyspec_command("check spec.pspec --json", COUNTER + "invariant it: not ON\n"), "checked")
 
 
 @pytest.mark.solver

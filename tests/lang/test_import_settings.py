@@ -59,11 +59,10 @@ def test_a_module_refines_the_protocol_beside_itself(tmp_path: Path) -> None:
     assert check(write(tmp_path, "import lib.part", others), engine="python").exit_code == 1
 
 
-def test_the_properties_of_an_imported_protocol_are_listed_as_skipped(tmp_path: Path) -> None:
-    base = f"protocol base\n{COUNT}invariant still: x == 0\nterminal over: x == 2\ndeadlock free"
+def test_the_safety_of_an_imported_protocol_is_checked(tmp_path: Path) -> None:
+    base = f"protocol base\n{COUNT}invariant still: x == 0"
     result = check(write(tmp_path, "import base\ninvariant low: x < 3", {"base": base}), engine="python")
-    (skipped,) = result.scope.skipped
-    assert skipped.claim.endswith("still, deadlock_free of base") and skipped.excused and result.exit_code == 0
+    assert [failure.name for failure in result.failures] == ["base.still"]
 
 
 NETWORKS = {
@@ -109,7 +108,7 @@ def test_the_faults_of_an_imported_protocol_are_listed(
     tmp_path: Path, model: str, consts: dict[str, int], code: int, is_listed: bool
 ) -> None:
     base = "protocol base\nrole R:\n    on_: bool = false\n    action go: on_ = true\nmodel ci: R = 1  crashes <= 1"
-    path = write(tmp_path, f"import base\ninvariant fine: true\n{model}", {"base": base})
+    path = write(tmp_path, f"import base\nreachable fine: exists r in R: r.on_\n{model}", {"base": base})
     result = check(path, consts={"R": 1, **consts}, engine="python")
     assert result.exit_code == code
     assert any(skipped.claim.endswith("crashes of base") for skipped in result.scope.skipped) == is_listed
@@ -174,5 +173,8 @@ def test_a_file_without_a_model_is_told_that_it_gets_a_modules(tmp_path: Path) -
 
 def test_the_faults_of_a_modules_model_are_listed(tmp_path: Path) -> None:
     part = "module part\nrole R:\n    on: bool = false\n    action go: on = true\nmodel faulty: R = 1  crashes <= 1"
-    result = check(write(tmp_path, "import part\ninvariant t: true\nmodel ci: R = 2", {"part": part}), engine="python")
+    result = check(
+        write(tmp_path, "import part\nreachable t: exists r in R: r.on\nmodel ci: R = 2", {"part": part}),
+        engine="python",
+    )
     assert result.ok and [item.claim for item in result.skipped] == ["crashes of part"]

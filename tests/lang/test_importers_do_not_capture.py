@@ -45,7 +45,7 @@ def test_a_false_claim_stays_false(tmp_path, claim, importer):
 def test_a_key_is_not_a_field_of_the_importer(tmp_path):
     (tmp_path / "shop.pspec").write_text("""module shop(Item, PRICES: map[Item, int])
 def cost(item: Item) -> int: PRICES[item]
-invariant cheapest: all item in Item: cost(min(Item, key = cost)) <= cost(item)
+law cheapest(item: Item): cost(min(Item, key = cost)) <= cost(item)
 """)
     (tmp_path / "p.pspec").write_text("""protocol p
 record Good(cost: 1..2)

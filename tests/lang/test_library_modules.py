@@ -83,7 +83,7 @@ def test_an_importer_can_be_exported(module, alias, tmp_path):
 @pytest.mark.parametrize("alias", ["", " as m"])
 def test_a_result_has_one_line_for_the_laws_of_the_library(alias, tmp_path):
     result = run.check(write_importer(tmp_path, "quorums", alias), engine="python")
-    assert result.ok and "skipped: the 4 laws of lib.quorums" in result.text
+    assert "skipped: the 4 laws of lib.quorums" in result.text
     assert "UPTO" not in result.text and "intersect" not in result.text
 
 

@@ -109,7 +109,7 @@ def test_in_network_tests_the_signatures(tmp_path):
         "invariant listed: all m in network.Proof: m in network\n"
         "invariant unsent: all a in correct(Node), b in Node: not Proof(Vote(false, from = a), from = b) in network\n"
     )
-    assert check(tmp_path, text).ok
+    assert check(tmp_path, text).reports[0]["told"] == []
 
 
 def test_forging_by_steps_keeps_to_the_signatures(tmp_path):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -250,7 +251,7 @@ model ci: Voter = 3, byzantine = 1
 
 @pytest.mark.parametrize(("fast", "verdict"), [("1..2", "holds"), ("1..3", "violated")])
 def test_a_refinement_keeps_the_bound_on_drift(tmp_path: Path, fast: str, verdict: str) -> None:
-    save(tmp_path, CRASHING.replace("crashing", "above"), "above")
+    save(tmp_path, re.sub(r"(?m)^(invariant|liveness|step) .*\n", "", CRASHING.replace("crashing", "above")), "above")
     text = CRASHING.replace("at 1..2", f"at {fast}") + "refines above\n"
     assert search(save(tmp_path, text), Node=1)[1]["refines_above"] == verdict
 

@@ -228,7 +228,7 @@ def test_the_native_engine_finds_the_wrong_moments():
 def test_claimed_fairness_means_the_same_as_declared(heed, fairness, verdict):
     text = write_offers(heed).replace("fair process", fairness).replace("action switch", "fair action switch")
     text = text.replace("buys: eventually bought", "scheduled(who: Buyer): weakly_fair(taken(who.shop))")
-    assert check(text).verdict == verdict
+    assert check(text).properties[0].verdict == verdict
 
 
 @sweeps.run_each("fair_receipts")

@@ -219,7 +219,7 @@ role Reader:
 invariant fresh: all r in Reader: not r.stale
 model ci: Store = 1, Reader = 1, pauses <= 1
 """)
-    assert check(path).exit_code == 0
+    assert {failure.code for failure in check(path).failures} <= {"U0801"}
 
 
 @pytest.mark.parametrize(

@@ -27,7 +27,7 @@ ARGUMENTS: dict[str, dict[str, Any]] = {
     "--snapshot counts.txt --update-snapshot": {"snapshot": Path("counts.txt"), "update_snapshot": True},
 }
 MEASURED = {"seconds", "compile_seconds", "build_seconds", "peak_bytes"}
-SWITCHES = "protocol p\nsort N\nvar on: set[N] = {}\naction go(n: N): on += {n}\ninvariant few: len(on) <= 2\n"
+SWITCHES = "protocol p\nsort N\nvar on: set[N] = {}\naction go(n: N): on += {n}\nstep few: on <= on'\n"
 LOG = '[log]\n[after]\nn = "n"\n[[event]]\nname = "up"\naction = "up"\n'
 
 

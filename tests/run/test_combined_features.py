@@ -39,7 +39,7 @@ def test_a_proof_shows_an_error_that_precedes_the_wrong_step(tmp_path: Path, act
     assert result.exit_code == 1 and "1 // 0" in str(result)
 
 
-@pytest.mark.parametrize(("claim", "code"), [("reachable early: x == 1", 3), ("invariant early: x < 99", 0)])
+@pytest.mark.parametrize(("claim", "code"), [("reachable early: x == 1", 3), ("invariant early: x <= 20", 0)])
 def test_a_budget_for_every_property_does_not_excuse_the_assertions(
     tmp_path: Path, monkeypatch, claim: str, code: int
 ) -> None:

@@ -91,7 +91,7 @@ def test_a_copy_of_a_module_keeps_its_fault_bound(tmp_path):
     path = tmp_path / "retry.pspec"
     path.write_text(RETRY)
     copy_module("store", tmp_path)
-    assert list_codes(run.check(path, engine="python", cache=False)) == ["U0802"]
+    assert [failure.code for failure in run.check(path, model="ci", engine="python").failures] == ["deadlock_free"]
 
 
 def test_an_ordinary_bound_of_that_name_may_be_a_way_out(tmp_path):
@@ -99,7 +99,7 @@ def test_an_ordinary_bound_of_that_name_may_be_a_way_out(tmp_path):
     path.write_text(RETRY)
     module = tmp_path / copy_module("store", tmp_path)
     module.write_text(module.read_text().replace("fault bound", "bound"))
-    assert list_codes(run.check(path, engine="python", cache=False)) == []
+    assert [failure.code for failure in run.check(path, model="ci", engine="python").failures] == ["U0810"]
 
 
 def test_a_cached_answer_follows_the_place_of_a_module(tmp_path):

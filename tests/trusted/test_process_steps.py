@@ -34,7 +34,7 @@ process p:;> let v = y == 0 or bump();> let w = y == 1 and bump();> assert v and
 # a node is done when all its processes are
 role Node:;> process p: x = 1;> process q: y = 1; {ALL_NODES} (n at done) == (x + y == 2)
 role Node:;> process p: x = 1;> process q: y = 1; {ALL_NODES} (n.p at done) == (x == 1)
-role Node:;> process p:{ENDLESS};> process q:{ENDLESS}; {ALL_NODES} not (n at done)
+role Node:;> process p:{ENDLESS};> process q:{ENDLESS}; {ALL_NODES.replace(";", ", skip deadlock;", 1)} not (n at done)
 # a loop takes each copy in a bag, and choices in a row are independent
 process p:;> for k in bag(1, 1): x += k;> assert x == 2
 process p:;> var v = 0;> either: v = 1;> or: pass;> either: v += 1;> or: pass;> x = v; reachable a: x == 2

@@ -147,7 +147,9 @@ class _StandstillFinder:
         """Whether the file says how a run should end, so that to miss this goal is an error."""
         spec = self._instance.spec
         processes = [goal.process] if goal.process else spec.processes
-        return bool(list_declared_terminals(spec)) or (bool(processes) and all(map(can_end, processes)))
+        # A constant may switch an end off, and so make a server of a process.
+        have_ends = bool(processes) and all(can_end(process) and not process.ends_if for process in processes)
+        return have_ends or bool(list_declared_terminals(spec))
 
     def _list_runs_beyond_limit(self, graph: TrapGraph, goal: ProgressGoal) -> Iterator[list[State]]:
         """The runs that the limit ends, and that would not reach a goal without it either."""

@@ -24,6 +24,7 @@ _EXTENTS = {"exhaustive": "in all {}", "bounded": "in the first {}", "sampled": 
 
 def join_further(first: Report, further: FurtherReport, *, is_fresh: bool = False) -> Report:
     """The report on the model with the worst outcome, which for a pass is the default one. It has all doubts."""
+    is_cached = first["cached"] and not (is_fresh and (further["models"] or further["larger"]))
     if further["larger"] is not None:
         first = join_larger(first, further["larger"])
     models = further["models"]
@@ -40,7 +41,6 @@ def join_further(first: Report, further: FurtherReport, *, is_fresh: bool = Fals
                 place = f"in model {model['name']}, " if is_elsewhere else ""
                 doubts.append({**doubt, "message": place + doubt["message"]})
     rows = [_make_row(model, by_name.get(model["name"])) for model in models]
-    is_cached = first["cached"] and not (is_fresh and (models or further["larger"]))
     joined: Report = {**worst, "doubts": doubts, "further": rows, "cached": is_cached}
     if further["unsearched"]:
         joined["not_tried"] = {**joined["not_tried"], "models": further["unsearched"]}

@@ -18,6 +18,7 @@ from pyspec.run.search.request import Request
 from pyspec.run.search.source import source_of
 
 if TYPE_CHECKING:
+    from pyspec.lang import core
     from pyspec.run.reports.progress import ProgressLine
     from pyspec.run.reports.schema import DiagnosticReport, FurtherModelReport, FurtherReport, Report
 
@@ -37,6 +38,14 @@ def goes_on(request: Request, report: Report) -> bool:
     is_sample = request.guided or request.bitstate
     has_failed = exit_code(report) not in (exits.OK, exits.BUDGET) or report["stopped_by"]
     return not (has_chosen or is_sample or has_failed or source_of(request.path).is_translated)
+
+
+def goes_beyond_default(spec: core.Spec) -> bool:
+    """Whether a plain check has anything to search after the default model."""
+    from pyspec.check.larger.starts import can_grow, list_untried_crashes
+
+    has_others = sum(model.module is None for model in spec.models) > 1
+    return has_others or bool(list_untried_crashes(spec)) or can_grow(spec, None, {}, is_brief=True)
 
 
 def add_further(first: Report, asked: Request, progress: ProgressLine | None, on_report: OnReport | None) -> Report:
@@ -83,8 +92,7 @@ class _FurtherSearches:
         others = [model for model in self.spec.models if not model.module and model.name != self._first["model"]]
         crashes = [] if self._has_hunted else list_untried_crashes(self.spec)
         has_bounds = not self._has_hunted and can_grow(self.spec, None, {}, is_brief=True)
-        if others or crashes or has_bounds:
-            self._on_report(join_further(self._first, self._further))
+        self._on_report(join_further(self._first, self._further))
         untested = set(choose_model(self.spec, None).left_out)
         for number, model in enumerate(others):
             share = self._share(len(others) - number + bool(crashes), has_bounds)

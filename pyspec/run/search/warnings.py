@@ -29,7 +29,7 @@ def report_warnings_aside(path: str, model: str | None, consts: Constants) -> li
     try:
         return report_warnings(path, [model], consts)
     except SpecError as wrong:
-        if wrong.diagnostics[0].code == "E0716":  # the command would not do what the setting says
+        if consts and wrong.diagnostics[0].code == "E0716":  # the command would not do what `-c` says
             raise
         return []
 

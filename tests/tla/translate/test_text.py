@@ -139,7 +139,7 @@ def test_a_local_definition_stays_in_its_module(tmp_path: Path) -> None:
         (COUNTER + "Some == x' \\in Nat\n", "INIT Init NEXT Some", "E0028", 6),
         (COUNTER + "Some == x' = 1 + RandomElement({1, 2})\n", "INIT Init NEXT Some", "E0028", 6),
         (COUNTER + 'Low == TLCGet("queue") < 3\n', PLAIN + "CONSTRAINT Low", "E0028", 6),
-        (COUNTER + "Again == Again\n", "INIT Init NEXT Again", "E0028", 6),
+        (COUNTER + "Again == Again\n", "INIT Init NEXT Again", "E0032", 6),
     ],
 )
 def test_refusals_name_the_line(tmp_path: Path, body: str, config: str, code: str, line: int) -> None:

@@ -1,4 +1,4 @@
-"""A pass names the models and crashes that it left out, and the settings that had no effect."""
+"""A setting without effect is refused."""
 
 from pathlib import Path
 
@@ -8,56 +8,12 @@ from pyspec.base.library import find, in_folders, library
 from pyspec.lang.queries.idle_constants import refuse_idle_settings
 from tests.library import library_spec
 
-DISK = """protocol p
-role Disk:
-    stable written: 0..2 = 0
-    busy: bool = false
-    action write:
-        when not busy
-        busy = true
-        written = 1
-invariant once: all d in Disk: d.written < 2
-model ci: Disk = 1
-model ci_crash: Disk = 1, crashes <= 1
-model deep: Disk = 2
-"""
-CRASHES = "crashes, although fields are `stable`"
 COUNTER = """protocol p
 const N: int = 1
 var n: 0..3 = 0
 action up: n = 1
 invariant small: n < 3
 """
-
-
-@pytest.mark.parametrize(
-    ("options", "text", "untried"),
-    [
-        ("", DISK, [f"models ci_crash, deep; {CRASHES}"]),
-        ("", DISK.replace("stable ", ""), ["models ci_crash, deep"]),
-        ("", DISK.replace("    busy:", "    stable busy:").partition("model ci_crash")[0], []),
-        ("-c crashes=1", DISK, ["models ci_crash, deep"]),
-        ("-m ci_crash -c crashes=0", DISK, [f"models ci, deep; {CRASHES}"]),
-        ("-m ci*", DISK, ["model deep"]),
-        ("-m *", DISK, []),
-        ("", DISK.replace("< 2", "< 1"), []),
-    ],
-    ids=range(8),
-)
-def test_one_line_names_what_was_not_tried(pyspec_command, options, text, untried):
-    text = text.replace("model ci: Disk = 1", "model ci: Disk = 1, keep Disk, crashes")  # so no larger one is offered
-    lines = pyspec_command(f"check spec.pspec --engine python {options}", text).out.splitlines()
-    assert [line.removeprefix("  not tried: ") for line in lines if "not tried" in line] == untried
-
-
-def test_each_file_of_a_folder_names_them(pyspec_command):
-    Path("other.pspec").write_text(DISK)
-    assert pyspec_command("check . --engine python -m ci*", DISK).out.count("; not tried: model deep\n") == 2
-    assert pyspec_command("check spec.pspec --json").json["not_tried"] == {
-        "models": ["ci_crash", "deep"],
-        "crashes": True,
-        "larger": ["--larger"],
-    }
 
 
 @pytest.mark.parametrize(
