@@ -22,28 +22,30 @@ class _Termination:
     """The handler of SIGTERM."""
 
     def __init__(self) -> None:
-        self._process = os.getpid()
+        self.process = 0
         self.received_at: float | None = None
 
     def __call__(self, number: int, frame: object) -> None:
-        if os.getpid() != self._process:  # a fork, which has no report to write
-            signal.signal(number, signal.SIG_DFL)
-            signal.raise_signal(number)
+        if os.getpid() != self.process:  # a fork, which has no report to write
+            os._exit(128 + number)
         if self.received_at is None or time.monotonic() - self.received_at > ECHO_SECONDS:
             self.received_at = time.monotonic()
             raise KeyboardInterrupt
 
 
+_termination = _Termination()  # a process has one handler for each signal
+
+
 def interrupt_at_sigterm() -> None:
     """Has SIGTERM raise KeyboardInterrupt, unless whoever started this process has turned it off."""
-    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
-        signal.signal(signal.SIGTERM, _Termination())
+    _termination.process = os.getpid()
+    if signal.signal(signal.SIGTERM, _termination) == signal.SIG_IGN:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
 
 
 def is_terminated() -> bool:
     """Whether SIGTERM has arrived. A prompt goes on after Ctrl-C, but must end then."""
-    handler = signal.getsignal(signal.SIGTERM)
-    return isinstance(handler, _Termination) and handler.received_at is not None
+    return _termination.received_at is not None
 
 
 @contextmanager

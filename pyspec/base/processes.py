@@ -12,7 +12,6 @@ import copy
 import multiprocessing
 import os
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -138,20 +137,6 @@ def _answer(work: Callable[[Callable[..., None]], object], reraise: Reraised, se
 
 def _without_progress(work: Callable[[], T], _: Callable[..., None]) -> T:
     return work()
-
-
-@contextmanager
-def process_group() -> Iterator[int]:
-    """Yields a new group for programs to start in. All are killed when the block or this process ends, even by SIGKILL.
-
-    Its leader is a shell that waits for the end of a pipe. Only for POSIX.
-    """
-    command = ["/bin/sh", "-c", "read never; kill -KILL 0"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, process_group=0) as leader:
-        try:
-            yield leader.pid
-        finally:
-            os.killpg(leader.pid, signal.SIGKILL)
 
 
 def describe_exit(code: int) -> str:
