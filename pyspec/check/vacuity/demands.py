@@ -17,7 +17,7 @@ from pyspec.lang.core.temporal import ASSUMING, operands
 from pyspec.lang.core.walk import descendants_through_calls, expressions, locals_in, variables_read
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
-from pyspec.model.instances.settled import list_settled
+from pyspec.model.instances.settled import list_moot, list_settled
 from pyspec.model.traces.claim_parts import ClaimSplitter, Demand, with_value
 from pyspec.model.traces.result import CheckResult
 from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacuity
@@ -37,6 +37,7 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
     if any(prop.kind == "deadlock_free" and prop.name in holding for prop in result.properties):
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
+    holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
     critic = _ClaimCritic(written, instance.spec)
     for prop in instance.spec.properties:
         if prop.name not in holding or is_called_vacuous(prop, result.warnings):

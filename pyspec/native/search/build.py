@@ -16,12 +16,13 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -336,14 +337,26 @@ def _produce(command: tuple[str, ...], path: Path, work: str) -> str | None:
     return None
 
 
+@contextmanager
+def _process_group() -> Iterator[int]:
+    """Yields a new group for programs to start in. All are killed when the block or this process ends, even by SIGKILL.
+
+    Its leader is a shell that waits for the end of a pipe.
+    """
+    command = ["/bin/sh", "-c", "read never; kill -KILL 0"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, process_group=0) as leader:
+        try:
+            yield leader.pid
+        finally:
+            os.killpg(leader.pid, signal.SIGKILL)
+
+
 @phase("compiling the generated C")
 def _run_compiler(command: list[str], environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
     """Runs a compiler to its end. Raises OSError, or OutOfTime after killing it."""
-    from pyspec.base.processes import process_group
-
     # The driver starts the compiler proper, which would outlive it. A group of their own lets us end both.
     pipe = subprocess.PIPE
-    with ExitStack() as running, process_group() as group:
+    with ExitStack() as running, _process_group() as group:
         started = subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, env=environment, process_group=group)
         compiler = running.enter_context(started)  # it is waited for after the group has been killed
         began = time.monotonic()
