@@ -81,7 +81,8 @@ def test_the_printed_commands_start_after_an_edit(run: Run, system: str) -> None
     HARMLESS[system].apply(MINE)
     for line in commands:
         if line.startswith("diagram"):
-            assert run(line if "--scenario" in line else f"{line} --max-states 20").code == 0
+            is_whole = "--scenario" in line
+            assert run(line if is_whole else f"{line} --max-states 20").code == (0 if is_whole else 3)
         elif not (line.startswith("prove") or "--larger" in line):  # these take seconds to start; see the slow tests
             assert "violated" not in run(f"{line} --max-states 20 --engine python").said
 
@@ -112,7 +113,7 @@ def test_a_bug_of_paxos_that_needs_three_ballots_is_hunted(run: Run) -> None:
     HARMFUL["paxos"].apply(MINE)
     said = run("check mine.pspec --larger --threads 1").said
     assert "LAST = 2" in said
-    assert said.endswith("violated: agreement\n")
+    assert said.endswith("violated: agreement, with LAST = 2\n")
 
 
 @pytest.mark.processes
