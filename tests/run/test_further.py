@@ -65,7 +65,7 @@ def check(tmp_path):
 
 @pytest.fixture
 def little_work(monkeypatch):
-    monkeypatch.setattr(further, "WORK", 1.0)
+    monkeypatch.setattr(further, "WORK", 0.4)
 
 
 def test_another_model_fails_the_check_and_is_named(check):
@@ -112,10 +112,11 @@ def test_higher_bounds_show_a_bug(check, engine):
     [
         write_rounds(model="keep ROUNDS"),
         write_rounds("fault bound"),
+        write_rounds().replace("action advance", "fault action advance"),
         write_rounds("const"),
         write_rounds() + "model long: ROUNDS = 3, expect violated early\n",
     ],
-    ids=["keep", "fault bound", "const", "expected"],
+    ids=["keep", "fault bound", "fault action", "const", "expected"],
 )
 def test_what_is_meant_to_stay_is_not_raised(check, text):
     assert check(text).ok
@@ -137,10 +138,47 @@ def test_a_sample_finds_what_is_too_deep_for_a_search(check, little_work):
 
 def test_models_beyond_the_work_are_named_unless_a_claim_needs_them(check, monkeypatch):
     monkeypatch.setattr(further, "WORK", 0.0)
+    monkeypatch.setattr("pyspec.check.small_models.MOST_NODES", 0)
     text = VOTES.replace("Node = 3", "Node = 3, crashes <= 0") + "model two: Node = 2\n"
     assert check(text).to_json()["not_tried"]["models"] == ["two"]
-    needing = text.replace("crashes <= 0", "crashes <= 0, skip idle") + "invariant idle: network.Vote == {}\n"
-    assert check(needing).exit_code == 1
+    assert check(text + "invariant few: len(Node) == 3 or network.Vote == {}\n").exit_code == 1
+
+
+def test_a_short_file_has_all_its_tiny_models_searched(check, monkeypatch):
+    monkeypatch.setattr(further, "WORK", 0.0)
+    assert check(VOTES + CRASHING).exit_code == 1
+
+
+def test_a_goal_that_no_sample_reaches_is_a_doubt(check, little_work):
+    text = write_grid("reachable odd: cells[0] > TOP + cells[1]").replace("model ci", "model ci: skip odd")
+    assert [failure.code for failure in check(text).failures] == ["U0811"]
+
+
+def test_the_crash_is_tried_for_a_claim_of_another_model(check):
+    text = VOTES.replace("Node = 3", "Node = 1, check begun") + "reachable begun: network.Vote != {}\n"
+    assert [failure.code for failure in check(text + "model three: Node = 3\n").failures] == ["U0809"]
+
+
+def test_the_budget_of_one_role_does_not_speak_for_another(check):
+    text = VOTES.replace("Node = 3", "Node = 3, Lamp = 1, Lamp.crashes <= 1")
+    text += "role Lamp:\n    lit: bool = false\n    stable used: bool = false\n    action switch: lit = true\n"
+    assert [failure.code for failure in check(text).failures] == ["U0809"]
+
+
+def test_a_map_that_is_too_small_for_a_higher_bound_is_a_doubt(check):
+    text = write_rounds(breaks_at=50).replace("round += 1", "round += 1\n    seen[round] = true")
+    text += "var seen: map[0..2, bool] = {k: false for k in 0..2}\n"
+    assert [failure.code for failure in check(text).failures] == ["U0806"]
+
+
+def test_an_interrupt_keeps_the_rows_so_far(check, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(further._FurtherSearches, "_try_crash", interrupt)
+    report = check(VOTES + "model two: Node = 2\n").to_json()
+    assert report["exit_code"] == 3
+    assert [row["name"] for row in report["further"]] == ["two"]
 
 
 def test_the_default_model_is_written_before_the_next_is_searched(check, monkeypatch):

@@ -158,3 +158,58 @@ def test_misleading_text_in_a_module_is_refused(write, tmp_path):
     (tmp_path / "part.pspec").write_text("module part\nvar y: bool = true\ninvariant it:\n    y implies y\n    and y\n")
     result = check(write(f"import part\n{COUNTER}"))
     assert [failure.code for failure in result.failures] == ["E0118"]
+
+
+def test_an_expected_violation_does_not_hide_a_deadlock(write):
+    result = check(write(write_locks() + "invariant free: not a\nmodel ci: expect violated free"))
+    assert [failure.name for failure in result.failures] == ["deadlock_free"]
+
+
+DUEL = """
+bound GEN: int = 3
+var gen: 0..GEN = 0
+var won: 0..GEN = 0
+role Writer:
+    mine: 0..GEN = 0
+    fair action begin:
+        when won == 0 and gen < GEN and (mine == 0 or mine < gen)
+        gen += 1
+        mine = gen
+    fair action commit:
+        when mine > 0 and mine == gen
+        won = mine
+model ci: Writer = 2
+"""
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "eventually exists g in 1..GEN: won == g",
+        "all g in 1..GEN: (gen == g leads to won > 0)",
+        "eventually won > 0 and gen <= GEN",
+        "gen < GEN leads to won > 0",
+    ],
+)
+def test_a_claim_that_only_mentions_the_bound_does_not_excuse_a_duel(write, claim):
+    assert [failure.code for failure in check(write(f"{DUEL}liveness wins: {claim}"), model="ci").failures] == ["U0807"]
+
+
+def test_a_range_in_a_message_does_not_excuse_a_duel(write):
+    text = DUEL.replace("mine = gen", "mine = gen\n        send Prepare(gen)") + "message Prepare(g: 0..3)\n"
+    result = check(write(f"{text}liveness wins: eventually won > 0"), model="ci")
+    assert [failure.code for failure in result.failures] == ["U0807"]
+
+
+def test_an_action_of_any_file_may_break_imported_progress(write, tmp_path):
+    (tmp_path / "base.pspec").write_text(
+        f"protocol base\n{COUNTER.replace('action', 'fair action')}liveness ends: eventually x == 2\n"
+    )
+    (tmp_path / "middle.pspec").write_text("protocol middle\nimport base\naction reset: x = 0\n")
+    assert [failure.name for failure in check(write("import middle")).failures] == ["base.ends"]
+
+
+@pytest.mark.solver
+def test_a_proof_searches_the_model_that_has_its_liveness(write):
+    path = write(COUNTER + "liveness ends: eventually x == 2\nmodel ci: skip ends\nmodel live")
+    assert run.prove(path, threads=1).exit_code == 1

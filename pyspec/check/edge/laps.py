@@ -42,7 +42,6 @@ from pyspec.check.edge.wider import (
     list_differences,
     list_premises,
     list_raisable,
-    loosen_ranges,
     widen,
 )
 from pyspec.check.temporal.lasso import list_starved
@@ -121,7 +120,7 @@ class LapFinder:
         self._effort = Effort(0)
         self._confirming = EFFORT_TO_CONFIRM
         self._outline = Outliner(0).outline
-        self._widen = cache(lambda bounds, more: widen(instance, bounds, more, self._prepare, self._effort))
+        self._widen = cache(self._make_machine)
         self._list_read = cache(lambda action: list_bounds_read(instance, [action]))
         #: A lap may use up a round for each node.
         self._per_lap = max(2, count_nodes(instance))
@@ -131,17 +130,11 @@ class LapFinder:
     def _laps(self) -> int:
         return min(max(LEAST_LAPS, find_threshold(self._instance) + 1), MOST_LAPS)
 
-    @cached_property
-    def _fixed(self) -> set[str]:
-        """The variables whose type does not grow with the bounds, such as `term: 0..7`."""
-        written = {var.name: var.type for var in self._instance.spec.vars}
-        machines = (widen(self._instance, (bound,), 1, with_fair_processes, self._effort) for bound in self.bounds)
-        wider = (var for machine in machines if machine for var in machine.instance.spec.vars)
-        return written.keys() - {var.name for var in wider if var.type != written.get(var.name)}
-
-    def _prepare(self, instance: Instance) -> Instance:
-        """Such a range would end the laps in place of the bound."""
-        return loosen_ranges(with_fair_processes(instance), self._fixed)
+    def _make_machine(self, bounds: tuple[str, ...], more: int) -> CountingMachine | None:
+        machine = widen(self._instance, bounds, more, with_fair_processes, self._effort)
+        if machine is not None:  # a range such as `term: 0..7` would end the laps in place of the bound
+            machine.ignore_ranges()
+        return machine
 
     def find(self, name: str, effort: int) -> EndlessRun | None:
         """A run that would violate a property if the bounds did not end it."""

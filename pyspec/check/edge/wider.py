@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from dataclasses import replace
 from itertools import pairwise
+from types import SimpleNamespace
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError
@@ -13,6 +14,7 @@ from pyspec.base.lazy import cached_property
 from pyspec.check.claims import list_bounds
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.temporal import is_temporal
 from pyspec.lang.core.walk import children, descendants, descendants_through_calls, outermost_expressions
 from pyspec.lang.desugar.synchrony import fix_synchrony
 from pyspec.model.data.domains import LISTABLE, cardinality
@@ -118,6 +120,11 @@ class CountingMachine(Machine):
         self._loops = _LoopCounter(instance.spec)
         self._costs: dict[str, int] = {}  # of trying an action once
         self._places = {process.var for process in instance.spec.processes}
+
+    def ignore_ranges(self) -> None:
+        """Lets every value be stored, whatever its type allows."""
+        unchecked = dict.fromkeys(("in_range", "fits"), lambda value, *_: value)
+        self.namespace["rt"] = SimpleNamespace(**{**vars(self.namespace["rt"]), **unchecked})
 
     @cached_property
     def starts(self) -> list[State]:
@@ -376,10 +383,10 @@ def list_bounds_read(instance: Instance, actions: Collection[str]) -> set[str]:
 
 
 def list_constants_claimed(instance: Instance, name: str) -> set[str]:
-    """The constants in what a liveness property demands. An alternative, as in `or term == TERMS`, is an excuse."""
+    """The constants that a liveness property may demand to be reached, as in `eventually len(log) == LENGTH`."""
     spec = instance.recipe.spec if instance.recipe else instance.spec
     claims = (prop for prop in spec.properties if prop.name == name)
-    formulas = tuple((prop.body,) if prop.kind == "temporal" else (prop.body, prop.second) for prop in claims)
+    formulas = tuple(prop.second if prop.kind == "leads_to" else prop.body for prop in claims)
     bodies = {function.name: function.body for function in spec.functions}
     constants = set()
     parts: list[object] = [formulas]
@@ -388,6 +395,18 @@ def list_constants_claimed(instance: Instance, name: str) -> set[str]:
             constants.add(part.name)
         elif isinstance(part, core.Call) and part.name in bodies:
             parts.append(bodies.pop(part.name))
-        if not (isinstance(part, core.Op) and part.op == "or"):
-            parts += children(part)
+        parts += _list_demanding_parts(part)
     return constants
+
+
+def _list_demanding_parts(part: object) -> Iterable[object]:
+    match part:
+        case core.Op(op="or"):  # an alternative, as in `or term == TERMS`, is an excuse
+            return ()
+        case core.Op(op="le" | "lt"):  # an upper limit
+            return part.args[:1]
+        case core.Op(op="ge" | "gt" | "implies"):  # likewise, or a premise
+            return part.args[1:]
+        case core.Quant() if part.kind == "exists" or is_temporal(part.body):  # any ballot will do, or each by itself
+            return (part.body,)
+    return children(part)

@@ -92,7 +92,7 @@ class FindingJudge:
                 return
             if not found.violated:  # who is to blame for an error depends on the sizes
                 found = with_all_values
-        is_short_of_room = has_error(found, "range", *NO_ROOM) and not is_unwritten(found)
+        is_short_of_room = has_error(found, "range", "key", *NO_ROOM) and not is_unwritten(found)
         finding = self._accuse_despite_room(rung, found) if is_short_of_room else self._lower(rung, found)
         if finding is None:
             self._excuse(rung, found)
@@ -119,7 +119,7 @@ class FindingJudge:
     def _accuse_despite_room(self, rung: LargerModel, found: LargerFinding) -> LargerFinding | None:
         """The lowered finding, if the protocol is to blame for it. One that is in doubt is recorded."""
         site = found.result.error_site
-        blame = assign_blame(found) if has_error(found, "range", "capacity") else "model"
+        blame = assign_blame(found) if has_error(found, "range", "key", "capacity") else "model"
         if (rung.start, site, blame) in self._weighed:
             return None
         # For a range, the settings that the run does not need may be what makes it look harmless.

@@ -17,6 +17,7 @@ from typing import Literal, NamedTuple
 from pyspec.base.diagnostics import Overflow, SpecError
 from pyspec.base.source import Span
 from pyspec.check.larger.lowering import LargerFinding
+from pyspec.check.larger.misfits import has_error
 from pyspec.check.larger.sizes import LargerModel, StartingModel
 from pyspec.check.larger.thresholds import Threshold, ThresholdFinder
 from pyspec.lang import core
@@ -41,9 +42,11 @@ class _End(NamedTuple):
 
 
 def assign_blame(finding: LargerFinding) -> Blame:
-    """For a finding whose error is about a range or a capacity."""
+    """For a finding whose error is about a range, a key or a capacity."""
     error = finding.result.error
     assert error is not None
+    if has_error(finding, "key"):  # the keys of a map may be written for the starting model
+        return "doubt" if finding.model.raised else "protocol"
     if error.overflow is None:  # too many subsets to list
         return "model"
     evidence = _Evidence(finding, error.overflow, error.span)

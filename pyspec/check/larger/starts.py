@@ -7,14 +7,17 @@ agree in those are *peers*: what one of them allows or checks is taken to be mea
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import filterfalse
 
 from pyspec.check.claims import NEED_A_BUDGET, claims_of
 from pyspec.check.larger.sizes import LIMIT, ExpectedCause, GrowingSetting, SizeKind, StartingModel
 from pyspec.check.plan.beyond import list_expected
+from pyspec.check.stuck.calm import is_fault
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants
 from pyspec.lang.desugar.imported_models import mentions_crashes
 from pyspec.model.instances.chosen import list_left_out
 from pyspec.model.instances.given import Given
@@ -57,8 +60,14 @@ def list_starts(
 
 
 def _keep_to_bounds(start: StartingModel) -> StartingModel:
-    of_faults = {const.name for const in start.spec.consts if const.counts_faults}
-    bounds = (size for size in start.growing if size.kind == "bound" and size.name not in of_faults)
+    def name_read(actions: Iterable[core.Action]) -> set[str]:
+        return {node.name for node in descendants(tuple(actions)) if isinstance(node, core.Const)}
+
+    spec = start.spec
+    of_faults = name_read(filter(is_fault, spec.actions)) - name_read(filterfalse(is_fault, spec.actions))
+    of_faults |= {const.name for const in spec.consts if const.counts_faults}
+    declared = {const.name for const in spec.consts if const.is_bound}  # an ordered sort may be one of nodes
+    bounds = (size for size in start.growing if size.name in declared - of_faults)
     return replace(start, growing=tuple(bounds))
 
 
@@ -66,9 +75,13 @@ def list_untried_crashes(spec: core.Spec) -> list[str]:
     """The budgets that let the roles crash which are prepared for that, unless a model says how often they do."""
     models = [*spec.models, *spec.imported_models]
     stated = [line.name for model in models for line in model.settings if line.kind == "budget"]
-    if any(_name_fault(name) == "crashes" for name in (*stated, *choose_model(spec, None).kept)):
+    settled = {*stated, *choose_model(spec, None).kept}
+    if "crashes" in settled:
         return []
-    return _list_implied_crashes(spec)
+    budgets = _list_implied_crashes(spec)
+    if budgets == ["crashes"] and any(_name_fault(name) == "crashes" for name in settled):
+        budgets = [f"{action.role}.crashes" for action in spec.actions if action.fault == "crash"]
+    return [name for name in dict.fromkeys(budgets) if name not in settled]
 
 
 def can_grow(spec: core.Spec, name: str | None, overrides: Mapping[str, str], *, is_brief: bool = False) -> bool:

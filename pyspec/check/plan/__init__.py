@@ -153,7 +153,7 @@ def decide(
         if deadlock is not None or instance.spec.processes:
             from pyspec.check.plan.standstill import search_standstill
 
-            search_standstill(ledger, deadlock)
+            search_standstill(ledger, deadlock, expected)
         is_unexpected = deadlock is not None and deadlock.name not in expected and not instance.flaws
         if deadlock is not None and deadlock.verdict == "violated" and is_unexpected and instance.spec.processes:
             from pyspec.check.plan.idle_servers import explain_idle_servers

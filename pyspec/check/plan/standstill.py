@@ -6,7 +6,7 @@ That takes a search of its own. Symmetry exchanges the processes that it asks ab
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from pyspec.base.deadline import OutOfTime, time_limit
@@ -43,10 +43,10 @@ LEAST_STATES = {"python": 50_000, "native": 2_000_000}
 MOST_STATES = 10_000_000
 
 
-def search_standstill(ledger: SearchLedger, claim: PropertyResult | None) -> None:
+def search_standstill(ledger: SearchLedger, claim: PropertyResult | None, expected: Collection[str]) -> None:
     """Takes back a `deadlock free` that holds, or adds a doubt. `claim` is None if the search had no such property."""
     main = ledger.result
-    if not (claim.verdict == "holds" if claim else _is_implied(ledger)):
+    if not (claim.verdict == "holds" if claim else _is_implied(ledger, expected)):
         return
     copies = 2 if FaultStopper(ledger.instance).has_faults else 1  # before and after the faults stop
     most = min(copies * max(LEAST_STATES[main.engine], 2 * main.distinct), MOST_STATES)
@@ -93,13 +93,15 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None) -> Non
         )
 
 
-def _is_implied(ledger: SearchLedger) -> bool:
+def _is_implied(ledger: SearchLedger, expected: Collection[str]) -> bool:
     """Whether a check that is about to pass must show that, although the file has no `deadlock free`."""
     instance, result = ledger.instance, ledger.result
     written = instance.recipe.spec if instance.recipe else instance.spec
     is_declared = any(prop.kind == "deadlock_free" for prop in written.properties)
     is_left_out = is_declared or DEADLOCK in instance.model.left_out or ledger.options.only is not None
-    return result.verdict == "holds" and not is_left_out
+    is_as_expected = all(prop.verdict == "holds" or prop.name in expected for prop in result.properties)
+    is_whole = not (result.error or result.stopped_by or result.guided or result.bitstate)
+    return is_as_expected and is_whole and not is_left_out
 
 
 class _StandstillFinder:
@@ -220,6 +222,7 @@ class _StandstillFinder:
             enabled = f": {', '.join(faults)}" if faults else ""
             lines.append(f"a fault is no way out, since it need not come{enabled}")
         if is_certain:
+            lines.append("if a run may end like this one, declare a `terminal`, or add `skip deadlock` to the model")
             stuck = replace(run, failing=Failing(DEADLOCK, stuck=(f"the design is stuck: {problem}", *lines)))
             self.violation = PropertyResult(DEADLOCK, "deadlock_free", "violated", "counterexample", stuck, self._span)
             return

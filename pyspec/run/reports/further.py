@@ -31,8 +31,7 @@ def join_further(first: Report, further: FurtherReport, *, is_fresh: bool = Fals
     first, *others = admit_doubts([first, *(model["report"] for model in models if model["report"])])
     by_name = {report["model"]: report for report in others}
     codes = [exit_code({**report, "doubts": []}) for report in (first, *others)]
-    worst = next((report for report in others if report["stopped_by"] == "interrupt"), None)
-    worst = worst or (first, *others)[codes.index(exits.worst(codes))]
+    worst = (first, *others)[codes.index(exits.worst(codes))]
     doubts = list_doubts(first)
     for model in models:
         for doubt in (*model["doubts"], *list_doubts(by_name.get(model["name"], {}))):
@@ -42,6 +41,8 @@ def join_further(first: Report, further: FurtherReport, *, is_fresh: bool = Fals
                 doubts.append({**doubt, "message": place + doubt["message"]})
     rows = [_make_row(model, by_name.get(model["name"])) for model in models]
     joined: Report = {**worst, "doubts": doubts, "further": rows, "cached": is_cached}
+    if further["is_interrupted"]:
+        joined |= {"stopped_by": "interrupt", "verdict": "incomplete"}
     if further["unsearched"]:
         joined["not_tried"] = {**joined["not_tried"], "models": further["unsearched"]}
     return admit_doubts([joined])[0]

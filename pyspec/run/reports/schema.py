@@ -337,6 +337,7 @@ class FurtherReport(TypedDict):
     models: list[FurtherModelReport]
     unsearched: list[str]  # the models of the file for which no work was left
     larger: LargerReport | None  # the hunt with higher bounds
+    is_interrupted: bool
 
 
 class FailureReport(TypedDict):

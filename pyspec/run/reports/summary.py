@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.words import count, duration, plural
 from pyspec.run.reports import diagnostics, exits, outcomes, story, table
 from pyspec.run.reports.further import is_of_further_model, list_rows
+from pyspec.run.reports.larger import get_finding
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, only_searched
@@ -174,6 +175,8 @@ def summary_row(report: ModelReport, strict: bool) -> table.Row:
     code = exit_code(report, strict=strict)
     violated = [p["name"] for p in report["properties"] if p["verdict"] == "violated"]
     note = "--strict" if code != exit_code(report) else ", ".join(violated)
+    if found := get_finding(report):
+        note += f", with {', '.join(found['needs'].values()) or 'the same sizes'}"
     unmet = [e for e in report["expectations"] if not e["met"]]
     if unmet and not report["stopped_by"]:
         note = "; ".join(f"expected {e['what']} {e['expected']}, found {e['found']}" for e in unmet)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import Diagnostic, Remedy
+from pyspec.base.interrupts import ending_at_interrupt, pass_on_interrupt
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import read_span, to_json
 from pyspec.run.reports.doubts import VACUOUS, list_doubts
@@ -28,6 +29,8 @@ WORK = 11.0
 FOR_BOUNDS = 0.25
 #: What a model gets beyond compiling, even if later ones then get less. A smaller search is not worth the compiler.
 LEAST_SHARE = 0.6
+#: For a model of a short specification, once all work is spent. Many such models are tiny.
+GLANCE = 0.1
 #: Takes the report so far.
 OnReport = Callable[["Report"], object]
 
@@ -69,6 +72,7 @@ class _FurtherSearches:
     def __init__(
         self, first: Report, request: Request, progress: ProgressLine | None, on_report: OnReport | None
     ) -> None:
+        from pyspec.check.claims import claims_of
         from pyspec.run.search.rationed import RationedSearches
 
         self.spec = runner.load(request.path)
@@ -81,34 +85,72 @@ class _FurtherSearches:
         # Half of a time limit, since this machine may be slower than the typical one.
         self._work = min(WORK, (request.max_seconds or 2 * WORK) / 2)
         self._rationed = RationedSearches(self.spec, request.engine, progress)
-        self._further: FurtherReport = {"models": [], "unsearched": [], "larger": None}
+        self._further: FurtherReport = {"models": [], "unsearched": [], "larger": None, "is_interrupted": False}
+        self._untested = {claim.name for claim in claims_of(self.spec)} - _name_tested(first)
         self.is_repeatable = True
 
     def run(self) -> FurtherReport:
         """Searches until something fails."""
         from pyspec.check.larger.starts import can_grow, list_untried_crashes
-        from pyspec.model.instances.instance import choose_model
 
         others = [model for model in self.spec.models if not model.module and model.name != self._first["model"]]
         crashes = [] if self._has_hunted else list_untried_crashes(self.spec)
         has_bounds = not self._has_hunted and can_grow(self.spec, None, {}, is_brief=True)
         self._on_report(join_further(self._first, self._further))
-        untested = set(choose_model(self.spec, None).left_out)
-        for number, model in enumerate(others):
-            share = self._share(len(others) - number + bool(crashes), has_bounds)
-            # However little work is left, each claim gets a model.
-            if share < self._rationed.compiling + LEAST_SHARE and untested.issubset(model.left_out):
-                self._further["unsearched"].append(model.name)
-                continue
-            untested.intersection_update(model.left_out)
-            report = self._rationed.search(replace(self._ask(), model=model.name), max(share, LEAST_SHARE))
-            if not self._add(_describe_model(model.name, report)):
-                return self._further
-        if crashes and not self._add(self._try_crash(crashes, max(self._share(1, has_bounds), LEAST_SHARE))):
-            return self._further
-        if has_bounds:
-            self._raise_bounds()
+        try:
+            with ending_at_interrupt():
+                for number, model in enumerate(others):
+                    if not self._search_model(model, self._share(len(others) - number + bool(crashes), has_bounds)):
+                        return self._further
+                self._doubt_goals(others)
+                for name in self._choose_crashing(others) if crashes else ():
+                    if not self._add(self._try_crash(name, crashes, max(self._share(1, has_bounds), LEAST_SHARE))):
+                        return self._further
+                if has_bounds:
+                    self._raise_bounds()
+        except KeyboardInterrupt:
+            self._further["is_interrupted"] = True
+            self.is_repeatable = False
         return self._further
+
+    def _search_model(self, model: core.Model, share: float) -> bool:
+        """Returns whether to go on. However little work is left, each claim gets a model, and a short file a glance."""
+        from pyspec.check.costs import count_nodes
+        from pyspec.check.small_models import MOST_NODES
+
+        request = replace(self._ask(), model=model.name)
+        if share >= self._rationed.compiling + LEAST_SHARE or not self._untested.issubset(model.left_out):
+            report = self._rationed.search(request, max(share, LEAST_SHARE))
+        elif count_nodes(self.spec) <= MOST_NODES:
+            report = self._rationed.interpret(request, GLANCE)
+        else:
+            self._further["unsearched"].append(model.name)
+            return True
+        self._untested -= _name_tested(report)
+        return self._add(_describe_model(model.name, report))
+
+    def _doubt_goals(self, others: Sequence[core.Model]) -> None:
+        """A sample tests a claim about all states. A goal that it does not reach, it leaves open."""
+        left_out = {model.name: model.left_out for model in others}
+        for goal in (prop for prop in self.spec.properties if prop.kind == "reachable" and prop.name in self._untested):
+            sampled = (model for model in self._further["models"] if model["report"] is None)
+            if model := next((model for model in sampled if goal.name not in left_out[model["name"]]), None):
+                message = f"no search has reached {goal.name}, and model {model['name']} was too large to finish"
+                hint = f"`-m {model['name']}` searches it to its end"
+                remedy = Remedy(f"skip {goal.name}", model["name"])
+                model["doubts"].append(to_json(Diagnostic("U0811", message, goal.span, hint, "unknown", remedy=remedy)))
+
+    def _choose_crashing(self, others: Sequence[core.Model]) -> Iterator[str | None]:
+        """The default model, and for each claim of safety that it leaves out, one that checks it."""
+        from pyspec.model.traces.result import SAFETY
+
+        yield None
+        checked = {prop["name"] for prop in self._first["properties"]}
+        missing = {prop.name for prop in self.spec.properties if prop.kind in SAFETY} - checked
+        for model in others:
+            if not missing.issubset(model.left_out):
+                missing.intersection_update(model.left_out)
+                yield model.name
 
     def _ask(self) -> Request:
         return self._request.deduct(time.monotonic() - self._began)
@@ -125,19 +167,20 @@ class _FurtherSearches:
         self.is_repeatable = self._rationed.is_repeatable
         so_far = join_further(self._first, self._further)
         self._on_report(so_far)
-        return exit_code(so_far) != exits.FAILED and so_far["stopped_by"] != "interrupt"
+        return exit_code(so_far) != exits.FAILED
 
-    def _try_crash(self, budgets: list[str], work: float) -> FurtherModelReport:
+    def _try_crash(self, name: str | None, budgets: list[str], work: float) -> FurtherModelReport:
         """Neither progress nor deadlock is checked, since few protocols promise to go on after any crash."""
+        from pyspec.check.plan.beyond import list_expected
+        from pyspec.model.instances.instance import choose_model
         from pyspec.model.traces.result import SAFETY
 
         others = {prop.name for prop in self.spec.properties if prop.kind not in SAFETY} | {"deadlock_free"}
-        others |= {prop["name"] for prop in self._first["properties"] if prop["verdict"] == "violated"}
-        request = replace(self._ask(), consts=tuple((name, "1") for name in budgets), without=tuple(sorted(others)))
-        report = self._rationed.search(request, work)
-        model = _describe_model(", ".join(f"{name} <= 1" for name in budgets), report)
-        if report["stopped_by"] == "interrupt":
-            return model
+        others |= list_expected(choose_model(self.spec, name).expects)
+        request = replace(self._ask(), model=name, consts=tuple((budget, "1") for budget in budgets))
+        report = self._rationed.search(replace(request, without=tuple(sorted(others))), work)
+        settings = ", ".join(f"{budget} <= 1" for budget in budgets)
+        model = _describe_model(f"{settings} in {name}" if name else settings, report)
         has_failed = model["report"] is not None and exit_code(report) == exits.FAILED
         return {**model, "report": None, "doubts": [_doubt_crash(report, budgets)] if has_failed else []}
 
@@ -151,10 +194,17 @@ class _FurtherSearches:
         self.is_repeatable &= is_lasting
 
 
+def _name_tested(report: Report) -> set[str]:
+    """The claims that a search has put to the test. A goal counts once it is reached."""
+    vacuous = {doubt.get("claim") for doubt in list_doubts(report) if doubt["code"] == VACUOUS}
+    return {claim["claim"] for claim in report["checked"] if claim["claim"] not in vacuous}
+
+
 def _describe_model(name: str, report: Report) -> FurtherModelReport:
     from pyspec.run.search.rationed import is_decided
 
-    counts = is_decided(report) or report["stopped_by"] == "interrupt"
+    pass_on_interrupt(report["stopped_by"])
+    counts = is_decided(report)
     return {
         "name": name,
         "evidence": "sampled" if report.get("guided") else "bounded" if report["stopped_by"] else "exhaustive",

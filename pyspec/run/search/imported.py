@@ -5,8 +5,10 @@ They get a search of their own in the importer's model, so they change none of i
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
@@ -24,6 +26,7 @@ from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
 from pyspec.model.traces.vacuity import VACUOUS
+from pyspec.run.search import sources
 
 if TYPE_CHECKING:
     from pyspec.lang.typing.names import Names
@@ -37,7 +40,11 @@ Decide = Callable[["Instance", tuple[str, ...]], "CheckResult"]
 
 
 def _adds_steps(spec: core.Spec) -> bool:
-    return any(action.span.file == spec.files[0] for action in spec.actions)
+    """Whether some imported protocol does not know all actions: those of the file, or of another import."""
+    acting = {os.path.realpath(action.span.file) for action in spec.actions} & set(map(os.path.realpath, spec.files))
+    protocols = {protocol.rpartition(".")[2] for protocol, _ in spec.unimported}
+    imported = (file for file in spec.files[1:] if Path(file).stem in protocols and not sources.is_module(Path(file)))
+    return any(acting.difference(map(os.path.realpath, sources.resolve(file).files)) for file in imported)
 
 
 def may_break_imported(spec: core.Spec, model: core.Model, overrides: Collection[str], flaws: Collection[str]) -> bool:

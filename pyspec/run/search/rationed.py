@@ -34,7 +34,7 @@ VISITS_PER_STATE = 2
 #: The part of a model's work that goes into its sample, within limits. Longer ones are for `--guided`.
 SAMPLE, LEAST_SAMPLE, MOST_SAMPLE = 0.4, 0.2, 3.0
 #: For a model that is so small that the interpreter searches it in less time than the compiler would need.
-TINY = 0.1
+TINY = 0.03
 #: Ends a search whose states cost far more than the sample's did. Such a result is not the same on every machine.
 LONGEST_SEARCH = 30.0
 
@@ -63,8 +63,7 @@ class RationedSearches:
     def search(self, request: Request, work: float) -> Report:
         """The report of the search that got furthest. Raises SpecError."""
         if not self._is_native:
-            per_state = rate_interpreting(self._spec)
-            return self._exhaust(replace(request, engine="python"), int(work / per_state) + 1, per_state)
+            return self.interpret(request, work)
         end = self.spent + work
         pinned = self._read_pinned_count(request)
         seen = 0
@@ -87,6 +86,11 @@ class RationedSearches:
             if not _may_go_on(report):
                 return report
         return sampled or self._sample(request, end - self.spent - self.compiling)
+
+    def interpret(self, request: Request, work: float) -> Report:
+        """The report of the interpreter, which may have seen only the first states. Raises SpecError."""
+        per_state = rate_interpreting(self._spec)
+        return self._exhaust(replace(request, engine="python"), int(work / per_state) + 1, per_state)
 
     def _read_pinned_count(self, request: Request) -> int:
         expects = choose_model(self._spec, request.model).expects if runner.is_pristine(request) else ()

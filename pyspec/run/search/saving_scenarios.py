@@ -35,7 +35,7 @@ def save_counterexample(path: str, request: Request, reports: Sequence[ModelRepo
         if report["verdict"] == "error":
             continue
         for prop in report["properties"]:
-            if prop["verdict"] != "violated" or prop["kind"] == "scenario" or prop["trace"] is None:
+            if prop["verdict"] != "violated" or prop["kind"] in ("scenario", "law") or prop["trace"] is None:
                 continue
             spec = load(report["file"])
             model, settings = report["model"], dict(request.consts)

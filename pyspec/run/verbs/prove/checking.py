@@ -199,23 +199,30 @@ def check_small_model(path: str, spec: core.Spec, asked: Asked, seconds: float) 
         report = {**report, "verdict": "incomplete", "errors": [], "error_trace": None}
     checked = SmallCheck(report, spec=spec, options=tuple(request.list_instance_options()))
     is_plain = not (asked.model or asked.consts or asked.flaws or spec.origin)
-    return _test_vacuous(checked, request, until) if is_plain else checked
+    return _test_elsewhere(checked, request, until) if is_plain else checked
 
 
-def _test_vacuous(checked: SmallCheck, request: runner.Request, until: float) -> SmallCheck:
+def _test_elsewhere(checked: SmallCheck, request: runner.Request, until: float) -> SmallCheck:
     """Looks for a model that tests what the default one does not. A plain `check` asks no more either."""
+    from pyspec.check.plan.beyond import list_expected
+    from pyspec.prove.conditions.coverage import SEARCHED
     from pyspec.prove.conditions.limits import cpu_time
 
     assert checked.spec is not None and checked.report is not None
     claims = {prop.name for prop in checked.spec.properties}
+    unprovable = {prop.name for prop in checked.spec.properties if prop.kind in (*SEARCHED, "reachable")}
+    untested = {line["claim"] for line in checked.report["skipped"] if line["excused"]} & unprovable
     for model in (model for model in checked.spec.models if model.name != checked.report["model"]):
         vacuous = {doubt.get("claim") for doubt in checked.list_doubts() if doubt["code"] == VACUOUS}
-        names = tuple(sorted(name for name in claims if name in vacuous and name not in model.left_out))
+        names = tuple(sorted((claims & (vacuous | untested)).difference(model.left_out, list_expected(model.expects))))
         if names and cpu_time() < until:
             asked = replace(request, model=model.name, only=names, max_states=STATES_OF_OTHER_MODELS)
             with suppress(OutOfTime):
                 other = _run(asked, checked.spec, min(SEARCH_SECONDS, until - cpu_time()))
+                if outcomes.unexpected_violations(other):
+                    return replace(checked, report=other, others=(), options=("-m", model.name))
                 checked = replace(checked, others=(*checked.others, other))
+                untested -= {claim["claim"] for claim in other["checked"]}
     return checked
 
 
