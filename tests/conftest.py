@@ -100,6 +100,15 @@ def unoptimized(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def toy_claims():
+    """See `tests/vacuity.py`."""
+    from tests.vacuity import vacuity_as_advice
+
+    with vacuity_as_advice():
+        yield
+
+
+@pytest.fixture
 def short_advice(monkeypatch: pytest.MonkeyPatch) -> None:
     """For tests that stop a search early and ignore its advice, whose trials would outlast the search."""
     monkeypatch.setattr("pyspec.check.sizing.coverage.PYTHON_STATES", 30)

@@ -105,11 +105,13 @@ def test_an_operator_fails_only_as_its_entry_says(name):
 
 
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
+@pytest.mark.usefixtures("toy_claims")
 def test_the_searches(tmp_path, engine):
     result = run.check(save_claims(tmp_path, WRITTEN), engine=engine, cache=False, keep_going=True)
     assert result.ok, result.text
 
 
+@pytest.mark.usefixtures("toy_claims")
 def test_the_exported_module(tmp_path):
     assert run.export(save_claims(tmp_path, WRITTEN), tmp_path).ok
     result = run.check(tmp_path / "operators.tla", engine="python", cache=False, keep_going=True)
@@ -117,6 +119,7 @@ def test_the_exported_module(tmp_path):
 
 
 @pytest.mark.solver
+@pytest.mark.usefixtures("toy_claims")
 def test_the_prover(tmp_path):
     result = run.prove(save_claims(tmp_path, [name for name in WRITTEN if name not in NOT_ENCODED]), cache=False)
     assert result.ok, result.text

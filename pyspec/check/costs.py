@@ -21,4 +21,4 @@ def rate_compiling(spec: core.Spec) -> float:
 
 def rate_interpreting(spec: core.Spec) -> float:
     """To expand one state in the interpreter."""
-    return 3e-7 * max(count_nodes(spec), 100)
+    return 1.5e-6 * max(count_nodes(spec), 100)

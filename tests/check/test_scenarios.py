@@ -291,13 +291,10 @@ def test_diff_says_that_it_decides_no_scenario(diff):
 
 
 @pytest.mark.solver
-def test_prove_names_the_command_that_checks_the_scenarios(tmp_path):
+def test_prove_checks_the_scenarios(tmp_path):
     path = tmp_path / "spec.pspec"
     path.write_text(COUNTER + write("s", "down") + write("t", "up"))
-    (reason,) = {
-        skipped.reason for skipped in run.prove(path, cache=False).scope.skipped if "scenario" in skipped.claim
-    }
-    assert "`pyspec check`" in reason
+    assert [failure.name for failure in run.prove(path, cache=False).failures] == ["s"]
     result = CliRunner().invoke(check_command.command, [str(path), "--json"])
     verdicts = {prop["name"]: prop["verdict"] for prop in json.loads(result.stdout)["properties"]}
     assert verdicts == {"even": "holds", "s": "violated", "t": "holds"}

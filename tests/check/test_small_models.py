@@ -56,5 +56,5 @@ def test_a_small_model_does_not_miss_the_compiler(options, tmp_path, monkeypatch
     """The warning would be cached, and fail a later plain run under `--strict`."""
     monkeypatch.setenv("PYSPEC_CACHE", str(tmp_path))
     monkeypatch.setattr(build, "compilers", lambda: iter(()))
-    assert run.check("two_phase_commit", strict=True, **options).ok
-    assert run.check("two_phase_commit", strict=True).ok
+    assert run.check("two_phase_commit", model="ci", strict=True, **options).ok
+    assert run.check("two_phase_commit", model="ci", strict=True).ok

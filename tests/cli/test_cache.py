@@ -184,7 +184,9 @@ def test_text_that_an_editor_discarded_is_not_taken_for_the_file(pyspec_command:
     warm, asked = Warm(), {"engine": "python"}
     try:
         warm.mistakes(str(path), {}).answer.result()
-        edited = warm.check(str(path), asked, {str(path): text.replace("x < 3", "x < 99")}).answer.result()
+        edited = warm.check(
+            str(path), asked, {str(path): text.replace("invariant small: x < 3", "reachable far: x == 3")}
+        ).answer.result()
         discarded = warm.check(str(path), asked).answer.result()
     finally:
         warm.close()

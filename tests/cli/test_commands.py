@@ -42,8 +42,8 @@ invariant safe: all a, b in Light: a != b implies not (colour[a] == green and co
 reachable busy: changes == 3
 
 model ci: Light = 2
-model broken: Light = 2    expect 1 states
 '''
+BROKEN = "model broken: Light = 2    expect 1 states\n"
 
 
 class Result:
@@ -131,13 +131,16 @@ def test_json_of_a_wrong_spec(call: Any, tmp_path: Path) -> None:
 
 
 def test_a_pinned_count_that_differs_fails(call: Any) -> None:
+    Path("lights.pspec").write_text(LIGHTS + BROKEN)
     done = call("check lights.pspec -m broken")
     assert done.code == exits.FAILED
     assert "NOT MET" in done.out
 
 
 def test_a_pinned_count_of_a_reduction_that_cannot_be_made_fails(call: Any) -> None:
-    lively = LIGHTS.replace("expect 1 states", "expect 4 symmetric") + "liveness all_done: eventually changes == 3\n"
+    lively = (LIGHTS + BROKEN).replace(
+        "expect 1 states", "expect 4 symmetric"
+    ) + "liveness all_done: eventually changes == 3\n"
     Path("lively.pspec").write_text(lively.replace("protocol lights", "protocol lively"))
     done = call("check lively.pspec -m broken")
     assert done.code == exits.FAILED

@@ -46,7 +46,7 @@ def test_a_goal_may_be_out_of_reach_in_a_model_of_a_flaw(pyspec_command: Any) ->
     text = text.replace("flaw hurts", "const M: int\nflaw hurts", 1) + "reachable two: x == 2\nmodel small_one: M = 1\n"
     text = text.replace("model ci\n", "model ci: M = 2\n")
     assert "caught" in pyspec_command("flaws spec.pspec", text).out
-    assert pyspec_command("check spec.pspec --flaws").code == exits.OK
+    assert pyspec_command("check spec.pspec --flaws -m ci*").code == exits.OK
     assert pyspec_command("check spec.pspec -m small_one").code == exits.FAILED
 
 

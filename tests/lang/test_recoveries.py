@@ -222,6 +222,7 @@ def test_a_proof_sees_it(tmp_path: Path, recovery: str, code: int) -> None:
 
 
 @pytest.mark.compiler
+@pytest.mark.usefixtures("toy_claims")
 def test_a_hunt_crashes_the_role(tmp_path: Path) -> None:
     text = WITHOUT_BUDGET.replace("crash:\n        may_vote = false", "crash:\n        pass")
     assert check(tmp_path, text).exit_code == 0

@@ -222,6 +222,7 @@ model ci: Node = 2, byzantine = 1
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("field", "path"), [("votes: set[Vote]", "votes"), ("qc: Box", "qc.votes")])
+@pytest.mark.usefixtures("toy_claims")
 def test_the_error_for_too_many_votes_has_guards_that_help(tmp_path, unoptimized, field, path, engine):
     text = MANY_VOTES.format(field=field, name=field.partition(":")[0], guard=f"{path} == {path}")
     (error,) = check(tmp_path, text, engine).reports[0]["errors"]

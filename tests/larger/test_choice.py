@@ -63,7 +63,7 @@ def test_one_setting_changes_before_several_do():
 def test_a_search_without_an_end_does_not_keep_it_from_hunting(check, short_first_search):
     result = check(ENDLESS + "model ci: expect 1000 states\n")
     assert result.exit_code == 1
-    assert result.text.endswith("violated: small")
+    assert result.text.splitlines()[-1].startswith("violated: small, ")
     assert "budget" not in result.text
     assert "NOT MET" not in result.text
 

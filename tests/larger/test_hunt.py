@@ -29,7 +29,7 @@ NAMED = HALVES.replace("Node = 3", "Node = {a, b, c}, FIRST = {a}")
     ("text", "needs"),
     [
         (HALVES, "Node = 4"),
-        (NAMED + "const FIRST: set[Node]\n", "Node = 4"),
+        (NAMED + "const FIRST: set[Node]\ninvariant named: FIRST <= Node\n", "Node = 4"),
         (FORGETS, "ROUNDS = 2, crashes <= 1"),
         (COUNTS, "N = 3"),
         (COUNTS + "model found: N = 3 limit n < 1\n", "no limit"),
@@ -141,11 +141,12 @@ def test_an_interrupted_hunt_is_no_pass(check, monkeypatch):
     assert (result.exit_code, "it was interrupted" in result.text) == (3, True)
 
 
-def test_a_tla_module_keeps_its_exit_code(tmp_path):
+def test_a_tla_module_is_not_hunted_and_so_no_pass(tmp_path):
     (tmp_path / "M.tla").write_text("---- MODULE M ----\nVARIABLE x\nInit == x = TRUE\nNext == x' = ~x\n====\n")
     (tmp_path / "M.cfg").write_text("INIT Init\nNEXT Next\n")
     result = run.check(tmp_path / "M.tla", larger=True)
-    assert (result.exit_code, "nothing can grow" in result.text) == (0, True)
+    assert result.exit_code == 3
+    assert "-c NAME=N" in result.text
 
 
 def test_the_counterexample_can_be_saved_and_drawn(check, tmp_path):

@@ -59,4 +59,4 @@ def test_watch_hunts_while_it_waits(path):
 def test_pytest_has_an_item_for_it(path):
     command = [sys.executable, "-m", "pytest", "--pspec-larger", path]
     output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-    assert "1 failed, 1 passed" in output and "model found: N = 3" in output
+    assert "2 failed, 1 passed" in output and "model found: N = 3" in output

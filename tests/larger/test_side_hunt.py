@@ -91,6 +91,6 @@ def test_a_counterexample_to_liveness_beyond_reach_is_found(check):
     finish = "var done: bool = false\nfair action finish:\n    when len(notes) < 25\n    done = true\n"
     text = WIDE.replace("invariant short: len(notes) < 25", f"{finish}liveness ends: eventually done")
     result = check(text, larger=False, engine="native")
-    assert result.text.endswith("violated: ends")
+    assert result.text.splitlines()[-1].startswith("violated: ends, ")
     assert result.to_json()["hunted"]
     assert "exhaustive" not in {claim.evidence for claim in result.scope.checked}

@@ -63,14 +63,11 @@ def list_codes(result):
     return [warning["code"] for warning in result.to_json()["warnings"]]
 
 
-def test_a_design_that_only_a_third_worker_makes_stuck_is_warned_of(check):
-    assert list_codes(check(BARRIER, larger=False)) == []
-    assert list_codes(check(BARRIER, larger=False, consts={"Worker": 3})) == ["W0802"]
-    result = check(BARRIER, strict=True)
-    assert result.exit_code == 1
-    (warning,) = result.to_json()["warnings"]
-    assert warning["message"].startswith("with Worker = 3, ")
-    assert "sampled" not in result.text
+def test_a_design_that_only_a_third_worker_makes_stuck_is_found(check):
+    assert check(BARRIER, larger=False).ok
+    result = check(BARRIER)
+    assert result.text.splitlines()[-1] == "violated: deadlock_free, with Worker = 3"
+    assert "the design is stuck" in result.text
 
 
 @pytest.mark.parametrize("more", ["", "    limit count(g in Guest where g.seated) < 9\n"])
@@ -78,7 +75,7 @@ def test_liveness_is_decided(check, more):
     assert check(SEATS + more, larger=False).exit_code == 0
     result = check(SEATS + more)
     found = result.to_json()["larger"]["found"]
-    assert result.text.endswith("violated: all_sit")
+    assert result.text.splitlines()[-1].startswith("violated: all_sit, ")
     assert found["needs"] == {"Guest": "Guest = 3"}
     assert check(f"{SEATS}{more}{found['line']}\n", model="found", larger=False, engine="python").exit_code == 1
 
@@ -110,7 +107,7 @@ def test_a_scenario_that_a_larger_model_makes_possible(check):
     assert check(THRICE, larger=False).exit_code == 0
     result = check(THRICE)
     found = result.to_json()["larger"]["found"]
-    assert result.text.endswith("violated: thrice")
+    assert result.text.splitlines()[-1].startswith("violated: thrice, ")
     assert found["needs"] == {"N": "N = 3"}
     again = THRICE.replace("impossible", "impossible in found") + found["line"] + "\n"
     assert check(again, larger=False).exit_code == 1
@@ -138,7 +135,7 @@ def test_the_counts_are_those_of_a_plain_check(check):
 def test_a_sample_says_what_it_does_not_decide(check, nothing_is_small):
     result = check(BARRIER)
     assert "skipped: stuck designs in the sampled models" in result.text
-    assert result.text.endswith("and in samples of 2 larger ones")
+    assert result.text.endswith("and in samples of 2 other models")
 
 
 def test_a_sample_finds_a_counterexample_to_liveness(check, nothing_is_small):
@@ -235,7 +232,7 @@ def test_a_scenario_keeps_the_nodes_that_have_names(check):
     assert check(text.replace("Guest = 2", "Guest = {a, b}")).exit_code == 0
 
 
-def test_a_design_that_is_stuck_only_with_fewer_values_gets_no_warning(check):
+def test_a_design_that_is_stuck_only_with_fewer_values_passes(check):
     text = """protocol buffers
 sort Buffer
 bound FRAMES: int = 1
@@ -248,8 +245,8 @@ process draw:
 deadlock free
 model ci: Buffer = 2
 """
-    assert list_codes(check(text, larger=False, consts={"Buffer": 1})) == ["W0802"]
-    assert list_codes(check(text)) == []
+    assert check(text, larger=False, consts={"Buffer": 1}).exit_code == 1
+    assert check(text).ok
 
 
 def test_the_largest_model_of_each_number_of_nodes_is_searched_if_it_is_small(check):

@@ -7,10 +7,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 from typing import Any
+from unittest import mock
 
 from pyspec import run
 from pyspec.run.reports import exits
 from tests.metamorphic.subjects import Subject, render
+from tests.vacuity import vacuity_as_advice
 
 #: The plainest way to ask. Every change is compared with it.
 PLAIN = {"engine": "python", "symmetry": False, "cache": False, "keep_going": True, "threads": 1}
@@ -148,7 +150,8 @@ class Session:
         self.options_used |= {f"{verb}.{name}" for name in options}
         shown = ", ".join([*map(str, arguments), *(f"{name}={value}" for name, value in options.items())])
         self.log.append(f"$ {verb}({shown})".replace(f"{self.folder}/", ""))
-        result = getattr(run, verb)(*arguments, **options)
+        with vacuity_as_advice():
+            result = getattr(run, verb)(*arguments, **options)
         self.log.append(f"  exit {result.exit_code}")
         return result
 
@@ -157,7 +160,9 @@ class Session:
         return {**PLAIN, "max_states": MAX_STATES, **self.instance, **options}
 
     def check(self, path: Path, **options: Any) -> Answer:
-        result = self.call("check", path, **self.complete(options))
+        # A plain check would go on to other models, in which the verdicts may rightly differ.
+        with mock.patch("pyspec.run.search.files.goes_on", return_value=False):
+            result = self.call("check", path, **self.complete(options))
         answer = Answer.read(result.reports[0] if result.reports else result.to_json(), result.exit_code)
         self.log.append(f"  {answer}")
         return answer

@@ -124,7 +124,7 @@ def test_a_hunt_goes_on_where_a_search_has_too_many_sets(tmp_path, unoptimized, 
     path = tmp_path / "any_quorum.pspec"
     path.write_text(ANY_QUORUM.format(guard=guard, fooled=fooled))
     assert [error["code"] for error in run.check(path, cache=False).reports[0]["errors"]] == ["E0608"]
-    assert run.check(path, cache=False, larger=True, threads=1).text.endswith("violated: wise")
+    assert run.check(path, cache=False, larger=True, threads=1).text.splitlines()[-1].startswith("violated: wise")
 
 
 @pytest.mark.compiler

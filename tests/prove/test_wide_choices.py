@@ -22,6 +22,7 @@ pytestmark = pytest.mark.solver
         ("(Node, int)", "(choose n in Node, 9)", "(choose n in Node where n != (choose m in Node), 0)"),
     ],
 )
+@pytest.mark.usefixtures("toy_claims")
 def test_the_first_in_canonical_order_is_chosen(tmp_path, of, first, second):
     path = tmp_path / "p.pspec"
     for expected, exit_code in ((first, 0), (second, 1)):

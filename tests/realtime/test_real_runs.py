@@ -85,7 +85,9 @@ def test_a_lease_near_the_boundary_has_the_verdict_of_the_closed_form(seeds):
 @pytest.mark.parametrize(("renew", "exit_code"), [(2, 0), (3, 1)])
 def test_the_shorter_timer_of_a_clock_ends_first(write, claim, renew, exit_code):
     path = write(ONE_CLOCK.format(renew=renew, claim=claim))
-    assert run.check(path, engine="python", cache=False).exit_code == exit_code
+    failures = run.check(path, engine="python", cache=False).failures
+    # Whether the design is stuck is asked only on ticks, and so stays a doubt.
+    assert max((failure.exit_code for failure in failures if failure.code != "U0802"), default=0) == exit_code
 
 
 @pytest.mark.parametrize(("renew", "exit_code"), [(2, 3), (3, 1)])

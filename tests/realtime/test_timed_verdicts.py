@@ -88,7 +88,7 @@ role Cook:
 step claimed: all c in Cook: {claim}
 model ci: Cook = 1
 """)
-    assert (check(path).exit_code, run.prove(path).exit_code) == (exit_code, 3 if exit_code else 0)
+    assert (check(path).exit_code, run.prove(path, search=False).exit_code) == (exit_code, 3 if exit_code else 0)
 
 
 def test_a_local_called_duration_is_not_the_choice_of_a_range(write):
@@ -301,7 +301,7 @@ TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 an
 def test_a_proof_does_not_gain_from_rounding(write, constants, grant, wait, lemma, exit_code):
     path = write(RACE.format(constants=constants, rates="1..2", grant=grant, wait=wait, lemma=lemma))
     limit = {"seconds": sweeps.limit_failing_proof()} if exit_code else {}
-    assert run.prove(path, **limit).exit_code == exit_code
+    assert run.prove(path, search=False, **limit).exit_code == exit_code
 
 
 @pytest.mark.parametrize(("rates", "left", "exit_code"), [("1", 0, 0), ("1", 1, 0), ("1..2", 0, 3)])
@@ -311,9 +311,8 @@ def test_a_proof_with_plain_numbers_may_guard_on_the_time_left(write, rates, lef
     )
     use = f"action use(h: Holder, k: Keeper):\n    when h.grant.remaining > {left}\n"
     use += f"    assert k.wait.remaining > {2 * left}"
-    assert (
-        run.prove(write(RACE.format(constants=use, rates=rates, grant=2, wait=3, lemma=lemma))).exit_code == exit_code
-    )
+    path = write(RACE.format(constants=use, rates=rates, grant=2, wait=3, lemma=lemma))
+    assert run.prove(path, search=False).exit_code == exit_code
 
 
 def test_a_limit_that_reads_the_time_left_is_searched_between_ticks(write):
@@ -335,7 +334,7 @@ model ci: Cook = 1, limit all c in Cook: is_apart(c)
 
 def test_a_proof_for_one_model_does_not_gain_from_rounding(write):
     path = write(RACE.format(constants="", rates="1..2", grant=2, wait=3, lemma=f"{AHEAD} + 1"))
-    assert run.prove(path, model="ci").exit_code == 3
+    assert run.prove(path, model="ci", search=False).exit_code == 3
 
 
 @pytest.mark.parametrize(

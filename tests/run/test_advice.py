@@ -92,6 +92,7 @@ def test_no_view_hides_what_a_claim_reads(tmp_path: Path, use: str) -> None:
     assert growth["unread"][0] == "stamp" and "view" not in [item["kind"] for item in growth["suggestions"]]
 
 
+@pytest.mark.usefixtures("toy_claims")
 def test_a_smaller_sort_and_a_symmetry_that_is_off(tmp_path: Path) -> None:
     report, _ = check(tmp_path, f"{NODES}    symmetry off\n")
     assert report["growth"]["suggestions"][0]["line"] == "symmetry off"

@@ -17,6 +17,7 @@ invariant never: x != 99
 pytestmark = [pytest.mark.compiler, pytest.mark.skipif(not engine.available(), reason="there is no C compiler")]
 
 
+@pytest.mark.usefixtures("toy_claims")
 def test_a_property_with_a_budget_does_not_collide_with_the_saved_search(tmp_path):
     (tmp_path / "ladder.pspec").write_text(LADDER.replace("x != 1", "x != 98"))
     asked = {"budgets": {"early": 600}, "engine": "native"}
@@ -24,6 +25,7 @@ def test_a_property_with_a_budget_does_not_collide_with_the_saved_search(tmp_pat
     assert run.check(tmp_path / "ladder.pspec", resume=tmp_path / "saved", **asked).ok
 
 
+@pytest.mark.usefixtures("toy_claims")
 def test_a_search_beyond_an_expected_violation_says_how_to_save_it(tmp_path):
     (tmp_path / "ladder.pspec").write_text(f"{LADDER}model ci: expect violated early\n")
     asked = {"max_states": 10, "engine": "native", "checkpoint": tmp_path / "saved"}

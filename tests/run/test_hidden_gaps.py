@@ -32,7 +32,7 @@ def test_a_property_whose_parameter_has_no_value_is_no_pass(tmp_path: Path, clai
 
 @pytest.mark.parametrize(("bound", "model"), [("0", None), ("N", "ci")])
 def test_a_law_without_a_case_is_neither_proved_nor_sampled(tmp_path: Path, bound: str, model: str | None) -> None:
-    path = write(tmp_path, f"const N: int\n{COUNTER}law vain(k: 1..{bound}): k != k\nmodel ci: N = 0")
+    path = write(tmp_path, f"const N: int\n{COUNTER}law vain(k: 1..{bound}): k != k + N\nmodel ci: N = 0")
     assert run.prove(path, laws=True, model=model, cache=False, threads=1).exit_code == 3
     assert run.simulate(path, runs=1, engine="python").exit_code == 3
 

@@ -49,7 +49,7 @@ def require_once(code, result):
     assert result.text.count(f" {code}: ") == 1, result.text
     whole_report = result.to_json()
     for report in whole_report.get("results", [whole_report]):
-        assert [warning["code"] for warning in report["warnings"]].count(code) == 1
+        assert [one["code"] for one in (*report["warnings"], *report.get("doubts", ()))].count(code) == 1
 
 
 def test_each_warning_about_a_text_has_an_example():
@@ -142,9 +142,10 @@ def test_trace_warns_with_a_mapping(tmp_path):
 
 @pytest.mark.compiler
 @pytest.mark.parametrize("code", EXAMPLES)
+@pytest.mark.usefixtures("toy_claims")
 def test_pytest_shows_a_warning_and_fails_only_if_strict(code, pytester):
     write_example(code, pytester.path)
-    options = ("--pspec-models=all", "-k", "(in_range or search) and not flaw", "--assert=plain")
+    options = ("--pspec-models=all", "-k", "not flaw", "--assert=plain")
     result = pytester.runpytest_inprocess(*options, "-Werror::UserWarning")
     assert (result.ret, result.stdout.str().count(f"UserWarning: {code}")) == (0, 1)
     if code != "W0709":

@@ -173,6 +173,7 @@ def test_a_search_never_resumes_with_another_meaning_or_layout(kind, tmp_path, m
 @pytest.mark.compiler
 @pytest.mark.parametrize("kind", STATES)
 @pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.usefixtures("toy_claims")
 def test_a_released_search_resumes_after_a_change_of_the_generator(release, kind, tmp_path, monkeypatch):
     change_the_generator(monkeypatch)
     monkeypatch.setattr(ranks, "SAVE_SECONDS", 0)

@@ -60,7 +60,7 @@ WORK_PER_EFFORT = 1500
 BRIEF_COMPILING = 0.4
 BRIEF_FIRST_CLIMB = 1 / 3
 #: A tiny model has no more states than the interpreter would search in so many seconds.
-TINY_MODEL = 0.5
+TINY_MODEL = 1
 
 
 class LargerHunt:
@@ -176,7 +176,11 @@ class LargerHunt:
         least = (model for start in self._starts for model in list_next_models(start))
         largest = (model for start in self._starts for model in reversed(vary_nodes(make_top(start))))
         waiting = list(dict.fromkeys([*sorted([*least, *rungs], key=self._small.rate_size), *largest]))
-        self._exhaust(waiting, rungs, ALL_SMALL_MODELS * self._work, int(PROMISING * self._work))
+        # A promising model may use up much work in vain, so the others go first.
+        promising = list(filter(self._small.is_promising, waiting))
+        self._exhaust([model for model in waiting if model not in promising], rungs, ALL_SMALL_MODELS * self._work)
+        self._small.renew()
+        self._exhaust(promising, rungs, PROMISING * self._work, int(PROMISING * self._work))
 
     def _exhaust(
         self, waiting: list[LargerModel], rungs: Mapping[LargerModel, LargerModel], most: float, left: int = 0
@@ -289,8 +293,7 @@ class BriefHunt(LargerHunt):
     def _search_tiny(self, per_state: int) -> None:
         """Many models have so few states that they need no sample, and most of those no compiler."""
         usual = self._small
-        work = TINY_MODEL * WORK_PER_SECOND if self._is_native else self._work / 4
-        self._small = SmallModels(self._searches, int(work), per_state)
+        self._small = SmallModels(self._searches, TINY_MODEL * WORK_PER_SECOND, per_state)
         self._exhaust(list(self._ladder), {}, self._work / 2)
         self._small = usual
 

@@ -18,6 +18,7 @@ from pyspec.check.edge.wider import list_premises
 from pyspec.check.options import TrapGraph
 from pyspec.check.plan.idle_servers import write_idle_terminal
 from pyspec.check.plan.ledger import SearchLedger
+from pyspec.check.realtime.gaps import is_timed
 from pyspec.check.stuck.calm import CALM, STOP, FaultStopper, is_fault
 from pyspec.check.stuck.goals import ProgressGoal, can_end, list_declared_terminals, list_goals, with_goals
 from pyspec.check.stuck.losses import TwinSearch
@@ -148,6 +149,8 @@ class _StandstillFinder:
     def _is_certain(self, goal: ProgressGoal) -> bool:
         """Whether the file says how a run should end, so that to miss this goal is an error."""
         spec = self._instance.spec
+        if is_timed(spec):  # continuous time may lack a run on ticks
+            return False
         processes = [goal.process] if goal.process else spec.processes
         # A constant may switch an end off, and so make a server of a process.
         have_ends = bool(processes) and all(can_end(process) and not process.ends_if for process in processes)

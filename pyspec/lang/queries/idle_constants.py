@@ -14,6 +14,8 @@ def refuse_idle_settings(spec: core.Spec, model: core.Model, overrides: Mapping[
     if spec.origin is not None:  # a configuration of TLC must set every constant
         return
     declared = {const.name: const for const in spec.consts if not const.is_budget}
+    if spec.unimported:  # the claims of an imported protocol, which a check adds, may read its constants
+        declared = {name: const for name, const in declared.items() if const.span.file == spec.files[0]}
     settings = {setting.name: setting for setting in model.settings if setting.kind == "const"}
     idle = {*settings, *overrides} & {*declared}
     for name in _list_read_constants(spec, model, overrides):

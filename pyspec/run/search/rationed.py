@@ -33,6 +33,8 @@ USUAL_STATE = 5e-6
 VISITS_PER_STATE = 2
 #: The part of a model's work that goes into its sample, within limits. Longer ones are for `--guided`.
 SAMPLE, LEAST_SAMPLE, MOST_SAMPLE = 0.4, 0.2, 3.0
+#: The interpreter would finish few more models in a longer time.
+MOST_INTERPRETED = 1.0
 #: For a model that is so small that the interpreter searches it in less time than the compiler would need.
 TINY = 0.03
 #: Ends a search whose states cost far more than the sample's did. Such a result is not the same on every machine.
@@ -63,7 +65,7 @@ class RationedSearches:
     def search(self, request: Request, work: float) -> Report:
         """The report of the search that got furthest. Raises SpecError."""
         if not self._is_native:
-            return self.interpret(request, work)
+            return self.interpret(request, min(work, MOST_INTERPRETED))
         end = self.spent + work
         pinned = self._read_pinned_count(request)
         seen = 0

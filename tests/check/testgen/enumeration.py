@@ -59,6 +59,10 @@ def compare_with_enumeration(path: Path, most: int = 600) -> bool:
     checked = pyspec.load(path).check(engine="python", symmetry=False, keep_going=True)
     safety = ("invariant", "lemma", "step", "refines", "initially", "deadlock_free", "law")
     violated = {prop.name for prop in checked.properties if prop.verdict == "violated" and prop.kind in safety}
+    # Runs cannot show that a design is stuck while it has steps.
+    violated -= {
+        prop.name for prop in checked.properties if prop.trace and prop.trace.failing and prop.trace.failing.stuck
+    }
     found = {prop.name for prop in result.search.properties if prop.verdict == "violated"}
     if checked.error or violated:
         assert result.exit_code != 0 and not read_runs(folder / "runs")

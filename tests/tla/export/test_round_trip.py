@@ -41,5 +41,6 @@ def test_library_model(name: str, root: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name in CASES if name not in OTHERS])
+@pytest.mark.usefixtures("toy_claims")
 def test_case(name: str, tmp_path: Path) -> None:
     assert_same(written(CASES[name][0], tmp_path), tmp_path)

@@ -88,6 +88,7 @@ def export_true_claims(name: str, folder: Path) -> list[dict]:
 
 @pytest.mark.library
 @pytest.mark.parametrize("name", SPECS)
+@pytest.mark.usefixtures("toy_claims")
 def test_the_import_of_a_scenario_has_its_verdict(name: str, tmp_path: Path) -> None:
     for claim in export_true_claims(name, tmp_path):
         again = run.check(tmp_path / "out" / f"{claim['module']}.tla", engine="python", cache=False)

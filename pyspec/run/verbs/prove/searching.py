@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 ONE_VIOLATION: dict[PlanStage, str] = {
     "the search beyond a violation": "one violation refutes a proof",
+    "the search for a standstill": "the first check has made it",
     "the runs beyond the bounds": "a proof is about every value of a bound",
 }
 LEFT_TO_THE_PROOF: dict[PlanStage, str] = {**ONE_VIOLATION, "the runs between ticks": "the proof covers them"}

@@ -1,0 +1,23 @@
+"""For tests whose toy claims are true by construction, and which are about something else than vacuity."""
+
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from unittest import mock
+
+from pyspec.base.diagnostics import Diagnostic
+
+_SOURCES = ("model.traces.vacuity", "check.vacuity.demands", "tla.general.vacuity", "tla.general.misfits")
+
+
+def _make_advice(*arguments, **options):
+    made = Diagnostic(*arguments, **options)
+    return replace(made, severity="warning") if made.code in ("U0801", "U0705") else made
+
+
+@contextmanager
+def vacuity_as_advice():
+    """A vacuous claim is still reported, but keeps its verdict."""
+    with ExitStack() as patches:
+        for module in _SOURCES:
+            patches.enter_context(mock.patch(f"pyspec.{module}.Diagnostic", _make_advice))
+        yield
