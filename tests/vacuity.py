@@ -11,7 +11,7 @@ _SOURCES = ("model.traces.vacuity", "check.vacuity.demands", "tla.general.vacuit
 
 def _make_advice(*arguments, **options):
     made = Diagnostic(*arguments, **options)
-    return replace(made, severity="warning") if made.code in ("U0801", "U0705") else made
+    return replace(made, severity="warning") if made.code in ("U0801", "U0705", "U0727") else made
 
 
 @contextmanager

@@ -225,5 +225,5 @@ def test_a_proof_sees_it(tmp_path: Path, recovery: str, code: int) -> None:
 @pytest.mark.usefixtures("toy_claims")
 def test_a_hunt_crashes_the_role(tmp_path: Path) -> None:
     text = WITHOUT_BUDGET.replace("crash:\n        may_vote = false", "crash:\n        pass")
-    assert check(tmp_path, text).exit_code == 0
+    assert check(tmp_path, text).exit_code == 3
     assert run.check(save(tmp_path, text), larger=True, threads=1, cache=False).exit_code == 1

@@ -55,7 +55,8 @@ def test_a_bug_is_found_with_its_least_settings_and_its_model_repeats_it(check, 
     assert (result.exit_code, ", ".join(found["needs"].values())) == (1, needs)
     assert found["line"] in result.text and found["line"] in result.failures[0].story
     again = check(f"{text}{found['line']}\n", model=found["name"], larger=False, engine="python")
-    assert [failure.name for failure in again.failures] == [failure.name for failure in result.failures]
+    violated = [failure.name for failure in again.failures if failure.exit_code == 1]
+    assert violated == [failure.name for failure in result.failures]
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,10 @@ def cover_transitions(session: Session, question: Question) -> None:
     folder = session.make_folder()
     options = {**session.instance, "model": "ci", "seed": session.random.randrange(100), "disabled": True}
     result = session.call("simulate", path, cover=True, save=folder / "cover", max_seconds=3600.0, **options)
-    if {*searched.safety, "deadlock_free"} & {*searched.names_with("violated")}:
+    violated = {*searched.names_with("violated")}
+    if violated == {"deadlock_free"}:
+        raise NotCompared("only `check` asks whether a design without claims gets stuck")
+    if violated & {*searched.safety}:
         if result.ok or read_runs(folder / "cover"):
             raise Disagreement("a model with a violation is covered")
         raise NotCompared("a safety property is violated")
