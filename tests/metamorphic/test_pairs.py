@@ -28,6 +28,7 @@ def require_no_failure(tally: Tally) -> None:
 def test_each_change_with_others(change: Change, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # A larger model is not compared, so a long search for advice on it would be thrown away.
     monkeypatch.setattr("pyspec.check.plan.fairness_advice.MOST_STATES", MAX_STATES)
+    monkeypatch.setattr("pyspec.check.plan.edges.LEAST_STATES", 10 * MAX_STATES)
     tally = Tally()
     first = zlib.crc32(change.name.encode()) % 10_000
     for seed in range(first, first + MAX_SEEDS):
