@@ -42,7 +42,7 @@ def test_a_violation_beyond_reach_is_found_and_not_cached(check):
 
 def test_a_failed_assertion_is_found_and_leaves_no_checkpoint(check, tmp_path):
     text = WIDE.replace("invariant short:", "    assert")
-    result = check(text, larger=False, engine="native", checkpoint=tmp_path / "saved")
+    result = check(text, larger=False, model=None, engine="native", checkpoint=tmp_path / "saved")
     assert (result.exit_code, result.failures[0].code) == (1, "E0611")
     assert not (tmp_path / "saved/checkpoint").exists()
 
@@ -91,6 +91,6 @@ def test_a_counterexample_to_liveness_beyond_reach_is_found(check):
     finish = "var done: bool = false\nfair action finish:\n    when len(notes) < 25\n    done = true\n"
     text = WIDE.replace("invariant short: len(notes) < 25", f"{finish}liveness ends: eventually done")
     result = check(text, larger=False, engine="native")
-    assert result.text.splitlines()[-1].startswith("violated: ends, ")
+    assert result.text.endswith("violated: ends")
     assert result.to_json()["hunted"]
     assert "exhaustive" not in {claim.evidence for claim in result.scope.checked}

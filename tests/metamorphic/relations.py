@@ -29,7 +29,7 @@ from tests.metamorphic.questions import (
     require_agreement,
 )
 from tests.metamorphic.renaming import reuse_names
-from tests.metamorphic.rewrites import rename_state, shadow_imported_names
+from tests.metamorphic.rewrites import keep_local_in_field, rename_state, shadow_imported_names
 from tests.metamorphic.subjects import ANCHOR, Claim, Subject, render
 
 #: A proof that takes longer counts as not compared, so that load cannot fail the test.
@@ -266,6 +266,8 @@ def compare_proofs(session: Session, question: Question) -> None:
     """A rewrite does not turn a proof into a counterexample to induction, nor the reverse."""
     if question.exported or not question.rewrites:
         raise NotCompared("the same text")
+    if keep_local_in_field in question.rewrites:
+        raise NotCompared("the field has a range, which a proof must show too")
     subject = _choose_provable(session)
     paths = [session.write(subject), session.write(session.rewrite(question, subject), for_proof=True)]
     verdicts = [

@@ -16,7 +16,7 @@ from tests.metamorphic.questions import MAX_STATES, Answer, Disagreement, Questi
 pytestmark = [pytest.mark.compiler, pytest.mark.processes, pytest.mark.usefixtures("unoptimized", "short_advice")]
 
 SHORT_PAIRS = 1  # compared pairs for each change in the short run
-MAX_SEEDS = 120  # to find specifications that a change applies to
+MAX_SEEDS = 240  # to find specifications that a change applies to
 MOVES = "liveness moves: eventually x > 0\n"
 
 
