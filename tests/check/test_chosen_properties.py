@@ -245,4 +245,4 @@ def test_other_commands_follow_the_choice(write):
     assert run.check(path, engine="python", flaws="stuck").exit_code == 1
     assert run.simulate(path, runs=5, flaws="stuck").exit_code == 1
     assert run.simulate(path, cover=True).ok
-    assert run.check(path, engine="python", budgets={"tepid": 60}).ok
+    assert run.check(path, engine="python", model="ci", budgets={"tepid": 60}).ok
