@@ -74,7 +74,8 @@ def test_what_an_import_leaves_out_is_listed(tmp_path: Path, before: str, after:
         (tmp_path / side / "p.pspec").write_text(text)
         (tmp_path / side / "top.pspec").write_text("protocol top\nimport p\nmodel ci: Node = 1\n")
     result = run.diff(tmp_path / "old" / "top.pspec", tmp_path / "new" / "top.pspec", engine="python", cache=False)
-    assert result.ok and [omission.claim for omission in result.skipped] == listed
+    assert [omission.claim for omission in result.skipped] == listed
+    assert result.ok == ("other" not in after)  # the search covers imported claims, so it sees a new one
 
 
 def test_nothing_is_listed_for_a_renamed_action(tmp_path: Path) -> None:

@@ -134,13 +134,12 @@ def test_formatting_keeps_formulas() -> None:
 
 @pytest.mark.solver
 @pytest.mark.parametrize(("claim", "proved"), [("not p", True), ("S == N", False)])
-def test_a_proof_covers_initially_and_names_the_formulas_that_it_leaves_out(
-    tmp_path: Path, claim: str, proved: bool
-) -> None:
+@pytest.mark.usefixtures("toy_claims")
+def test_a_proof_covers_initially_and_searches_the_formulas(tmp_path: Path, claim: str, proved: bool) -> None:
     (tmp_path / "p.pspec").write_text(HEAD + CLAIMS.replace("idle: not p", f"idle: {claim}"))
     result = run.prove(tmp_path / "p.pspec")
     assert result.ok == proved
-    assert ("skipped: l (" if proved else "idle is false") in str(result)
+    assert ("checked: l (exhaustive" if proved else "idle is false") in str(result)
 
 
 @pytest.mark.parametrize(("around", "count"), [("assume ca¦lm", 2), ("taken(g¦o(n))", 3)])

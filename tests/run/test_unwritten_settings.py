@@ -168,5 +168,7 @@ action up:
     when n < TOP and (skips or n < 1)
     n += 1
 invariant low: n < 4
+model ci
 """)
-    assert "pyspec flaws" in "".join(check(path, flaws="skips").to_json()["notes"])
+    assert check(path, flaws="skips").exit_code == 1
+    assert "pyspec flaws" in "".join(check(path, flaws="skips", model="ci").to_json()["notes"])

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from pyspec.base.scope import SETTLED
+
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import DiagnosticReport, PropertyReport, Report
 
@@ -51,6 +53,8 @@ def _stands(doubt: DiagnosticReport, report: Report, of_file: Sequence[Report]) 
         return not report.get("asked")
     if doubt["code"] != VACUOUS or "claim" not in doubt:
         return True
+    if any(line["claim"] == doubt["claim"] and line["reason"] == SETTLED for line in report.get("skipped", ())):
+        return False  # it has a doubt of its own, unless another model tests it
     # A lemma only serves a proof, which is for any size.
     is_lemma = any(prop["name"] == doubt["claim"] and prop["kind"] == "lemma" for prop in report["properties"])
     return not is_lemma and not any(_tests(other, doubt) for other in of_file)
