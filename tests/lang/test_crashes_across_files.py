@@ -45,7 +45,9 @@ KEPT = "step kept: all d in Disk: d.saved' >= d.saved"
     ("switch", "loses"), [("true", True), ("false", False), ("ON", True), ("not ON", False), ("bug", False)]
 )
 def test_a_flaw_that_a_mapping_sets_decides_whether_a_field_survives(tmp_path: Path, switch: str, loses: bool) -> None:
-    high = f"protocol high\nflaw amnesia violates kept\n{disk('= 0 unless amnesia')}{KEPT}"
+    # This claim holds either way, so only the steps decide.
+    claim = "invariant backed: all d in Disk: d.cached <= d.saved"
+    high = f"protocol high\nflaw amnesia violates backed\n{disk('= 0 unless amnesia')}{claim}"
     head = f"const ON: bool = true\nflaw bug violates refines_high\nrefines high with amnesia = {switch}\n"
     assert check(tmp_path, head + disk(), high=high) == int(loses)
     assert check(tmp_path, head + disk().replace("stable ", ""), high=high) == int(not loses)
