@@ -153,6 +153,34 @@ role Worker:
 liveness goal(w: Worker): always eventually holder == w or granted == GRANTS
 model ci: Worker = 2
 """
+RACING = """
+bound TOP: int = 3
+var last: 0..TOP = 0
+var committed: bool = false
+role Writer:
+    mine: 0..TOP = 0
+    fair action begin:
+        when not committed and last < TOP and (mine == 0 or mine < last)
+        last += 1
+        mine = last
+    fair action commit:
+        when mine > 0 and mine == last
+        committed = true
+liveness goal: eventually committed
+model ci: Writer = 2
+"""
+IN_A_SORT = """
+ordered sort Epoch
+var epoch: Epoch = Epoch[0]
+var leader: Server? = none
+role Server:
+    fair action take_over:
+        when leader != self and epoch < Epoch[-1]
+        epoch = next(epoch)
+        leader = self
+liveness goal: exists s in Server: eventually always leader == s
+model ci: Server = 2, Epoch = 3
+"""
 DOUBTED = {
     "servers that depose each other": (DEPOSING, "TERMS"),
     "a high bound": (DEPOSING.replace("= 3", "= 20"), "TERMS"),
@@ -193,6 +221,15 @@ DOUBTED = {
     "a range that does not grow": (DEPOSING.replace("0..TERMS", "0..7"), "TERMS"),
     "nodes that differ only in numbers": (OUTBIDDING, "TERMS"),
     "a process that is overtaken": (BARGING, "GRANTS"),
+    "a counter that saturates": (RACING.replace(" and last < TOP", "").replace("+= 1", "= min(last + 1, TOP)"), "TOP"),
+    "a counter that rises if it can": (
+        RACING.replace(" and last < TOP", "").replace("last += 1", "if last < TOP: last += 1"),
+        "TOP",
+    ),
+    "an alarm at the bound": (RACING + "var alarm: bool = false\nfair action warn: alarm = last == TOP\n", "TOP"),
+    "a small range of int": (RACING.replace("0..TOP", "int") + "    int in 0..3\n", "TOP"),
+    "many initial states": (DEPOSING + "var seed: 0..3000 in 0..3000\n", "TERMS"),
+    "an ordered sort": (IN_A_SORT, "Epoch"),
 }
 CLEAN = {
     "a leader that stays": DEPOSING.replace("leader != self", "leader == none"),
@@ -214,6 +251,9 @@ CLEAN = {
     "a counter that never falls": TICKER + "liveness goal: eventually always n' >= n\n",
     "updates that stop": UPDATES,
     "a full queue": QUEUE,
+    "an ordered sort that is kept": IN_A_SORT + "    keep Epoch\n",
+    "a lock after the last try": RACING.replace("mine == last", "mine == last and last < TOP")
+    + "fair action lock:\n    when last == TOP\n    committed = true\n",
     "a step after the last job": BATCH,
     "a goal that names the bound": TICKER.replace("n += 1", "n += 1\n    sent = false")
     + "var sent: bool = true\nfair action send_it: sent = true\nliveness goal: eventually always n == MAX and sent\n",

@@ -8,7 +8,7 @@ Four kinds of bound are no edge, and are not raised:
 
 - one that holds back an action which is not fair. It is a premise, such as "updates stop".
 - one that only delays an action, such as the round from which timers are long. It is a parameter of the protocol.
-- one at which another step becomes possible, such as closing a file after its last chunk. It is a parameter too.
+- one at which a step becomes possible that the goal needs, such as closing a file after its last chunk. Likewise.
 - one that the property demands to be reached, as in "the log gets its full LENGTH".
 
 Finding no lap proves nothing. The pass then lists the bounds under `assumed`, as it always does.
@@ -39,6 +39,7 @@ from pyspec.check.edge.wider import (
     list_bounds_read,
     list_choices,
     list_constants_claimed,
+    list_counting_sorts,
     list_differences,
     list_premises,
     list_raisable,
@@ -55,6 +56,8 @@ from pyspec.model.traces.trace import Trace
 
 #: The walks get longer, so that a short run is found first.
 WALK_LENGTHS = (15,) * 6 + (30,) * 12 + (60,) * 24 + (120,) * 24
+#: They begin in one of so many initial states. To list all could take their whole effort.
+MOST_INITIAL = 200
 #: Each walk gives each action one of these weights.
 WEIGHTS = (0.02, 1.0, 1.0, 50.0)
 #: How many earlier states with the same outline are tried as the start of a lap.
@@ -119,7 +122,8 @@ class LapFinder:
         self.bounds = [name for name in list_raisable(instance) if name not in list_premises(instance)]
         self._effort = Effort(0)
         self._confirming = EFFORT_TO_CONFIRM
-        self._outline = Outliner(0).outline
+        self._outliner = Outliner(0, list_counting_sorts(instance))
+        self._outline = self._outliner.outline
         self._widen = cache(self._make_machine)
         self._list_read = cache(lambda action: list_bounds_read(instance, [action]))
         #: A lap may use up a round for each node.
@@ -158,12 +162,15 @@ class LapFinder:
             return None
         claim = _TwiceReadClaim(machine, name, self._widen((), 0))
         cases = self._list_cases(name)
+        starts: list[State] = []
+        with suppress(EvaluationError):
+            starts += itertools.islice(machine.each_start(), MOST_INITIAL)
         tried: Counter[Hashable] = Counter()
-        for seed, length in enumerate(WALK_LENGTHS if cases else ()):
+        for seed, length in enumerate(WALK_LENGTHS if cases and starts else ()):
             chance = random.Random(seed)
             params = chance.choice(cases)
             with suppress(EvaluationError):  # some type has not grown with the bound
-                for states, start in self._walk(claim, params, chance, length):
+                for states, start in self._walk(claim, params, starts, chance, length):
                     lap = (params, *map(self._outline, states[start:]))
                     if tried[lap] == MOST_TRIES or not self._is_fair(machine, states[start:]):
                         continue
@@ -180,14 +187,12 @@ class LapFinder:
         return list(itertools.product(*([(param, value) for value in values_of(kind)] for param, kind in prop.params)))
 
     def _walk(
-        self, claim: LivenessClaim, params: Arguments, chance: random.Random, length: int
+        self, claim: LivenessClaim, params: Arguments, starts: Sequence[State], chance: random.Random, length: int
     ) -> Iterator[tuple[list[State], int]]:
         """Yields the run so far whenever it has ended a lap, with the position at which that began."""
         machine = claim.machine
         weights = {runner.name: chance.choice(WEIGHTS) for runner in machine.runners}
-        if not machine.starts:
-            return
-        states = [chance.choice(machine.starts)]
+        states = [chance.choice(starts)]
         visits = {self._outline(states[0]): [0]}
 
         def is_goal(state: State) -> bool:
@@ -239,7 +244,7 @@ class LapFinder:
         if run is None:
             return None
         far_claim, far_steps, more = run
-        blamed = self._blame(far_claim, far_steps, bounds, more)
+        blamed = self._blame(far_claim, params, far_steps, bounds, more)
         # The protocol may end the laps itself, at one of its numbers. If that is too far to see, the run counts.
         with suppress(OutOfEffort):
             may_end = self._laps > LEAST_LAPS and self._widen(bounds, self._room_for(self._laps)) is not None
@@ -321,7 +326,7 @@ class LapFinder:
         assert step.action is not None and step.state is not None
         arguments = tuple(value for _, value in step.args)
         before = sum(list_numbers(arguments))
-        outline = Outliner(0).outline_value
+        outline = self._outliner.outline_value
 
         def rank(move: Move) -> tuple[bool, bool, int]:
             rise = sum(list_numbers(move.args)) - before
@@ -331,7 +336,9 @@ class LapFinder:
         alike = (move for move in moves if self._outline(move.after) == self._outline(step.state))
         return sorted((move for move in alike if claim.allows(state, move.after)), key=rank)
 
-    def _blame(self, claim: LivenessClaim, steps: list[Step], bounds: tuple[str, ...], more: int) -> tuple[str, ...]:
+    def _blame(
+        self, claim: LivenessClaim, params: Arguments, steps: list[Step], bounds: tuple[str, ...], more: int
+    ) -> tuple[str, ...]:
         """The bounds that a run exceeds. Raises _NoEdge."""
         blamed: tuple[str, ...] = ()
         while (lower := self._widen(blamed, more if blamed else 0)) and (at := count_exact(lower, steps)) < len(steps):
@@ -343,7 +350,7 @@ class LapFinder:
                 raise _NoEdge(bounds)
             if not at or not _is_owed(claim, steps, at) or _only_delays(lower, claim.machine, steps[: at + 1]):
                 raise _NoEdge(names)
-            if _enables_a_step(lower, higher, steps[:at]):
+            if _needs_a_new_step(LivenessClaim(lower, claim.prop.name), params, higher, steps[:at]):
                 raise _NoEdge(names)
             blamed += names
         return blamed
@@ -390,19 +397,32 @@ def _only_delays(lower: CountingMachine, higher: CountingMachine, steps: Sequenc
     return False
 
 
-def _enables_a_step(lower: CountingMachine, higher: CountingMachine, steps: Sequence[Step]) -> bool:
-    """Whether the model with the lower bound has a step, soon after a run of both, that the other lacks."""
+def _needs_a_new_step(claim: LivenessClaim, params: Arguments, higher: CountingMachine, steps: Sequence[Step]) -> bool:
+    """Whether the claim's model, soon after a run of both, owes a step that the other lacks, and needs it to go on."""
+    lower = claim.machine
     start = lower.follow(steps)[-1], higher.follow(steps)[-1]
     apart = list_differences(*start)  # the variables that start from a bound
     pairs = [start]
-    seen = {start[0]}
+    sources: dict[State, list[State]] = {start[0]: []}
+    turning = set()
     for low, high in itertools.islice(pairs, MOST_AT_THE_BOUND):
         for move in lower.list_moves(low):
-            others = (other.after for other in higher.list_moves(high, [move.runner.name]))
+            others = [other.after for other in higher.list_moves(high, [move.runner.name])]
             same = next((after for after in others if list_differences(move.after, after) <= apart), None)
-            if same is None and move.after != low:
-                return True
-            if same is not None and move.after not in seen:
-                seen.add(move.after)
-                pairs.append((move.after, same))
-    return False
+            if same is not None:
+                if move.after not in sources:
+                    pairs.append((move.after, same))
+                sources.setdefault(move.after, []).append(low)
+            elif claim.is_owed(low, move) and not any(_is_clamped(low, move.after, high, after) for after in others):
+                turning.add(low)
+    arriving = [state for state in sources if claim.is_goal(state, params)]
+    for state in arriving:
+        arriving += set(sources[state]).difference(arriving)
+    return not turning.issubset(arriving)
+
+
+def _is_clamped(low: State, low_after: State, high: State, high_after: State) -> bool:
+    """Whether two steps do the same, but for a number that stops at the bound, as in `min(n + 1, TOP)`."""
+    outline = Outliner(0).outline
+    changes_no_more = list_differences(low, low_after) <= list_differences(high, high_after)
+    return changes_no_more and outline(low_after) == outline(high_after)

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Container, Hashable, Iterable, Iterator
 from functools import cache
 
 from pyspec.model.data.state import State
-from pyspec.model.data.values import Bag, Map, Rec, Value
+from pyspec.model.data.values import Atom, Bag, Map, Rec, Value
 
 
 class Outliner:
-    """The *outline* of a state counts only up to `ceiling`: in numbers, in copies and in the lengths of sequences."""
+    """The *outline* of a state counts only up to `ceiling`: in numbers, in copies and in the lengths of sequences.
 
-    def __init__(self, ceiling: int) -> None:
+    The elements of the sorts `counting` are numbers too.
+    """
+
+    def __init__(self, ceiling: int, counting: Container[str] = ()) -> None:
         self._ceiling = ceiling
+        self._counting = counting
         self.outline = cache(self._outline_state)
         self._outline_part = cache(self._outline_value)
 
@@ -32,6 +36,8 @@ class Outliner:
     def _draw(self, value: Value) -> Hashable:
         if type(value) is int:
             return max(-self._ceiling, min(value, self._ceiling))
+        if isinstance(value, Atom) and value.type in self._counting:
+            return self._draw(value.index)
         if isinstance(value, Rec):
             return value._name, *map(self._draw, value._values)
         if isinstance(value, Map):

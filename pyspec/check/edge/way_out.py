@@ -62,11 +62,12 @@ class WayOutFinder:
         if list_declared_terminals(self._instance.spec) and not goal.resource:
             goal = replace(goal, unchanged=None)
         # Each bound is also raised alone, since raising another may change the run.
-        for names in list_choices(list_raisable(self._instance)):
+        bounds = list_raisable(self._instance)
+        for names in list_choices(list(bounds)):
             machine = self._widen(names)
             if machine is None:
                 continue
-            highest = max(list_numbers(tuple(machine.instance.constants[name] for name in names)))
+            highest = RAISE + max(bounds[name] for name in names)
             try:
                 states = machine.follow(run.steps)
                 if len(states) == len(run.steps) and self._may_reach(machine, states[-1], goal, highest):

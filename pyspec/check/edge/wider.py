@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Sized
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from itertools import pairwise
 from types import SimpleNamespace
 from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.lazy import cached_property
 from pyspec.check.claims import list_bounds
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -38,6 +38,7 @@ INITIAL_COST = 20
 MORE_RANGE = 10_000
 #: So many turns of a loop or a quantifier cost a further unit. Their ranges may have grown with the bounds.
 TURNS_PER_UNIT = 20
+_OF_ORDER = ("lt", "le", "gt", "ge", "succ")
 
 
 class OutOfEffort(Exception):
@@ -119,6 +120,7 @@ class CountingMachine(Machine):
         self._predicates: dict[tuple[int, bool], _Predicate] = {}
         self._loops = _LoopCounter(instance.spec)
         self._costs: dict[str, int] = {}  # of trying an action once
+        self._find_start = cache(self._choose_start)
         self._places = {process.var for process in instance.spec.processes}
 
     def ignore_ranges(self) -> None:
@@ -126,14 +128,11 @@ class CountingMachine(Machine):
         unchecked = dict.fromkeys(("in_range", "fits"), lambda value, *_: value)
         self.namespace["rt"] = SimpleNamespace(**{**vars(self.namespace["rt"]), **unchecked})
 
-    @cached_property
-    def starts(self) -> list[State]:
-        """The initial states. Raises OutOfEffort, since higher bounds may give very many."""
-        states = []
+    def each_start(self) -> Iterator[State]:
+        """The initial states. Raises OutOfEffort, since there may be very many."""
         for state in self.each_initial():
             self.effort.spend(INITIAL_COST)
-            states.append(state)
-        return states
+            yield state
 
     def list_moves(self, state: State, actions: Iterable[str] | None = None) -> list[Move]:
         """The steps of some actions, or of all. Raises OutOfEffort or EvaluationError."""
@@ -191,27 +190,34 @@ class CountingMachine(Machine):
 
     def follow(self, steps: Sequence[Step]) -> list[State]:
         """The states of a run of another model, as far as the same actions lead the processes to the same places."""
-        start = self._choose_similar(self.starts, steps[0])
+        start = self._find_start(steps[0].state)
         return [] if start is None else [start, *self.repeat(start, steps[1:])]
+
+    def _choose_start(self, other: State) -> State | None:
+        starts = []
+        for state in self.each_start():
+            if not list_differences(state, other):
+                return state
+            starts.append(state)
+        return self._choose_similar(starts, other)
 
     def repeat(self, state: State, steps: Sequence[Step]) -> list[State]:
         """The states after the same steps, taken from here with the most similar choices, as far as possible."""
         states = []
         for step in steps:
-            assert step.action is not None
+            assert step.action is not None and step.state is not None
             moves = self.list_moves(state, [step.action])
             arguments = tuple(value for _, value in step.args)
             same = [move for move in moves if move.args == arguments]
-            after = self._choose_similar((move.after for move in same or moves), step)
+            after = self._choose_similar((move.after for move in same or moves), step.state)
             if after is None:
                 break
             states.append(after)
             state = after
         return states
 
-    def _choose_similar(self, candidates: Iterable[State], step: Step) -> State | None:
-        assert step.state is not None
-        differences = {state: list_differences(state, step.state) for state in candidates}
+    def _choose_similar(self, candidates: Iterable[State], other: State) -> State | None:
+        differences = {state: list_differences(state, other) for state in candidates}
         self.effort.spend(TEST_COST * len(differences))
         alike = (state for state, names in differences.items() if self._places.isdisjoint(names))
         return min(alike, key=lambda state: len(differences[state]), default=None)
@@ -243,10 +249,23 @@ def _agree(one: Value, other: Value) -> bool:
     return False
 
 
-def list_raisable(instance: Instance) -> list[str]:
+def list_raisable(instance: Instance) -> dict[str, int]:
     """The bounds beyond which real runs go on. One more fault is no way to go on, since it need not come."""
     budgets = {const.name for const in instance.spec.consts if const.counts_faults}
-    return [name for name in list_bounds(instance) if name not in budgets] if instance.recipe else []
+    values = {name: value for name, value in list_bounds(instance).items() if name not in budgets}
+    sizes = {name: size for name, size in count_elements(instance).items() if name in list_counting_sorts(instance)}
+    return values | sizes if instance.recipe else {}
+
+
+def list_counting_sorts(instance: Instance) -> frozenset[str]:
+    """The ordered sorts that actions count in, as in ballots. One that indexes a variable may be a sort of nodes."""
+    spec = instance.spec
+    keys = {var.type.key for var in spec.vars if isinstance(var.type, ty.Map)}
+    ordered = {sort for sort in map(instance.sort, spec.sorts) if sort.ordered} - keys
+    functions = {function.name: function for function in spec.functions}
+    nodes = descendants_through_calls(spec.actions, functions) if ordered else ()
+    compared = (node.args[0].type for node in nodes if isinstance(node, core.Op) and node.op in _OF_ORDER)
+    return frozenset(sort.name for sort in ordered.intersection(compared))
 
 
 def list_premises(instance: Instance) -> set[str]:
@@ -261,11 +280,19 @@ def raise_settings(instance: Instance, names: Collection[str], more: int, capped
     if instance.recipe is None:
         return None
     raised = {name: _add(instance, name, more) for name in names}
-    recipe = replace(instance.recipe, overrides={**instance.recipe.overrides, **raised}, capped=capped)
+    model = replace(instance.model, settings=tuple(_make_room(line, more) for line in instance.recipe.model.settings))
+    recipe = replace(instance.recipe, model=model, overrides={**instance.recipe.overrides, **raised}, capped=capped)
     try:
         return replace(recipe, spec=fix_synchrony(instance.recipe.settle_edits(), instance.constants)).make()
     except SpecError:
         return None
+
+
+def _make_room(line: core.Setting, more: int) -> core.Setting:
+    """`int in 0..3` would refuse a higher bound."""
+    if line.kind != "int" or line.upper is None:
+        return line
+    return replace(line, upper=core.Op(ty.Int(), "add", (line.upper, core.Lit(ty.Int(), more))))
 
 
 def widen(
@@ -366,7 +393,7 @@ def list_bounds_read(instance: Instance, actions: Collection[str]) -> set[str]:
     functions = {function.name: function for function in spec.functions}
     defaults = {const.name: const.default for const in spec.consts}
     starts = {var.name: (var.init, var.choices) for var in spec.vars}
-    read: set[str] = set()
+    read = set(list_counting_sorts(instance))
     parts: list[object] = [action for action in spec.actions if action.name in actions]
     if len(parts) < len(actions):  # a variant has other steps
         parts = list(spec.actions)

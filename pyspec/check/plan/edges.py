@@ -9,9 +9,10 @@ from dataclasses import replace
 from pyspec.base.deadline import OutOfTime, time_limit, uninterrupted
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.interrupts import pass_on_interrupt
-from pyspec.check.claims import BUDGETS, list_bounds
+from pyspec.check.claims import BUDGETS
 from pyspec.check.edge.cure import judge_counterexample
 from pyspec.check.edge.laps import EndlessRun, LapFinder
+from pyspec.check.edge.wider import list_raisable
 from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.plan.ledger import STATED, InstanceSearch, SearchLedger
 from pyspec.lang.core import LIVENESS, Const, Property
@@ -103,7 +104,7 @@ def _doubt_violation(instance: Instance, prop: PropertyResult) -> Diagnostic:
     if answer.outcome == "cured":
         message = f"{claim} is violated, but holds with more of {names}"
         advice = "give the model more"
-        values = list_bounds(instance)
+        values = list_raisable(instance)
         if values.keys() >= set(answer.bounds) and not _starts_synchrony(instance, answer.bounds):
             line = ", ".join(f"{name} = {values[name] + answer.more}" for name in answer.bounds)
             if replaced := [one.name for one in instance.model.settings if one.name in answer.bounds]:
@@ -178,7 +179,7 @@ def list_endless_runs(instance: Instance, effort: int) -> Iterator[Diagnostic]:
 
 
 def _doubt_pass(instance: Instance, prop: PropertyResult | Property, run: EndlessRun, verdict: str) -> Diagnostic:
-    values = ", ".join(f"{name} = {instance.constants[name]}" for name in run.bounds)
+    values = ", ".join(f"{name} = {list_raisable(instance)[name]}" for name in run.bounds)
     message = f"liveness {prop.name} {verdict} the bound {values} ends a fair run that makes no progress"
     lap = f"steps {run.lap_start + 1} to {run.lap_end}" if run.lap_end - run.lap_start > 1 else f"step {run.lap_end}"
     remedy = Remedy(f"keep {', '.join(run.bounds)}", model=instance.model.name)
