@@ -134,7 +134,6 @@ def test_formatting_keeps_formulas() -> None:
 
 @pytest.mark.solver
 @pytest.mark.parametrize(("claim", "proved"), [("not p", True), ("S == N", False)])
-@pytest.mark.usefixtures("toy_claims")
 def test_a_proof_covers_initially_and_searches_the_formulas(tmp_path: Path, claim: str, proved: bool) -> None:
     (tmp_path / "p.pspec").write_text(HEAD + CLAIMS.replace("idle: not p", f"idle: {claim}"))
     result = run.prove(tmp_path / "p.pspec")

@@ -9,6 +9,7 @@ tries. Each design is also asked about with a large number that no step depends 
 | a hunt blames a range (`larger/range_blame.py`) | here |
 | no lap is found beyond a bound (`edge/laps.py`) | here |
 | a trap is the model's (`edge/way_out.py`) | here |
+| a refined claim fails also without the departure (`plan/excuses.py`) | here |
 | a run on ticks is not real; a message is forgotten | the changes `no_shortcut` and `forget_messages` |
 """
 
@@ -84,6 +85,18 @@ role Supplier:
 invariant counted: stock == count(s in Supplier where s.done)
 model ci: Supplier = 2
 """
+GATE = """const F: int = 1
+const NEED: int = {need}
+var knocks: 0..4 = 0
+var ajar: bool = false
+action knock:
+    when knocks < 4
+    knocks += 1
+action admit:
+    when knocks >= NEED
+    ajar = true
+"""
+GATE_CLAIMS = "invariant late: ajar implies knocks > F\ninvariant few: knocks <= 2 * F + NEED - 2\n"
 with_unread = pytest.mark.parametrize("unread", ["", "\n".join(UNREAD)], ids=["as written", "an unread number"])
 
 
@@ -150,3 +163,16 @@ def test_a_range_is_excused_only_if_a_wider_one_helps(tmp_path: Path, guard: str
     holds = check(tmp_path, SHELF.format(room=room, guard=guard.replace("2", room)), consts={"Supplier": 4}).ok
     result = check(tmp_path, SHELF.format(room=2, guard=guard) + "\n".join(UNREAD), larger=True, engine="auto")
     assert (result.exit_code == 0) == holds
+
+
+@pytest.mark.parametrize("faults", [1, 2])
+@pytest.mark.parametrize("need", ["F", "F + 2"])
+def test_a_refined_claim_is_excused_only_if_its_own_protocol_breaks_it(tmp_path: Path, need: str, faults: int) -> None:
+    def name_violated(text: str) -> set[str]:
+        result = check(tmp_path, text + GATE_CLAIMS, consts={"F": faults}, keep_going=True)
+        return {prop["name"] for prop in result.to_json()["properties"] if prop["verdict"] == "violated"}
+
+    abstract, concrete = GATE.format(need="F + 1"), GATE.format(need=need)
+    is_worse = bool(name_violated(concrete) - name_violated(abstract))
+    (tmp_path / "gate.pspec").write_text(f"protocol gate\n{abstract}{GATE_CLAIMS}model ci: skip late, few\n")
+    assert check(tmp_path, f"{concrete}refines gate\nmodel ci: F = {faults}").exit_code == int(is_worse)

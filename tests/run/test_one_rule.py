@@ -61,13 +61,19 @@ DOUBTS = {
     "a constant claim": (COUNTER + "invariant plain: 1 < 2", "U0801", 0),
     "a claim that is always switched off": (
         COUNTER + "const STRICT: bool = false\ninvariant lower: not STRICT or x < 1\nmodel ci: STRICT = false",
-        "U0801",
+        "U0712",
         0,
     ),
+    "a law whose premise is false": (COUNTER + "law wide(a, b: 0..5): a > b + 7 implies a == b", "U0801", 0),
     "a new guarantee": (COUNTER + "invariant lower: x < 2\nmodel ci: check low", "U0712", 0),
     "nobody lies": (ALARMS, "U0710", 1),
     "servers that block each other": (write_locks(for_ever=True), "U0802", 0),
     "a server that polls for work": (POLLING, "U0802", 0),
+    "a server that goes round without work": (
+        POLLING.replace("while jobs == 0: pass", "if jobs == 0: continue"),
+        "U0802",
+        0,
+    ),
 }
 
 
@@ -120,6 +126,52 @@ def test_pytest_agrees(pytester):
         (pytester.path / f"design{number}.pspec").write_text(f"protocol design\n{text}\n")
     failures = pytester.inline_run("--assert=plain").getfailures()
     assert len({failure.nodeid.partition("::")[0] for failure in failures}) == len(texts)
+
+
+SWITCHED = COUNTER + "const STRICT: bool = false\ninvariant lower: STRICT implies x < 2\nmodel ci\n"
+
+
+def test_a_model_that_leaves_a_claim_out_does_not_test_its_switch(write):
+    result = check(write(SWITCHED + "model strict: STRICT = true, check low"))
+    assert [failure.code for failure in result.failures] == ["U0712"]
+
+
+def test_a_model_may_switch_off_what_another_tests(write):
+    assert check(write(SWITCHED + "model strict: STRICT = true"), model="ci").exit_code == 0
+
+
+def test_a_claim_that_a_higher_bound_breaks_is_not_called_vacuous(write):
+    text = "bound TOP: int = 2\nvar n: 0..TOP = 0\naction up:\n    when n < TOP\n    n += 1\ninvariant low: n != 3"
+    assert [failure.exit_code for failure in check(write(text)).failures] == [1]
+
+
+def test_a_claim_about_a_step_does_not_read_every_variable(write):
+    assert check(write(COUNTER + "var unused: bool = false\nstep rises: taken(up) implies x' > x")).exit_code == 0
+
+
+def test_other_constants_must_keep_the_progress_of_an_import(write, tmp_path):
+    (tmp_path / "stairs.pspec").write_text(
+        "protocol stairs\nconst STEP: int = 1\nvar n: 0..3 = 0\n"
+        "fair action up:\n    when n + STEP <= 3\n    n += STEP\nliveness arrives: eventually n == 3\nmodel ci\n"
+    )
+    result = check(write("import stairs\ninvariant even: n != 1\nmodel ci: STEP = 2"))
+    assert [(failure.name, failure.exit_code) for failure in result.failures] == [("stairs.arrives", 1)]
+
+
+def test_an_ordered_sort_that_is_used_up_accuses_nobody(write):
+    text = """
+ordered sort Ticket
+var issued: Ticket = Ticket[0]
+role Customer:
+    served: bool = false
+    fair action draw:
+        when not served and issued < Ticket[-1]
+        issued = next(issued)
+        served = true
+liveness all_served: eventually all c in Customer: c.served
+model ci: Customer = 3, Ticket = 3"""
+    (doubt,) = check(write(text)).to_json()["doubts"]
+    assert check(write(text.replace("Ticket = 3", doubt["remedy"]["line"]))).exit_code == 0
 
 
 def test_another_model_may_test_a_claim(write):

@@ -231,8 +231,11 @@ class _GoalWriter:
         return connect("or", *(connect("eq", place, value) for value in named))
 
     def can_go_round(self, goal: ProgressGoal) -> c.Expr:
+        # `if no_work: continue` goes round too, but is a rest.
+        can_go = self.tests.can_change if goal.is_restless else self.tests.can_run
+
         def test(action: c.Action) -> c.Expr:
-            return self.tests.can_run(replace(action, body=_keep_rounds(action.body, list_moves(action)[0].var)))
+            return can_go(replace(action, body=_keep_rounds(action.body, list_moves(action)[0].var)))
 
         last = (
             steps for steps in self._list_steps(goal) if any(move.begins_round for move in list_moves(steps.action))

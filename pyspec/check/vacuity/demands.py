@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from pyspec.base.diagnostics import Diagnostic, SpecError
+from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.source import Span
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
 from pyspec.check.vacuity.unchanging import list_varying
@@ -14,7 +14,7 @@ from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.temporal import ASSUMING, operands
-from pyspec.lang.core.walk import descendants_through_calls, expressions, locals_in, variables_read
+from pyspec.lang.core.walk import descendants_through_calls, expressions, locals_in, rewritten, variables_read
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.settled import list_moot, list_settled
@@ -40,13 +40,14 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
     holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
     critic = _ClaimCritic(written, instance.spec)
     for prop in instance.spec.properties:
-        if prop.name not in holding or is_called_vacuous(prop, result.warnings):
-            continue
-        if prop.name not in settled and (complaint := next(critic.examine(prop), None)):
-            yield warn_of_vacuity(prop, *complaint)
-        elif prop.name in settled and _is_always_settled(instance, prop.name):
+        if prop.name in holding & settled and _is_always_settled(instance, prop.name):
+            message = f"no model checks `{prop.name}`: their settings alone make it true"
+            remedy = Remedy(f"skip {prop.name}", instance.model.name)
             hint = "add a model with other sizes or constants"
-            yield warn_of_vacuity(prop, prop.span, "the settings of every model make it true", hint)
+            yield Diagnostic("U0712", message, prop.span, hint, "unknown", claim=prop.name, remedy=remedy)
+        is_open = prop.name in holding - settled and not is_called_vacuous(prop, result.warnings)
+        if is_open and (complaint := next(critic.examine(prop), None)):
+            yield warn_of_vacuity(prop, *complaint)
     if result.verdict == "holds" and result.limited and result.depth == 0:
         message = "this limit lets no run leave its initial state"
         hint = "a `limit` says which states to search, not at which to stop"
@@ -93,7 +94,8 @@ class _ClaimCritic:
             if isinstance(part, Demand):
                 yield from _examine_demand(part)
         # Beside variables that change, a fixed one may be meant as a constant, unless it is empty.
-        fixed = read if read.isdisjoint(self._varying) else (read & self._empty) - self._varying
+        named = variables_read(rewritten(as_written.body, self._hide_taken), self._functions)
+        fixed = named if read.isdisjoint(self._varying) else (named & self._empty) - self._varying
         if prop.kind in ("invariant", "step") and self._varying and fixed:
             yield prop.span, f"no action changes {', '.join(sorted(fixed))}", "is an assignment missing, or wrong?"
         nodes = descendants_through_calls(as_written, self._functions)
@@ -101,6 +103,10 @@ class _ClaimCritic:
             yield prop.span, "it says nothing about the next state", "write `x'` for the next value, or `invariant`"
         if prop.second is not None and prop.body in operands(prop.second, ASSUMING):
             yield prop.span, "it is one of its own assumptions", "choose the others with `assuming`"
+
+    def _hide_taken(self, e: core.Expr) -> core.Expr | None:
+        """`taken(a)` reads every variable, also those that the claim is not about."""
+        return TRUE if isinstance(e, core.Call) and self._functions[e.name].taken else None
 
 
 def _is_empty(value: core.Expr | None) -> bool:

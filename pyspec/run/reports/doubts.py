@@ -66,7 +66,8 @@ def _tests(report: Report, doubt: DiagnosticReport) -> bool:
     is_skipped = any(omission["claim"] == doubt["claim"] for omission in report.get("skipped", ()))
     places = {(other.get("claim"), other["file"], other["line"], other["column"]) for other in list_doubts(report)}
     is_vacuous = (doubt["claim"], doubt["file"], doubt["line"], doubt["column"]) in places
-    return verdicts.get(doubt["claim"]) in ("holds", "violated") and not (is_skipped or is_vacuous)
+    verdict = verdicts.get(doubt["claim"])
+    return verdict == "violated" or (verdict == "holds" and not (is_skipped or is_vacuous))
 
 
 def _add_remedy(doubt: DiagnosticReport, report: Report) -> DiagnosticReport:

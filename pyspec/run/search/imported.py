@@ -51,8 +51,12 @@ def may_break_imported(spec: core.Spec, model: core.Model, overrides: Collection
     """Whether a check searches the imported claims. It does, unless the library's own checks cover them."""
     if not spec.unimported or spec.with_uncited is None:
         return False
-    if flaws or _adds_steps(spec) or any(name_in_library(file) is None for file in spec.files[1:]):
-        return True
+    is_foreign = any(name_in_library(file) is None for file in spec.files[1:])
+    return bool(flaws) or is_foreign or _adds_steps(spec) or _has_other_constants(spec, model, overrides)
+
+
+def _has_other_constants(spec: core.Spec, model: core.Model, overrides: Collection[str]) -> bool:
+    """Whether a `const` of an import gets a value with which no model of its own file passes."""
     imported = {const.name: const for const in spec.consts if const.span.file != spec.files[0]}
     fixed = {name for name, const in imported.items() if not (const.is_bound or const.is_budget)}
     usual = [(name, const.default) for name, const in imported.items()]
@@ -72,11 +76,12 @@ class ImportedClaims:
     names: Names
 
     @classmethod
-    def load(cls, spec: core.Spec) -> ImportedClaims:
-        """Raises SpecError. Progress is included if the importer adds steps; else the imported models decide it."""
+    def load(cls, spec: core.Spec, *, is_changed: bool = False) -> ImportedClaims:
+        """Raises SpecError. The imported models decide progress, unless the protocol is changed or gets more steps."""
         assert spec.with_uncited is not None
+        with_progress = is_changed or _adds_steps(spec)
         try:
-            return cls._link(spec.with_uncited(UncitedClaims(with_refinements=True, with_progress=_adds_steps(spec))))
+            return cls._link(spec.with_uncited(UncitedClaims(with_refinements=True, with_progress=with_progress)))
         except SpecError:  # what the importer declares may clash with a mapping, or with a `terminal`
             return cls._link(spec.with_uncited(UncitedClaims(with_refinements=False, with_progress=False)))
 
@@ -106,7 +111,8 @@ def add_imported_claims(
     left_out = {*instance.model.left_out, *without}
     wanted = [f"{protocol}.{name}" for protocol, names in recipe.spec.unimported for name in names]
     try:
-        imported = ImportedClaims.load(recipe.spec)
+        is_changed = _has_other_constants(recipe.spec, recipe.model, recipe.overrides)
+        imported = ImportedClaims.load(recipe.spec, is_changed=is_changed)
         own = {prop.name for prop in recipe.spec.properties}
         claims = [claim for claim in imported.uncited.claims if claim.name not in own]
         claims = [claim for claim in claims if left_out.isdisjoint((claim.name, claim.full_name))]
