@@ -94,6 +94,7 @@ CURED = {
     "a goal far beyond the bound": (COUNTER + "liveness goal: eventually n >= 9\n", "MAX"),
     "a request": (COUNTER + "liveness goal: n == 1 leads to n > 2\n", "MAX"),
     "a goal that is very far": (COUNTER + "liveness goal: eventually n >= 100\n", "MAX"),
+    "a goal after a long lease": (COUNTER + "liveness goal: eventually n >= 400\n", "MAX"),
     "an integer without a range": (COUNTER.replace("0..MAX", "int") + "liveness goal: eventually n == 4\n", "MAX"),
     "several turns for each node": (TURNS, "MAX"),
     "a countdown": (COUNTDOWN, "FUEL"),
@@ -130,6 +131,18 @@ role Node:
         last = self
 var last: Node? = none
 model ci: Node = 2
+""",
+    "a cursor that skips a late event, however many there are": """
+bound EVENTS: int = 2
+var doomed: set[1..EVENTS] in subsets(1..EVENTS)
+var visible, handled: set[1..EVENTS] = {}
+fair action commit(e in 1..EVENTS):
+    when e not in doomed
+    visible += {e}
+fair action poll:
+    when visible != {}
+    handled |= {e in visible where all h in handled: h < e}
+liveness goal: eventually all e in 1..EVENTS: e in handled | doomed
 """,
     "nobody takes turns": COUNTER + FLAG + "action finish: done = true\n",
     "timeouts that may always come too early": ROTATION,
@@ -199,19 +212,11 @@ def test_the_report_has_the_answer_and_the_run(tmp_path):
     assert exit_code(report) == 3
 
 
-@pytest.mark.parametrize(
-    ("text", "verdict"),
-    [
-        (PATIENT, "holds"),
-        (DEADLOCK, "holds"),
-        (LEASE, "violated"),
-    ],
-    ids=["liveness", "deadlock", "no value is enough"],
-)
-def test_the_remedy_settles_the_doubt(text, verdict):
+@pytest.mark.parametrize("text", [PATIENT, DEADLOCK, LEASE], ids=["liveness", "deadlock", "no value is enough"])
+def test_the_remedy_settles_the_doubt(text):
     (doubt,) = (one for one in check(text).warnings if one.code == "U0808")
     assert doubt.remedy.model == "ci"
-    assert check(f"{text}    {doubt.remedy.line}\n").verdict == verdict
+    assert check(f"{text}    {doubt.remedy.line}\n").verdict == "holds"
 
 
 def test_the_remedy_says_if_it_replaces_a_setting():

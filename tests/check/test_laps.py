@@ -229,6 +229,20 @@ DOUBTED = {
     "an alarm at the bound": (RACING + "var alarm: bool = false\nfair action warn: alarm = last == TOP\n", "TOP"),
     "a small range of int": (RACING.replace("0..TOP", "int") + "    int in 0..3\n", "TOP"),
     "many initial states": (DEPOSING + "var seed: 0..3000 in 0..3000\n", "TERMS"),
+    "a range with room to spare": (RACING.replace("0..TOP", "0..TOP + 1"), "TOP"),
+    "long strides": (
+        RACING.replace("= 3", "= 30").replace("last < TOP", "last + 10 <= TOP").replace("+= 1", "+= 10"),
+        "TOP",
+    ),
+    "a goal that mentions the bound": (
+        RACING.replace("eventually committed", "eventually committed and last in 1..TOP"),
+        "TOP",
+    ),
+    "an ordered sort of keys": (
+        IN_A_SORT.replace("leader = self", "leader = self\n        used[epoch] = true")
+        + "var used: map[Epoch, bool] = {e: false for e in Epoch}\n",
+        "Epoch",
+    ),
     "an ordered sort": (IN_A_SORT, "Epoch"),
 }
 CLEAN = {

@@ -29,6 +29,7 @@ from pyspec.check.edge.wider import (
     Effort,
     OutOfEffort,
     count_exact,
+    find_threshold,
     list_premises,
     list_raisable,
     raise_settings,
@@ -128,7 +129,7 @@ class _Trials:
         # An `assume` may allow only some values, or none but the model's.
         amounts = self._list_allowed(names, PLENTY) or self._list_allowed(names, 1)
         with suppress(_Undecided):
-            for share in SHARES[: ATTEMPTS_FOR_SORTS if has_sorts else None]:
+            for attempt, share in enumerate(SHARES[: ATTEMPTS_FOR_SORTS if has_sorts else None], 1):
                 if not amounts:
                     return _Trial("fails")
                 refuted = ((more, run) for more in amounts if (run := self._refute(names, more, share)) is not None)
@@ -138,7 +139,9 @@ class _Trials:
                 known = _Trial("used up", more, run)
                 if self._is_counterexample(run, names, 2 * more):
                     return _Trial("fails")
-                amounts = self._list_allowed(names, FACTOR * more)
+                # The last attempt goes past every number of the protocol, such as the length of a lease.
+                least = find_threshold(self._instance) + PLENTY if attempt == len(SHARES) - 1 else 0
+                amounts = self._list_allowed(names, max(FACTOR * more, least))
         return known
 
     def conclude_cure(self, names: _Names, more: int) -> BeyondBounds:
@@ -152,8 +155,11 @@ class _Trials:
         return not self._is_deadlock and LapFinder(instance).find(self._name, EFFORT) is not None
 
     def is_endless(self, bounds: _Names, trial: _Trial) -> bool:
-        """Whether a run would be a counterexample if it went on as it does beyond the bounds as written."""
-        run, written, farther = trial.run, self._widen((), 0), self._widen(bounds, 2 * trial.more)
+        """Whether the first run or the last would be a counterexample if it went on beyond the bounds as written."""
+        return any(self._fails_beyond(run, bounds, 2 * trial.more) for run in (trial.run, self._runs[0]))
+
+    def _fails_beyond(self, run: TraceData | None, bounds: _Names, more: int) -> bool:
+        written, farther = self._widen((), 0), self._widen(bounds, more)
         if run is None or run.failing is None or run.loop_start is None or written is None or farther is None:
             return False
         with suppress(OutOfEffort, EvaluationError, SpecError):

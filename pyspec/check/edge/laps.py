@@ -35,7 +35,9 @@ from pyspec.check.edge.wider import (
     OutOfEffort,
     count_exact,
     count_nodes,
+    find_stride,
     find_threshold,
+    is_alternative,
     list_bounds_read,
     list_choices,
     list_constants_claimed,
@@ -56,6 +58,8 @@ from pyspec.model.traces.trace import Trace
 
 #: The walks get longer, so that a short run is found first.
 WALK_LENGTHS = (15,) * 6 + (30,) * 12 + (60,) * 24 + (120,) * 24
+#: A fair lap without progress that cannot be repeated suggests that another can. It earns further walks.
+FURTHER_WALKS, FURTHER_EFFORT, MOST_WALKS = 10, 10_000, 300
 #: They begin in one of so many initial states. To list all could take their whole effort.
 MOST_INITIAL = 200
 #: Each walk gives each action one of these weights.
@@ -127,7 +131,7 @@ class LapFinder:
         self._widen = cache(self._make_machine)
         self._list_read = cache(lambda action: list_bounds_read(instance, [action]))
         #: A lap may use up a round for each node.
-        self._per_lap = max(2, count_nodes(instance))
+        self._per_lap = max(2, count_nodes(instance)) * find_stride(instance)
         self._more = (LEAST_LAPS + 1) * self._per_lap
 
     @cached_property
@@ -166,7 +170,8 @@ class LapFinder:
         with suppress(EvaluationError):
             starts += itertools.islice(machine.each_start(), MOST_INITIAL)
         tried: Counter[Hashable] = Counter()
-        for seed, length in enumerate(WALK_LENGTHS if cases and starts else ()):
+        lengths = list(WALK_LENGTHS if cases and starts else ())
+        for seed, length in enumerate(lengths):
             chance = random.Random(seed)
             params = chance.choice(cases)
             with suppress(EvaluationError):  # some type has not grown with the bound
@@ -179,6 +184,9 @@ class LapFinder:
                         continue
                     if run := self._confirm(claim, params, states, start, bounds):
                         return run
+                    if len(lengths) < MOST_WALKS:
+                        lengths += WALK_LENGTHS[-FURTHER_WALKS:]
+                        self._effort.left += FURTHER_EFFORT
         return None
 
     def _list_cases(self, name: str) -> list[Arguments]:
@@ -348,7 +356,10 @@ class LapFinder:
                     break
             else:
                 raise _NoEdge(bounds)
-            if not at or not _is_owed(claim, steps, at) or _only_delays(lower, claim.machine, steps[: at + 1]):
+            if not at or not _is_owed(claim, steps, at):
+                raise _NoEdge(names)
+            has_other_way = is_alternative(self._instance, names, str(steps[at].action))
+            if has_other_way and _only_delays(lower, claim.machine, steps[: at + 1]):
                 raise _NoEdge(names)
             if _needs_a_new_step(LivenessClaim(lower, claim.prop.name), params, higher, steps[:at]):
                 raise _NoEdge(names)

@@ -14,8 +14,14 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.check.claims import list_bounds
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.temporal import is_temporal
-from pyspec.lang.core.walk import children, descendants, descendants_through_calls, outermost_expressions
+from pyspec.lang.core.temporal import is_temporal, operands
+from pyspec.lang.core.walk import (
+    children,
+    descendants,
+    descendants_through_calls,
+    outermost_expressions,
+    variables_named,
+)
 from pyspec.lang.desugar.synchrony import fix_synchrony
 from pyspec.model.data.domains import LISTABLE, cardinality
 from pyspec.model.data.errors import EvaluationError
@@ -38,7 +44,8 @@ INITIAL_COST = 20
 MORE_RANGE = 10_000
 #: So many turns of a loop or a quantifier cost a further unit. Their ranges may have grown with the bounds.
 TURNS_PER_UNIT = 20
-_OF_ORDER = ("lt", "le", "gt", "ge", "succ")
+_FORKS = ("or", "implies", "not")
+_OF_ORDER = ("lt", "le", "gt", "ge", "succ", "index_of", "min2", "max2")
 
 
 class OutOfEffort(Exception):
@@ -258,14 +265,16 @@ def list_raisable(instance: Instance) -> dict[str, int]:
 
 
 def list_counting_sorts(instance: Instance) -> frozenset[str]:
-    """The ordered sorts that actions count in, as in ballots. One that indexes a variable may be a sort of nodes."""
+    """The ordered sorts that actions count in, as in ballots. Nodes have variables and steps of their own."""
     spec = instance.spec
-    keys = {var.type.key for var in spec.vars if isinstance(var.type, ty.Map)}
-    ordered = {sort for sort in map(instance.sort, spec.sorts) if sort.ordered} - keys
+    ordered = {sort for sort in map(instance.sort, spec.sorts) if sort.ordered}
     functions = {function.name: function for function in spec.functions}
     nodes = descendants_through_calls(spec.actions, functions) if ordered else ()
     compared = (node.args[0].type for node in nodes if isinstance(node, core.Op) and node.op in _OF_ORDER)
-    return frozenset(sort.name for sort in ordered.intersection(compared))
+    counting = ordered.intersection(kind.item if isinstance(kind, ty.Option) else kind for kind in compared)
+    keys = {var.type.key for var in spec.vars if isinstance(var.type, ty.Map)}
+    counting -= keys & {action.params[0].type for action in spec.actions if action.params}
+    return frozenset(sort.name for sort in counting).difference(role.sort for role in spec.roles)
 
 
 def list_premises(instance: Instance) -> set[str]:
@@ -342,6 +351,14 @@ def count_nodes(instance: Instance) -> int:
     return max(count_elements(instance).values(), default=1)
 
 
+def find_stride(instance: Instance) -> int:
+    """The largest number by which a step counts a variable up or down."""
+    stores = (node for node in descendants(instance.spec.actions) if isinstance(node, core.Assign))
+    sums = (store.value for store in stores if store.var in variables_named(store.value))
+    terms = (term for total in sums for op in ("add", "sub") for term in operands(total, op))
+    return max([1, *(term.value for term in terms if isinstance(term, core.Lit) and type(term.value) is int)])
+
+
 def find_threshold(instance: Instance) -> int:
     """The largest number that a step or a claim depends on, other than a bound. A counter may matter only there."""
     spec = instance.recipe.spec if instance.recipe else instance.spec
@@ -409,31 +426,34 @@ def list_bounds_read(instance: Instance, actions: Collection[str]) -> set[str]:
     return read
 
 
-def list_constants_claimed(instance: Instance, name: str) -> set[str]:
-    """The constants that a liveness property may demand to be reached, as in `eventually len(log) == LENGTH`."""
+def is_alternative(instance: Instance, bounds: Collection[str], action: str) -> bool:
+    """Whether an action has another way besides a test of one of these bounds, as in `round < GST or is_silent`."""
     spec = instance.recipe.spec if instance.recipe else instance.spec
-    claims = (prop for prop in spec.properties if prop.name == name)
-    formulas = tuple(prop.second if prop.kind == "leads_to" else prop.body for prop in claims)
+    functions = {function.name: function for function in spec.functions}
+    nodes = descendants_through_calls(tuple(one for one in spec.actions if one.name == action), functions)
+    forks = (node for node in nodes if isinstance(node, core.If | core.IfExpr) or getattr(node, "op", "") in _FORKS)
+    parts = descendants_through_calls(tuple(forks), functions)
+    return any(isinstance(part, core.Const) and part.name in bounds for part in parts)
+
+
+def list_constants_claimed(instance: Instance, name: str) -> set[str]:
+    """The constants that a liveness property demands to be reached, as in `eventually len(log) == LENGTH`."""
+    spec = instance.recipe.spec if instance.recipe else instance.spec
     bodies = {function.name: function.body for function in spec.functions}
-    constants = set()
-    parts: list[object] = [formulas]
+    targets: list[core.Expr] = []
+    parts: list[object] = [p.second if p.kind == "leads_to" else p.body for p in spec.properties if p.name == name]
     for part in parts:
-        if isinstance(part, core.Const):
-            constants.add(part.name)
-        elif isinstance(part, core.Call) and part.name in bodies:
-            parts.append(bodies.pop(part.name))
-        parts += _list_demanding_parts(part)
-    return constants
-
-
-def _list_demanding_parts(part: object) -> Iterable[object]:
-    match part:
-        case core.Op(op="or"):  # an alternative, as in `or term == TERMS`, is an excuse
-            return ()
-        case core.Op(op="le" | "lt"):  # an upper limit
-            return part.args[:1]
-        case core.Op(op="ge" | "gt" | "implies"):  # likewise, or a premise
-            return part.args[1:]
-        case core.Quant() if part.kind == "exists" or is_temporal(part.body):  # any ballot will do, or each by itself
-            return (part.body,)
-    return children(part)
+        match part:
+            case core.Op(op="eq" | "le" | "lt" | "ge" | "gt"):  # but not an upper limit
+                targets += part.args if part.op == "eq" else [part.args[part.op in ("ge", "gt")]]
+            case core.Op(op="implies"):
+                parts.append(part.args[1])
+            case core.Quant():
+                parts.append(part.body)
+                targets += [part.domain] if part.kind == "all" and not is_temporal(part.body) else ()
+            case core.Call() if part.name in bodies:
+                parts.append(bodies.pop(part.name))
+            case core.Op(op="and" | "always" | "eventually"):  # an alternative, as in `or term == TERMS`, is an excuse
+                parts += part.args
+    fixed = tuple(target for target in targets if not variables_named(target))
+    return {node.name for node in descendants(fixed) if isinstance(node, core.Const)}

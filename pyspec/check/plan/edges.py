@@ -100,7 +100,7 @@ def _doubt_violation(instance: Instance, prop: PropertyResult) -> Diagnostic:
     assert answer is not None and prop.trace is not None
     names = ", ".join(answer.bounds)
     claim = "`deadlock free`" if prop.kind == "deadlock_free" else f"liveness {prop.name}"
-    line = f"keep {names}"
+    line = "skip deadlock" if prop.kind == "deadlock_free" else f"skip {prop.name}"
     if answer.outcome == "cured":
         message = f"{claim} is violated, but holds with more of {names}"
         advice = "give the model more"
