@@ -82,13 +82,18 @@ def test_a_value_that_the_protocol_should_keep_inside_is_a_violation(check, kind
 @pytest.mark.parametrize(
     "text",
     [
-        shop(TALLY, "tally += 1"),
+        shop(
+            f"bound MOST: int = 2\n{TALLY}\nvar n: 0..MOST = 0",
+            "atomic:",
+            "    if n < MOST:",
+            "        n += 1",
+            "        tally += 1",
+        ),
         shop("var tally: int = 0", "tally += 1").replace("Buyer = 2", "Buyer = 2, int in 0..2"),
         shop("var line: seq[bool, 2] = []", "line += [true]"),
         shop(f"{SOLD}\naction more: sold += 1", "pass").replace("Buyer = 2", "Buyer = 2 limit sold < STOCK"),
-        shop(f"{TALLY}\ninvariant some: 2 * tally > len(Buyer) + 1 implies tally > 0", "tally += 1"),
     ],
-    ids=["a number", "the model's integers", "a capacity", "a limit", "a majority that moves to the end"],
+    ids=["a number that fits a bound", "the model's integers", "a capacity", "a limit"],
 )
 def test_room_for_the_small_model_is_listed_as_skipped(check, text):
     result = check(text)
@@ -105,8 +110,10 @@ def test_room_for_the_small_model_is_listed_as_skipped(check, text):
         shop("var twice: 0..1 = 0\nvar n: int = 0", "atomic:", "    n += 1", "    twice = n // 2").replace(
             "Buyer = 2", "Buyer = 3"
         ),
+        shop(TALLY, "tally += 1"),
+        shop(f"{TALLY}\ninvariant some: 2 * tally > len(Buyer) + 1 implies tally > 0", "tally += 1"),
     ],
-    ids=["a constant", "a countdown", "compared afterwards", "no room for each node"],
+    ids=["a constant", "a countdown", "compared afterwards", "no room for each node", "a number", "a majority"],
 )
 def test_a_range_that_may_be_a_claim_is_a_doubt(check, text):
     result = check(text)

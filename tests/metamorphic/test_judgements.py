@@ -157,12 +157,12 @@ def test_a_trap_is_excused_only_if_more_leads_out(tmp_path: Path, gate: str, unr
 @pytest.mark.compiler
 @pytest.mark.usefixtures("little_work")
 @pytest.mark.parametrize("guard", ["true", "stock <= 2"])
-def test_a_range_is_excused_only_if_a_wider_one_helps(tmp_path: Path, guard: str) -> None:
+def test_a_range_is_doubted_only_if_a_wider_one_helps(tmp_path: Path, guard: str) -> None:
     """A count of suppliers fits a range that grows with them. A guard that is off by one overfills any shelf."""
     room = "len(Supplier)" if guard == "true" else "3"
     holds = check(tmp_path, SHELF.format(room=room, guard=guard.replace("2", room)), consts={"Supplier": 4}).ok
     result = check(tmp_path, SHELF.format(room=2, guard=guard) + "\n".join(UNREAD), larger=True, engine="auto")
-    assert (result.exit_code == 0) == holds
+    assert result.exit_code == (3 if holds else 1)
 
 
 @pytest.mark.parametrize("faults", [1, 2])

@@ -14,7 +14,7 @@ from functools import partial
 from pyspec.base.deadline import OutOfTime
 from pyspec.base.scope import SkippedClaim
 from pyspec.check.larger.lowering import LargerFinding, Lowering
-from pyspec.check.larger.misfits import NO_ROOM, has_error, is_unwritten
+from pyspec.check.larger.misfits import NO_ROOM, has_error, is_unwritten, name_left_behind
 from pyspec.check.larger.range_blame import Blame, assign_blame, may_blame_capacity
 from pyspec.check.larger.record import HuntRecord
 from pyspec.check.larger.searches import ModelSearches, Tolerated
@@ -92,6 +92,10 @@ class FindingJudge:
                 return
             if not found.violated:  # who is to blame for an error depends on the sizes
                 found = with_all_values
+        if names := name_left_behind(found):
+            self._record.unsampled[found.model] = f"a run uses up {', '.join(names)}, which did not grow"
+            self.abandoned.add(rung)
+            return
         is_short_of_room = has_error(found, "range", "key", *NO_ROOM) and not is_unwritten(found)
         finding = self._accuse_despite_room(rung, found) if is_short_of_room else self._lower(rung, found)
         if finding is None:
@@ -157,8 +161,7 @@ class FindingJudge:
     def _plan_lowering(self, rung: LargerModel, finding: LargerFinding) -> Lowering:
         """Only the same failure is looked for, so all other lack of room is tolerated, as far as it is known."""
         violated = finding.violated
-        is_stuck = bool(violated and violated.trace and violated.trace.failing and violated.trace.failing.stuck)
-        if violated and (violated.kind not in SAFETY or is_stuck) and not finding.result.guided:
+        if violated and (violated.kind not in SAFETY or finding.is_stuck) and not finding.result.guided:
             return Lowering(finding, [violated.name], partial(self._search_again, violated.name))
         kinds = [kind for kind in ("range", *NO_ROOM) if not has_error(finding, kind)]
         sites = set().union(*self._excused.values()) - {finding.result.error_site}

@@ -32,6 +32,12 @@ class LargerFinding:
         return next((prop for prop in by_weight(self.result.properties) if prop.verdict == "violated"), None)
 
     @property
+    def is_stuck(self) -> bool:
+        """Whether the run ends in a trap, which only a whole search can tell."""
+        trace = self.violated.trace if self.violated else None
+        return trace is not None and trace.failing is not None and bool(trace.failing.stuck)
+
+    @property
     def failure(self) -> object:
         """What two findings of the same bug have in common."""
         error = self.result.error
@@ -54,7 +60,7 @@ class Lowering:
         self._claims = [violated.name] if violated and is_own else claims
         # A run on ticks counts only after the plan has confirmed it for continuous time.
         is_plain = not is_timed(finding.instance.spec) and not finding.instance.departures
-        self._can_replay = is_own and is_of_safety and is_plain
+        self._can_replay = is_own and is_of_safety and is_plain and not finding.is_stuck
 
     def run(self) -> None:
         """Replaying costs little, so it goes through all settings before a search is compiled for any."""

@@ -4,8 +4,8 @@
     var votes: 0..3         votes += 1                  4 with a fourth node: the larger model
 
 Both runs need one more node, and no search tells them apart. So the author's tests decide: the protocol is blamed if a
-guard or a claim draws a line at that end, and the model if the end is an untested number that fits the old sizes. The
-rest is in doubt.
+guard or a claim draws a line at that end. The model is blamed only if the end is an untested number that fits a `bound`
+before it was raised. The rest is in doubt.
 """
 
 from __future__ import annotations
@@ -163,12 +163,12 @@ class _Evidence:
             return "protocol" if is_guarded or (is_count_below_least and not self._is_limited()) else "model"
         if end.has_moved or is_guarded or self._is_claimed(end):
             return "protocol"
-        sizes = [setting.value for setting in self._finding.model.raised if setting.kind != "limit" and setting.value]
+        raised = [setting for setting in self._finding.model.raised if setting.kind != "limit" and setting.value]
         if is_count_below_least:
-            counts_down_a_size = end.is_in_numbers and end.width in sizes
+            counts_down_a_size = end.is_in_numbers and any(end.width == size.value for size in raised)
             return "doubt" if counts_down_a_size else "protocol"
-        fits_old_sizes = any(end.width >= size - 1 for size in sizes)  # a node may count only the others
-        is_only_room = end.is_in_numbers and fits_old_sizes and not on_run
+        fits_old_bounds = any(end.width >= size.value - 1 for size in raised if size.kind == "bound")
+        is_only_room = end.is_in_numbers and (fits_old_bounds or not end.is_written) and not on_run
         return "model" if is_only_room and not (self._is_lower and end.value >= 0) else "doubt"
 
     def _list_on_run(self, end: _End) -> Iterator[tuple[Threshold, bool]]:
