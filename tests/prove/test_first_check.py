@@ -87,3 +87,16 @@ def test_what_holds_only_because_a_flaw_is_off_is_not_called_proved(tmp_path: Pa
 def test_a_vacuous_claim_needs_a_model_that_tests_it(tmp_path: Path, other: str, code: int) -> None:
     claim = "invariant known: all a, b in Client: a != b and holder == a implies a in served\n"
     assert run.prove(write(tmp_path, f"{claim}model ci: Client = 1\n{other}"), threads=1).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("claim", "settings"),
+    [
+        ("Client == served leads to holder == none", "Client = 2"),
+        ("eventually holder != none", "Client = 2, limit holder == none"),
+    ],
+    ids=["vacuous", "cut short"],
+)
+def test_a_doubt_in_the_model_for_liveness_is_no_pass(tmp_path: Path, claim: str, settings: str) -> None:
+    models = f"model ci: Client = 2, skip goal\nmodel live: {settings}\n"
+    assert run.prove(write(tmp_path, f"liveness goal: {claim}\n{models}"), threads=1).exit_code == 3

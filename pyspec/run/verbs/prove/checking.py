@@ -71,7 +71,8 @@ class SmallCheck:
 
     def list_doubts(self) -> list[DiagnosticReport]:
         """What the check cannot tell."""
-        return admit_doubts([self.report, *self.others])[0]["doubts"] if self.report else []
+        reports = admit_doubts([self.report, *self.others]) if self.report else ()
+        return list({(one["code"], one["line"], one["column"]): one for r in reports for one in r["doubts"]}.values())
 
     def list_false(self, asked: Asked) -> list[ClaimProofReport]:
         """All that fails the check, and the claims of the proof whose violation the model expects."""
@@ -219,7 +220,7 @@ def _test_elsewhere(checked: SmallCheck, request: runner.Request, until: float) 
             asked = replace(request, model=model.name, only=names, max_states=STATES_OF_OTHER_MODELS)
             with suppress(OutOfTime):
                 other = _run(asked, checked.spec, min(SEARCH_SECONDS, until - cpu_time()))
-                if outcomes.unexpected_violations(other):
+                if outcomes.unexpected_violations(other) or other["verdict"] == "unknown":
                     return replace(checked, report=other, others=(), options=("-m", model.name))
                 checked = replace(checked, others=(*checked.others, other))
                 untested -= {claim["claim"] for claim in other["checked"]}
