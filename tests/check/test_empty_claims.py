@@ -125,7 +125,7 @@ def test_a_slip_is_no_pass(name, tmp_path):
         return
     careless = check(tmp_path, LOCK + choose(SLIPS[name], 1))
     assert exit_code(careless) == 3
-    assert set(codes(careless)) == {"U0801"}
+    assert set(codes(careless)) - {"U0712"} == {"U0801"}
 
 
 @pytest.mark.compiler

@@ -322,6 +322,15 @@ STUCK = {
     + loop("send Ask to Server", "receive Yes", role="Client"),
     "a write that hides a deadlock": SUBMIT + "var cached: bool = true\naction evict: cached = false\n",
 }
+#: Their first wait is open at the start, like one for a lock, so they cannot be told from a stuck design.
+EAGER = (
+    "jobs that a reviewer sends back",
+    "jobs that are tried again",
+    "a pool that is shut down",
+    "a leader that resigns once",
+    "a standby",
+    "a flag for another try",
+)
 ENGINES = ["python", pytest.param("native", marks=[pytest.mark.compiler, pytest.mark.slow])]
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 
@@ -329,7 +338,7 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("name", IDLE)
 @each_engine
 def test_an_idle_design_passes_unless_it_claims_never_to_rest(name, engine):
-    assert check_unclaimed(IDLE[name], engine).ok
+    assert check_unclaimed(IDLE[name], engine).verdict == ("unknown" if name in EAGER else "holds")
     claimed = check(IDLE[name], engine)
     assert claimed.verdict == "unknown"
     assert [doubt.code for doubt in claimed.doubts] == ["U0802"]

@@ -55,6 +55,31 @@ process work:
         jobs -= 1
 deadlock free
 """
+HOLDER = """
+var held, swept: bool = false
+process sweep:
+    while true:
+        await not held
+        swept = not swept
+process work:
+    held = true
+    either: held = false
+    or: pass
+"""
+CONSUMERS = """
+bound ITEMS: int = 2
+var ready: 0..ITEMS = 0
+process produce:
+    var made = 0
+    while made < ITEMS:
+        ready += 1
+        made += 1
+role Consumer:
+    process take:
+        atomic:
+            await ready > 0
+            ready -= 1
+model ci: Consumer = 3"""
 #: Each text, its doubt, and the exit code once the line is pasted.
 DOUBTS = {
     "nobody can win": (ELECTION + "model ci: Node = 2", "U0801", 0),
@@ -65,6 +90,14 @@ DOUBTS = {
         0,
     ),
     "a law whose premise is false": (COUNTER + "law wide(a, b: 0..5): a > b + 7 implies a == b", "U0801", 0),
+    "logs that nobody writes": (
+        ELECTION.replace("leads = true", "log += [self]\n    log: seq[Node, 1] = []").partition("invariant")[0]
+        + "invariant agreed: all a, b in Node: prefix(a.log, b.log) or prefix(b.log, a.log)\nmodel ci: Node = 2",
+        "U0801",
+        0,
+    ),
+    "a holder that ends": (HOLDER, "U0802", 0),
+    "too few items for the consumers": (CONSUMERS, "U0810", 0),
     "a new guarantee": (COUNTER + "invariant lower: x < 2\nmodel ci: check low", "U0712", 0),
     "nobody lies": (ALARMS, "U0710", 1),
     "servers that block each other": (write_locks(for_ever=True), "U0802", 0),
@@ -149,13 +182,53 @@ def test_a_claim_about_a_step_does_not_read_every_variable(write):
     assert check(write(COUNTER + "var unused: bool = false\nstep rises: taken(up) implies x' > x")).exit_code == 0
 
 
-def test_other_constants_must_keep_the_progress_of_an_import(write, tmp_path):
-    (tmp_path / "stairs.pspec").write_text(
-        "protocol stairs\nconst STEP: int = 1\nvar n: 0..3 = 0\n"
-        "fair action up:\n    when n + STEP <= 3\n    n += STEP\nliveness arrives: eventually n == 3\nmodel ci\n"
+STAIRS = """protocol stairs
+const STEP: int = 1
+sort Rail
+var n: 0..3 = 0
+fair action up:
+    when n + STEP <= 3 and len(Rail) != 3
+    n += STEP
+liveness arrives: eventually n == 3
+law small(rails: set[Rail]): len(rails) < 4
+model ci: Rail = 2
+"""
+
+
+@pytest.mark.parametrize(
+    ("settings", "broken"), [("Rail = 2, STEP = 2", "arrives"), ("Rail = 3", "arrives"), ("Rail = 4", "small")]
+)
+def test_other_settings_must_keep_the_claims_of_an_import(write, tmp_path, settings, broken):
+    (tmp_path / "stairs.pspec").write_text(STAIRS)
+    result = check(write(f"import stairs\nmodel ci: {settings}"))
+    assert [failure.name for failure in result.failures if failure.exit_code == 1] == [f"stairs.{broken}"]
+
+
+def test_a_flag_may_say_that_an_action_never_fires(write):
+    alarm = "var broken: bool = false\naction alarm:\n    when x == 3\n    broken = true\ninvariant sound: not broken"
+    assert check(write(COUNTER + alarm)).exit_code == 0
+
+
+RISING = "bound TOP: int = 2\nvar n: 0..TOP = 0\naction up:\n    when n < TOP\n    n += 1\n"
+
+
+@pytest.mark.parametrize(("stride", "code"), [("1", 0), ("(2 if n == 2 else 1)", 1)])
+def test_a_higher_bound_may_outgrow_that_of_a_refined_protocol(write, tmp_path, stride, code):
+    (tmp_path / "abstract.pspec").write_text(f"protocol abstract\n{RISING.replace('TOP', 'MOST')}model ci\n")
+    text = RISING.replace("0..TOP", "int").replace("+= 1", f"+= {stride}")
+    assert check(write(f"{text}refines abstract\nmodel ci")).exit_code == code
+
+
+def test_a_higher_bound_may_outgrow_a_sort(write):
+    epochs = "    epoch = next(epoch)\nordered sort Epoch\nvar epoch: Epoch = Epoch[0]\n"
+    assert check(write(f"{RISING}{epochs}invariant same: index(epoch) == n\nmodel ci: Epoch = 3")).exit_code == 0
+
+
+def test_a_design_that_is_stuck_with_a_higher_bound_is_reported(write):
+    text = CONSUMERS.replace("Consumer = 3", "Consumer = 2").replace(
+        "ready += 1", "atomic:\n            await ready == 0\n            ready += 1"
     )
-    result = check(write("import stairs\ninvariant even: n != 1\nmodel ci: STEP = 2"))
-    assert [(failure.name, failure.exit_code) for failure in result.failures] == [("stairs.arrives", 1)]
+    assert check(write(text.replace("ITEMS: int = 2", "ITEMS: int = 3"))).text.endswith("deadlock_free, with ITEMS = 4")
 
 
 def test_an_ordered_sort_that_is_used_up_accuses_nobody(write):

@@ -6,15 +6,16 @@ That takes a search of its own. Symmetry exchanges the processes that it asks ab
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.scope import NO_ROOM_FOR_GRAPH, CheckedClaim
 from pyspec.base.words import plural
+from pyspec.check.edge.cure import PLENTY
 from pyspec.check.edge.way_out import WayOutFinder
-from pyspec.check.edge.wider import list_premises
+from pyspec.check.edge.wider import list_choices, list_premises, list_raisable, raise_settings
 from pyspec.check.options import TrapGraph
 from pyspec.check.plan.idle_servers import write_idle_terminal
 from pyspec.check.plan.ledger import SearchLedger
@@ -22,6 +23,9 @@ from pyspec.check.realtime.gaps import is_timed
 from pyspec.check.stuck.calm import CALM, STOP, FaultStopper, is_fault
 from pyspec.check.stuck.goals import ProgressGoal, can_end, list_declared_terminals, list_goals, with_goals
 from pyspec.check.stuck.losses import TwinSearch
+from pyspec.check.stuck.waits import list_first_waits
+from pyspec.lang.core.processes import Process
+from pyspec.lang.desugar.processes.scheduling import may_idle
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import show
@@ -54,30 +58,11 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None, expect
     if ledger.options.ranks is not None:  # each rank builds the graph by itself
         most = LEAST_STATES["native"]
     finder = _StandstillFinder(ledger.instance, claim)
-    try:
-        with time_limit(None):  # running out of time here must not lose the verdicts
-            search = ledger.search(
-                ledger.instance.derive(with_goals),
-                examine_traps=finder.examine,
-                only=(),
-                whole=True,
-                max_states=most,
-                may_be_short=main.engine == "python",
-                symmetry=False,
-                partial_order=False,
-                recheck=False,
-                hunt=False,
-                ranks=None,
-            )
-    except OutOfTime:
-        reason = NO_ROOM_FOR_GRAPH
-    except (EvaluationError, SpecError):
-        reason = _UNDEFINED
-    else:
-        if search.stopped_by == "interrupt":
-            ledger.interrupt()
-            return
-        reason = finder.explain_open(search, most)
+    reason = finder.search(ledger, most)
+    if finder.violation is not None and (names := _name_cure(ledger, claim, most)):
+        finder.violation, reason = None, f"a run is stuck, but none is with more of {', '.join(names)}"
+    if ledger.result.stopped_by == "interrupt":
+        return
     if finder.violation is not None:
         ledger.state(properties=(finder.violation,))
     elif finder.guess is not None:
@@ -92,6 +77,18 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None, expect
         ledger.state(
             compared=(CheckedClaim("nothing gets stuck", "bounded" if main.limited else "exhaustive", extent),)
         )
+
+
+def _name_cure(ledger: SearchLedger, claim: PropertyResult | None, most: int) -> Sequence[str]:
+    """The bounds with more of which nothing gets stuck. No replay shows that if a process has ended at its bound."""
+    instance = ledger.instance
+    bounds = [name for name in list_raisable(instance) if name not in list_premises(instance)]
+    for names in list_choices(bounds) if instance.spec.processes and not instance.flaws else ():
+        if (raised := raise_settings(instance, names, PLENTY)) is not None:
+            finder = _StandstillFinder(raised, claim)
+            if not (finder.search(ledger, min(most, LEAST_STATES["python"])) or finder.violation or finder.guess):
+                return names
+    return ()
 
 
 def _is_implied(ledger: SearchLedger, expected: Collection[str]) -> bool:
@@ -118,10 +115,37 @@ class _StandstillFinder:
         self._is_open_at_limit = False
         self._has_finished = False
 
-    def examine(self, graph: TrapGraph) -> None:
+    def search(self, ledger: SearchLedger, most: int) -> str:
+        """Examines at most so many states. Returns why it cannot tell that nothing gets stuck, if it cannot."""
+        try:
+            with time_limit(None):  # running out of time here must not lose the verdicts
+                search = ledger.search(
+                    self._instance.derive(with_goals),
+                    examine_traps=self._examine,
+                    only=(),
+                    whole=True,
+                    max_states=most,
+                    may_be_short=ledger.result.engine == "python",
+                    symmetry=False,
+                    partial_order=False,
+                    recheck=False,
+                    hunt=False,
+                    ranks=None,
+                )
+        except OutOfTime:
+            return NO_ROOM_FOR_GRAPH
+        except (EvaluationError, SpecError):
+            return _UNDEFINED
+        if search.stopped_by == "interrupt":
+            ledger.interrupt()
+        return self._explain_open(search, most)
+
+    def _examine(self, graph: TrapGraph) -> None:
         """Looks for a trap that lacks a goal, and that no bound or limit explains."""
         # Who claims nothing about deadlocks need not say that a server may be idle.
-        goals = [goal for goal in list_goals(self._instance.spec) if self._claim or not goal.is_restless]
+        eager = self._list_eager(graph.machine)
+        goals = list_goals(self._instance.spec)
+        goals = [goal for goal in goals if self._claim or not goal.is_restless or goal.process in eager]
         for goal in goals:
             self._examine_goal(graph, goal, graph.list_runs(goal.state, goal.unchanged))
         for goal in goals if self._instance.limits else ():
@@ -129,7 +153,15 @@ class _StandstillFinder:
                 self._examine_goal(graph, goal, self._list_runs_beyond_limit(graph, goal))
         self._has_finished = True
 
-    def explain_open(self, search: CheckResult, most: int) -> str:
+    def _list_eager(self, machine: Machine) -> set[Process]:
+        """The processes whose first wait is open at the start. They wait for something like a lock, not for work."""
+        spec, start = self._instance.spec, next(machine.each_initial())
+        possible = {runner.name for runner, _, _ in machine.successors(start)}
+        waits = ((process, wait) for process in spec.processes for wait in list_first_waits(spec, process))
+        blocking = ((process, wait.steps) for process, wait in waits if not wait.has_pause)
+        return {process for process, steps in blocking if any(s.name in possible and not may_idle(s) for s in steps)}
+
+    def _explain_open(self, search: CheckResult, most: int) -> str:
         """Why a search that has found no stuck run does not show that there is none. Empty if it does."""
         if not self._has_finished:
             return _UNDEFINED if search.error else NO_ROOM_FOR_GRAPH

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.source import Span
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
-from pyspec.check.vacuity.unchanging import list_varying
+from pyspec.check.vacuity.unchanging import list_changed, list_varying
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import TRUE
 from pyspec.lang.core.temporal import ASSUMING, operands
-from pyspec.lang.core.walk import descendants_through_calls, expressions, locals_in, rewritten, variables_read
+from pyspec.lang.core.walk import (
+    descendants_through_calls,
+    expressions,
+    locals_in,
+    rewritten,
+    variables_read,
+    variables_written,
+)
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.settled import list_moot, list_settled
@@ -38,7 +45,7 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
     holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
-    critic = _ClaimCritic(written, instance.spec)
+    critic = _ClaimCritic(written, instance.spec, result.idle_actions or ())
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
             message = f"no model checks `{prop.name}`: their settings alone make it true"
@@ -67,12 +74,14 @@ def _is_always_settled(instance: Instance, name: str) -> bool:
 
 
 class _ClaimCritic:
-    def __init__(self, written: core.Spec, concrete: core.Spec) -> None:
+    def __init__(self, written: core.Spec, concrete: core.Spec, idle: Collection[str]) -> None:
         self._splitter = ClaimSplitter(concrete.functions)
         # As written, since a constant or a flaw that is off may remove a prime or an assignment.
         self._written = {prop.name: prop for prop in written.properties}
         self._functions = {function.name: function for function in written.functions}
         self._varying = list_varying(written, concrete)
+        self._idle = {action.name: variables_written(action.body) for action in concrete.actions if action.name in idle}
+        self._changed = list_changed(concrete, idle)
         self._empty = {var.name for var in written.vars if var.kind in ("var", "field") and _is_empty(var.init)}
 
     def examine(self, prop: core.Property) -> Iterator[Complaint]:
@@ -90,14 +99,20 @@ class _ClaimCritic:
             yield prop.body.span, "any state in which the left side is false reaches it", "write `and`"
         if literal := _find_deciding_literal(as_written):
             yield literal.span, "this literal decides it", "is it left over from an experiment?"
-        for part in self._splitter.split(prop):
-            if isinstance(part, Demand):
-                yield from _examine_demand(part)
+        demands = [part for part in self._splitter.split(prop) if isinstance(part, Demand)]
+        for demand in demands:
+            yield from _examine_demand(demand)
         # Beside variables that change, a fixed one may be meant as a constant, unless it is empty.
         named = variables_read(rewritten(as_written.body, self._hide_taken), self._functions)
         fixed = named if read.isdisjoint(self._varying) else (named & self._empty) - self._varying
         if prop.kind in ("invariant", "step") and self._varying and fixed:
             yield prop.span, f"no action changes {', '.join(sorted(fixed))}", "is an assignment missing, or wrong?"
+        writers = [name for name, variables in self._idle.items() if variables & read]
+        # `not broken` says that such an action never fires, and so is tested.
+        is_of_more = prop.kind == "refines" or not all(map(_pins_value, demands))
+        if prop.kind in ("invariant", "step", "refines") and writers and read.isdisjoint(self._changed) and is_of_more:
+            lack = f"only {', '.join(writers)} could change what it reads, and never fired"
+            yield prop.span, lack, "is the model too small, or a guard wrong?"
         nodes = descendants_through_calls(as_written, self._functions)
         if prop.kind == "step" and not any(isinstance(node, core.Prime) for node in nodes):
             yield prop.span, "it says nothing about the next state", "write `x'` for the next value, or `invariant`"
@@ -107,6 +122,14 @@ class _ClaimCritic:
     def _hide_taken(self, e: core.Expr) -> core.Expr | None:
         """`taken(a)` reads every variable, also those that the claim is not about."""
         return TRUE if isinstance(e, core.Call) and self._functions[e.name].taken else None
+
+
+def _pins_value(demand: Demand) -> bool:
+    """Whether it is a flag, or compares something with a literal, as `len(errors) == 0` does."""
+    e = demand.predicate
+    sides = [*operands(e, "eq"), *operands(e, "ne")]
+    is_flag = isinstance(e, core.StateVar) or bool(operands(e, "map.at"))
+    return is_flag or any(isinstance(side, core.Lit) or _is_empty(side) for side in sides)
 
 
 def _is_empty(value: core.Expr | None) -> bool:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Collection
+from dataclasses import replace
 
 from pyspec.check.vacuity.tableau import is_impossible
 from pyspec.lang import core
@@ -25,6 +27,13 @@ def list_varying(written: core.Spec, concrete: core.Spec) -> set[str]:
         return any(isinstance(node, core.Const) for node in descendants_through_calls(tuple(values), functions))
 
     return {var.name for var in written.vars if may_vary(var)}
+
+
+def list_changed(concrete: core.Spec, idle: Collection[str]) -> set[str]:
+    """The variables that have a choice of initial values, or that some action other than the `idle` ones assigns."""
+    fired = replace(concrete, actions=tuple(action for action in concrete.actions if action.name not in idle))
+    unsettled = (var.name for var in concrete.vars if var.choices is not None or var.kind in ("up", "budget"))
+    return {*_collect_assigned(fired), *unsettled}
 
 
 def _collect_assigned(spec: core.Spec) -> defaultdict[str, list[core.Assign]]:

@@ -10,7 +10,7 @@ from pyspec.lang import syntax as s
 from pyspec.lang.modules.rename import Decls
 from pyspec.lang.modules.terminals import claims_no_deadlock, list_terminals
 
-_KINDS = ("invariant", "lemma", "initially", "step")
+_KINDS = ("invariant", "lemma", "initially", "step", "law")
 NO_CLAIMS = ("assume", "hint", "terminal")
 
 

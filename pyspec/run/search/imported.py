@@ -52,18 +52,19 @@ def may_break_imported(spec: core.Spec, model: core.Model, overrides: Collection
     if not spec.unimported or spec.with_uncited is None:
         return False
     is_foreign = any(name_in_library(file) is None for file in spec.files[1:])
-    return bool(flaws) or is_foreign or _adds_steps(spec) or _has_other_constants(spec, model, overrides)
+    imported = (const for const in spec.consts if const.span.file != spec.files[0])
+    fixed = {const.name for const in imported if not (const.is_bound or const.is_budget)}
+    has_other_constants = not fixed.isdisjoint(_name_new_settings(spec, model, overrides))
+    return bool(flaws) or is_foreign or has_other_constants or _adds_steps(spec)
 
 
-def _has_other_constants(spec: core.Spec, model: core.Model, overrides: Collection[str]) -> bool:
-    """Whether a `const` of an import gets a value with which no model of its own file passes."""
-    imported = {const.name: const for const in spec.consts if const.span.file != spec.files[0]}
-    fixed = {name for name, const in imported.items() if not (const.is_bound or const.is_budget)}
-    usual = [(name, const.default) for name, const in imported.items()]
+def _name_new_settings(spec: core.Spec, model: core.Model, overrides: Collection[str]) -> set[str]:
+    """The sizes, constants and budgets with a value that no passing model of an imported file has."""
+    usual = [(const.name, const.default) for const in spec.consts]
     passing = (other for other in spec.imported_models if all(line.kind != "violated" for line in other.expects))
     usual += [(line.name, line.value) for other in passing for line in other.settings]
-    is_unusual = any(line.name in fixed and (line.name, line.value) not in usual for line in model.settings)
-    return is_unusual or not fixed.isdisjoint(overrides)
+    lines = (line for line in model.settings if line.kind in ("size", "const", "budget"))
+    return {*overrides, *(line.name for line in lines if (line.name, line.value) not in usual)}
 
 
 @dataclass(frozen=True)
@@ -77,7 +78,7 @@ class ImportedClaims:
 
     @classmethod
     def load(cls, spec: core.Spec, *, is_changed: bool = False) -> ImportedClaims:
-        """Raises SpecError. The imported models decide progress, unless the protocol is changed or gets more steps."""
+        """Raises SpecError. The imported models decide progress, unless there are other settings or more steps."""
         assert spec.with_uncited is not None
         with_progress = is_changed or _adds_steps(spec)
         try:
@@ -111,7 +112,7 @@ def add_imported_claims(
     left_out = {*instance.model.left_out, *without}
     wanted = [f"{protocol}.{name}" for protocol, names in recipe.spec.unimported for name in names]
     try:
-        is_changed = _has_other_constants(recipe.spec, recipe.model, recipe.overrides)
+        is_changed = bool(_name_new_settings(recipe.spec, recipe.model, recipe.overrides))
         imported = ImportedClaims.load(recipe.spec, is_changed=is_changed)
         own = {prop.name for prop in recipe.spec.properties}
         claims = [claim for claim in imported.uncited.claims if claim.name not in own]
