@@ -10,9 +10,9 @@ jobs:
         python: ["3.11", "3.13"]
         target: [verify, check, prove, test, test-installed, test-long] # those of .ci/run
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: {fetch-depth: 0} # the compatibility tests read earlier releases
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
       - run: sudo sh .ci/redis-tools
       - run: make ${{ matrix.target }}
@@ -24,8 +24,8 @@ jobs:
       matrix:
         python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
       - run: sh .ci/installed --fresh python tests/installed/test_isolation.py tests/installed/test_main_commands.py
       - name: the extras need no compiler either
@@ -34,10 +34,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
         with: {python-version: "3.12"}
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with: {path: "~/.cache/pyspec", key: "docs-${{ github.sha }}", restore-keys: docs-}
       - run: sudo apt-get install -y -q graphviz && make docs
   systems:
@@ -49,8 +49,8 @@ jobs:
         system: [windows-latest, macos-latest]
         python: ["3.11", "3.13"]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
       - run: pip install ".[diagrams,editor,tla]"
       - run: pytest -c tests/portable/pytest.ini tests/portable

@@ -20,12 +20,12 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: {fetch-depth: 0} # the compatibility tests read earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: {node-version: "22"}
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version: stable, cache: false}
       - name: browser, Graphviz, LaTeX, Rust and servers
         env: {DEBIAN_FRONTEND: noninteractive}
@@ -35,7 +35,7 @@ jobs:
             cargo-web rustfmt-web rust-web-clippy redis-server redis-tools etcd-server etcd-client postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
             zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
       - name: code-server, MongoDB, MySQL and Redis 8.8, which Debian does not have
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-root-path: /opt/mamba
           environment-name: tools
@@ -79,8 +79,8 @@ jobs:
           - {system: windows, packages: wine wine64 binutils}
           - {system: arm, packages: qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross}
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v6
+      - uses: mamba-org/setup-micromamba@v3
         with: {init-shell: none}
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ${{ matrix.packages }}
       - run: sh .ci/emulated ${{ matrix.system }}
