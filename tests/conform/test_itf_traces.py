@@ -144,3 +144,19 @@ def test_a_counterexample_is_a_run_only_with_its_flaw(tmp_path):
     (tmp_path / "trace.json").write_text(json.dumps(trace.to_itf()))
     assert run.validate("fenced_lock", tmp_path / "trace.json", flaws=flaw).exit_code == 0
     assert run.validate("fenced_lock", tmp_path / "trace.json").exit_code == 1
+
+
+def test_a_case_of_several_words_is_read_and_a_rejection_has_its_place(tmp_path):
+    spec, trace = tmp_path / "lease.pspec", tmp_path / "run.json"
+    spec.write_text(
+        "protocol lease\nenum Phase: idle, waiting_for_grant\nvar phase: Phase = idle\n"
+        "action ask: phase = waiting_for_grant\n"
+    )
+    states = [{"phase": variant(case)} for case in ("Idle", "WaitingForGrant", "Idle")]
+    trace.write_text(json.dumps({"states": states[:2]}))
+    assert run.validate(spec, trace).ok
+    trace.write_text(json.dumps({"states": states}))
+    result = run.validate(spec, trace)
+    (failure,) = result.failures
+    assert (failure.file, failure.line) == (str(trace), result.traces[0].rejection.line)
+    assert failure.problem.startswith(f"{trace}: rejected: no step of the specification")

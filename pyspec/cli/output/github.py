@@ -11,6 +11,7 @@ from pyspec.run.reports.schema import ModelReport
 from pyspec.run.reports.text import plain
 
 SUMMARY_LIMIT = 900_000  # bytes; GitHub refuses a summary of more than a mebibyte
+ANNOTATION_LIMIT = 4096  # UTF-16 units; the runner cuts off the rest
 CHART_LIMIT = 40_000  # characters; Mermaid refuses a diagram of more than 50,000
 LONG_CHART = 40  # lines; for a longer chart, the summary says how to get a shorter one
 MOST_CHARTS = 12  # pages with many diagrams are slow to open
@@ -24,16 +25,28 @@ def workflow_commands(found: Sequence[Outcome]) -> list[str]:
 
 def _workflow_command(o: Outcome, others: Sequence[Outcome]) -> str:
     place = f"file={_property(in_repository(o.file))},line={max(o.line, 1)},col={max(o.column, 1)}," if o.file else ""
-    lines = [o.problem]
-    if o.chart:
-        lines.append(f"in {o.suite}")
-    if o.story:
-        lines.append(o.excerpt.rstrip("\n"))
+    head = _shorten("\n".join([o.problem, *[f"in {o.suite}"] * bool(o.chart)]), ANNOTATION_LIMIT // 4)
+    lines = []
     for problem in dict.fromkeys(other.problem for other in others):
         suites = dict.fromkeys(other.suite for other in others if other.problem == problem)
         lines.append(f"also, in {', '.join(suites)}: {problem}")
-    text = "\n".join(lines)
+    tail = _shorten("\n".join(lines), ANNOTATION_LIMIT // 4)
+    story = _shorten(o.story.rstrip("\n"), ANNOTATION_LIMIT - _measure(f"{head}\n\n{tail}"))
+    text = "\n".join(filter(None, (head, story, tail)))
     return f"::error {place}title={_property(o.name)}::{_data(text)}"
+
+
+def _measure(text: str) -> int:
+    return len(text.encode("utf-16-le", "replace")) // 2
+
+
+def _shorten(text: str, room: int) -> str:
+    """Cuts out the middle, since a counterexample ends with the reason why the property is false."""
+    short, kept = text, room
+    while _measure(short) > room:
+        kept = kept * 9 // 10
+        short = f"{text[: kept // 3]}\n[... shortened: see the log ...]\n{text[-2 * kept // 3 :]}"
+    return short
 
 
 def _data(text: str) -> str:

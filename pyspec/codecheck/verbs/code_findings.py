@@ -10,6 +10,7 @@ from itertools import groupby
 from typing import Any
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import count, plural
 from pyspec.codecheck.reporting.findings import CodeLine, Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
@@ -71,7 +72,11 @@ class AdapterCheck:
         """Returns the check as one row of a run's result."""
         severity = exits.BUDGET if self.findings.verdict == "unknown" else exits.FAILED
         story = "\n".join(self.lines()) if self.problem else ""
-        return Outcome(self.file, "refine", self.name, self.problem, story, code="run", severity=severity)
+        outcome = Outcome(self.file, "refine", self.name, self.problem, story, code="run", severity=severity)
+        found = self.findings.counterexample
+        # The last of the user's own lines that ran in the failing step.
+        lines = [line for line in (found.code if found else ()) if is_user_code(line.file)]
+        return replace(outcome, file=shown(lines[-1].file), line=lines[-1].line, spec=self.file) if lines else outcome
 
     def to_json(self) -> dict[str, Any]:
         """Returns the entry of `checks`."""

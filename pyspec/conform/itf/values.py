@@ -34,8 +34,11 @@ class ItfValues:
 
     def __init__(self, members: Collection[str] | None) -> None:
         self._has_types = members is not None
-        # Quint writes an enum as a union, and begins each case with a capital.
-        self._members = {name[:1].upper() + name[1:]: name for name in members or ()}
+        # Quint writes an enum as a union, and spells a case as `WaitingForGrant` or `Waiting_for_grant`.
+        self._members = {
+            "".join(word[:1].upper() + word[1:] for word in name.split("_")): name for name in members or ()
+        }
+        self._members |= {name[:1].upper() + name[1:]: name for name in members or ()}
         self._members |= {name: name for name in members or ()}
 
     def normalize(self, value: Any) -> Hashable:

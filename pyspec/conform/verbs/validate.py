@@ -153,7 +153,17 @@ def _show_warnings(out: Printer, spec: core.Spec) -> list[DiagnosticReport]:
 
 
 def _list_outcomes(path: str, results: Sequence[TraceResult]) -> tuple[outcomes.Outcome, ...]:
-    return tuple(outcomes.of_log(path, ", ".join(one.files), one.verdict, _EXITS[one.verdict]) for one in results)
+    return tuple(_locate_outcome(path, result) for result in results)
+
+
+def _locate_outcome(path: str, result: TraceResult) -> outcomes.Outcome:
+    """A failure stands at the line of the log that no step explains."""
+    outcome = outcomes.of_log(path, ", ".join(result.files), result.verdict, _EXITS[result.verdict])
+    if (rejection := result.rejection) is None:
+        return outcome
+    reason = rejection.lines()[0].removeprefix(rejection.file).partition(": ")[2]
+    problem = f"{outcome.problem}: {reason}"
+    return replace(outcome, file=rejection.file, line=rejection.line, problem=problem, story=result.text())
 
 
 def _join_traces(results: Sequence[TraceResult]) -> VerdictScope:
