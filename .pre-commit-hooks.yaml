@@ -5,6 +5,7 @@
   entry: pyspec check --changed
   language: python
   files: \.pspec$
+  always_run: true # also for a commit that only deletes a module
   require_serial: true
 - id: pyspec-fmt
   name: format specifications

@@ -10,7 +10,7 @@ PYTEST     := $(PYTHON_BIN) -m pytest $(INSTALLED:%=--ignore=%)
 test: WORKERS ?= 2
 test-long test-installed nightly-tests nightly-installed nightly-newest: WORKERS ?= 3
 SPECS      ?= specs
-PROTOCOL   := raft
+PROTOCOL   := paxos
 # Tests with redis-cli and redis-benchmark run where these are installed (apt-get install redis-tools).
 REDIS      := $(if $(shell command -v redis-cli),, and not redis_tools)
 # For `make nightly`. PYTEST_FLAGS=--no-skips makes a skipped test fail. NIGHT chooses the shard and the seeds of
@@ -47,8 +47,10 @@ setup-commands:
 setup-nightly: setup
 	@$(PYTHON_BIN) -c 'import IPython, playwright' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock ipython playwright
 
-verify: setup-commands ## check, prove, test and draw one protocol in about a minute; PROTOCOL=zookeeper chooses another
-	@bash .ci/verify '$(PROTOCOL)'
+verify: setup-commands ## `pyspec verify` on a new project of Paxos, and a test of its implementation; PROTOCOL=mysql chooses another
+	@rm -rf .pyspec/verify && mkdir -p .pyspec/verify
+	@cd .pyspec/verify && ../../$(PYTHON_BIN) -m pyspec new mine --from '$(PROTOCOL)' && ../../$(PYTHON_BIN) -m pyspec verify
+	@$(PYTHON_BIN) -m pyspec refine campaign '$(PROTOCOL)' --seconds 5
 
 check: setup-commands ## check every specification (models named ci...) and run every flaw; a line for each, in some minutes
 	@$(PYTHON_BIN) -m pyspec check --flaws --named-only -m 'ci*' $(SPECS)

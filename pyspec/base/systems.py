@@ -20,8 +20,6 @@ class System(NamedTuple):
     #: The specifications to test a program against, each with its example in docs/examples/systems.
     for_code: dict[str, str]
     implementations: tuple[str, ...]  # in `impl`; the system's name stands for the first
-    #: For `make verify`, by implementation: the arguments of a check with crashes, if its model `ci` has none.
-    crashing: dict[str, str]
 
 
 @cache
@@ -38,5 +36,4 @@ def read_system(folder: Path) -> System:
         page=table.get("page"),
         for_code=table.get("for_code", {}),
         implementations=tuple(table.get("implementations", ())),
-        crashing=table.get("crashing", {}),
     )

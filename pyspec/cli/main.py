@@ -24,7 +24,7 @@ from pyspec.run.reports import exits
 #: task -> command -> its line in `--help`, which so loads no command
 TASKS: Final[dict[str, dict[str, str]]] = {
     "Write a specification": {
-        "new": "Create a specification from a template, or copy one to edit.",
+        "new": "Create a specification, or a project from a system of the library.",
         "list": "List the specifications that come with pyspec.",
         "show": "Show a specification: summary, core, or Python.",
         "fmt": "Format specifications in place.",
@@ -33,6 +33,7 @@ TASKS: Final[dict[str, dict[str, str]]] = {
         "explain": "Explain the code of an error or warning.",
     },
     "Check a specification": {
+        "verify": "Give one verdict on a folder: its specifications, proofs, code and diagrams.",
         "check": "Model-check: explore every reachable state and check the properties.",
         "simulate": "Check the properties along random walks.",
         "prove": "Prove invariants for any number of nodes.",

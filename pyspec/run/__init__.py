@@ -56,6 +56,9 @@ if TYPE_CHECKING:
     from pyspec.run.verbs.results import Search as Search
     from pyspec.run.verbs.simulate import SimulateRun as SimulateRun
     from pyspec.run.verbs.simulate import simulate as simulate
+    from pyspec.run.verbs.verify import VerifyRun as VerifyRun
+    from pyspec.run.verbs.verify import verify as verify
+    from pyspec.run.verbs.verify.steps import VerifyStep as VerifyStep
     from pyspec.tla.model import TlaModel as TlaModel
     from pyspec.tla.verbs.export import ExportRun as ExportRun
     from pyspec.tla.verbs.export import export as export
@@ -66,6 +69,8 @@ if TYPE_CHECKING:
 
 #: The public names of each module. A module is imported on first use, so that a command loads only its own.
 _EXPORTS = {
+    "run.verbs.verify": ("verify", "VerifyRun"),
+    "run.verbs.verify.steps": ("VerifyStep",),
     "run.verbs.check": ("check", "CheckRun"),
     "run.verbs.flaws": ("flaws", "FlawsRun"),
     "run.verbs.diff": ("diff", "DiffRun", "VerdictChange"),

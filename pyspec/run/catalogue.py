@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator
 from pathlib import Path
 from textwrap import wrap
@@ -15,7 +14,6 @@ from pyspec.base.library import (
     library,
     list_library_files,
     list_systems,
-    manual_folder,
     manual_page,
 )
 from pyspec.base.systems import System
@@ -74,20 +72,6 @@ def list_files_of(system: System | None) -> dict[str, Path]:
     return {name: files[name] for name in (*first, *sorted(files, key=lambda name: "/" in name))}
 
 
-def list_example_steps(name: str) -> Iterator[tuple[str, str]]:
-    """Yield the purpose and the text of the commands that test the example program of a file of the library.
-
-    A system's main file has the example of its first file for code. Its other parts have none.
-    """
-    for system in list_systems():
-        tested = next(iter(system.for_code), "") if name == system.main else name
-        if program := system.for_code.get(tested):
-            folder = shlex.quote(str(manual_folder() / "examples" / "systems"))
-            # The programs share udp_peer.py.
-            yield "copy an example and its adapter", f"cp {folder}/{{udp_peer,{program},test_{program}}}.py ."
-            yield f"test it against the library's {tested}", f"pyspec refine test_{program}.py"
-
-
 def _summarize(system: System) -> str:
     others = [name for name in list_files_of(system) if "/" not in name and name not in (system.main, *system.for_code)]
     parts = [system.main]
@@ -103,8 +87,8 @@ def _describe_system(system: System) -> Iterator[str]:
         yield f"  to test code against: {', '.join(system.for_code)}"
     if system.page:
         yield f"  its page: {manual_page(f'systems/{system.page}.md')}"  # a path is not wrapped
-    for purpose, command in list_example_steps(system.main):
-        yield f"  {purpose}: {command}"
+    if system.for_code:
+        yield f"  a project with an example program: pyspec new mine --from {system.name} --code"
     yield ""
     for name, path in list_files_of(system).items():
         yield from wrap(f"{name}: {about(path)}", _COLUMNS, subsequent_indent="    ")

@@ -1,7 +1,6 @@
 """`new --bare` gives the same protocol, which harmless edits do not fail and harmful ones do."""
 
 import json
-import re
 from dataclasses import replace
 from pathlib import Path
 from random import Random
@@ -37,7 +36,11 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
     assert done.code == 0
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
     is_split = Path("mine_proof.pspec").exists()
-    assert not lint(load_spec("mine_proof.pspec") if is_split else copy)  # a ghost may be there only for the proof
+    proof = load_spec("mine_proof.pspec") if is_split else copy
+    assert not lint(proof)  # a ghost may be there only for the proof
+    if name in OFFERED:
+        assert is_split
+        assert not list_unproved(copy, proof)
     assert not (copy.flaws or copy.scenarios or copy.refines or "the proof" in done.out)
     assert not {prop.kind for prop in copy.properties if prop.span.file == copy.files[0]} & {"lemma", "reachable"}
     assert [machine.name for machine in copy.machines] == [machine.name for machine in original.machines]
@@ -45,7 +48,7 @@ def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
         assert [scenario.name for scenario in load_spec("mine_run.pspec").scenarios] == ["normal_run"]
     assert min(2, len(original.models)) <= len(copy.models) <= 4
     if name in WHOLE:
-        assert "pyspec prove mine_proof.pspec" in done.out
+        assert is_split
         assert not lint(copy)
     assert all(expected.kind == "violated" for model in copy.models for expected in model.expects)
     file = read("mine.pspec")
@@ -87,11 +90,11 @@ def test_only_a_harmful_edit_fails(pyspec_command, name, model, old, new, violat
 
 
 def test_new_names_the_file_that_a_system_stands_for(pyspec_command):
-    assert pyspec_command("new mine --from mongodb").out.startswith("copied replica_set from the library\n")
+    assert pyspec_command("new mine --from mongodb --full").out.startswith("copied replica_set from the library\n")
     assert not Path("mine_progress.pspec").exists()
 
 
-@pytest.mark.parametrize("option", ["", "--bare"])
+@pytest.mark.parametrize("option", ["--full", "--bare"])
 def test_the_progress_follows_a_copy_of_a_copy(pyspec_command, option):
     pyspec_command("new first --from two_phase_commit --bare")
     pyspec_command(f"new second --from first.pspec {option}")
@@ -105,7 +108,7 @@ def test_the_progress_follows_a_copy_of_a_copy(pyspec_command, option):
 
 
 def test_a_stale_flaw_of_a_full_copy_says_what_to_do(pyspec_command):
-    pyspec_command("new mine --from paxos")
+    pyspec_command("new mine --from paxos --full")
     text = Path("mine.pspec").read_text()
     Path("mine.pspec").write_text(text.replace("when b >= max_ballot", "when b == max_ballot", 1))
     done = pyspec_command("check mine.pspec --flaw forgets_promise")
@@ -141,7 +144,7 @@ def test_folding_a_flaw_away_keeps_every_step(pyspec_command, seed):
 def test_nothing_is_written_if_a_guarantee_needs_a_flaw(pyspec_command):
     text = "protocol p\ninvariant calm: not x\nflaw f violates calm\n    declare:\n        var x: bool = false\n"
     done = pyspec_command("new mine --from spec.pspec --bare", text)
-    assert (done.code, "without --bare" in done.err, Path("mine.pspec").exists()) == (2, True, False)
+    assert (done.code, "with --full" in done.err, Path("mine.pspec").exists()) == (2, True, False)
     assert "--bare needs --from" in pyspec_command("new mine --bare").err
 
 
@@ -185,25 +188,14 @@ def test_a_line_says_what_was_left_out(pyspec_command):
     assert "left out: 1 claim (odd), 1 variable (n), 1 flaw (f), 1 model (same)\n" in done.out
 
 
-@pytest.mark.slow
 @pytest.mark.solver
-@pytest.mark.compiler
-@pytest.mark.parametrize("name", WHOLE)
-def test_the_printed_commands_pass(pyspec_command, name):
-    printed = pyspec_command(f"new mine --from {name} --bare").out.partition("after an edit")[0]
-    commands = re.findall(r": pyspec (.*)", printed.replace("'", ""))
-    assert [command.split()[0] for command in commands][-4:] == ["check", "diagram", "diagram", "prove"]
-    assert [command for command in commands if pyspec_command(command).code] == []
-
-
-@pytest.mark.solver
-@pytest.mark.parametrize(("name", "option"), [("xdcr", ""), ("crdt_counter", "--bare")])
+@pytest.mark.parametrize(("name", "option"), [("xdcr", "--full"), ("crdt_counter", "--bare")])
 def test_the_proof_follows_a_copy_of_a_copy(pyspec_command, name, option):
     pyspec_command(f"new first --from {name} {option}")
     pyspec_command(f"new second --from first.pspec {option}")
     Path("first.pspec").unlink()
     assert pyspec_command("prove second_proof.pspec --no-search").code == 0
-    assert load_spec("second_run.pspec" if option else "second.pspec").scenarios
+    assert load_spec("second_run.pspec" if option == "--bare" else "second.pspec").scenarios
 
 
 def test_a_ghost_that_only_the_refinement_read_is_left_out(pyspec_command):
@@ -213,7 +205,7 @@ def test_a_ghost_that_only_the_refinement_read_is_left_out(pyspec_command):
 
 def test_a_proof_with_an_error_is_named_and_left_out(pyspec_command):
     Path("spec_proof.pspec").write_text("protocol spec_proof\nimport spec\nlemma stale: y\n")
-    done = pyspec_command("new mine --from spec.pspec", COUNTER)
+    done = pyspec_command("new mine --from spec.pspec --full", COUNTER)
     assert (done.code, "left out: the proof" in done.out, Path("mine_proof.pspec").exists()) == (0, True, False)
 
 
@@ -231,34 +223,37 @@ def test_strict_allows_a_model_to_do_without_a_sort(pyspec_command, size, option
     assert pyspec_command(f"check spec.pspec --strict {option}", text).code == code
 
 
-@pytest.mark.library
-@pytest.mark.parametrize("flag", ["", "--bare"])
-@pytest.mark.parametrize("name", OFFERED)
-def test_the_proof_of_a_system_lacks_no_guarantee(pyspec_command, name, flag):
-    assert "\nprove it: pyspec prove" in pyspec_command(f"new mine --from {name} {flag}").out
+def list_unproved(copy, proof):
+    """The guarantees of safety that a proof file does not cite."""
+    own = (prop for prop in copy.properties if prop.span.file == copy.files[0] and not prop.is_helper)
+    return {prop.name for prop in own if prop.kind in ("invariant", "step")} - {prop.name for prop in proof.properties}
 
 
 @pytest.mark.library
 @pytest.mark.parametrize("name", OFFERED)
-def test_the_proof_of_a_system_allows_its_default_constants(pyspec_command, name):
-    pyspec_command(f"new mine --from {name}")
+def test_the_proof_of_a_system_lacks_no_guarantee_and_allows_its_default_constants(pyspec_command, name):
+    pyspec_command(f"new mine --from {name} --full")
     copy = load_spec("mine.pspec")
     proof = load_spec("mine_proof.pspec") if Path("mine_proof.pspec").exists() else copy
+    assert any(prop.kind == "lemma" for prop in proof.properties)
+    assert not list_unproved(copy, proof)
     (model,) = (model for model in copy.models if model.name == "ci")
     settings = tuple(setting for setting in model.settings if setting.kind in ("size", "const"))
     instantiate(proof, replace(model, settings=settings))  # raises if an `assume` is false
 
 
-@pytest.mark.parametrize("flag", ["", "--bare"])
-@pytest.mark.parametrize(
-    ("claims", "purpose"),
-    [
-        ("", "prove only its lemmas, and no guarantee"),
-        ("invariant spec.low", "prove it, except for grows"),
-        ("lemma spec.low\nstep spec.grows", "prove it"),
-    ],
-)
-def test_new_says_which_guarantees_the_proof_lacks(pyspec_command, flag, claims, purpose):
-    Path("spec.pspec").write_text(COUNTER.replace("protocol p", "protocol spec") + "guarantee step grows: x' >= x\n")
-    Path("spec_proof.pspec").write_text(f"protocol spec_proof\nimport spec\nlemma small: x <= 3\n{claims}\n")
-    assert f"\n{purpose}: pyspec prove mine_proof.pspec" in pyspec_command(f"new mine --from spec.pspec {flag}").out
+@pytest.mark.solver
+def test_verify_says_which_guarantees_the_proof_lacks(pyspec_command):
+    Path("spec_proof.pspec").write_text("protocol spec_proof\nimport spec\nlemma small: x <= 3\ninvariant spec.low\n")
+    done = pyspec_command("verify", COUNTER.replace("protocol p", "protocol spec") + "guarantee step grows: x' >= x\n")
+    assert "proved for any size: 3 claims; only searched: spec.grows\n" in done.out
+
+
+@pytest.mark.solver
+def test_a_proof_keeps_the_model_that_tests_one_of_its_claims(pyspec_command):
+    text = COUNTER.replace("protocol p", "protocol spec\nconst TOP: 0..3 = 1").replace("x < 3", "x < TOP")
+    proof = "protocol spec_proof\nimport spec\ninvariant spec.low\ninvariant late: x > 1 implies x <= TOP\n"
+    Path("spec_proof.pspec").write_text(f"{proof}model ci: skip late\nmodel ci_high: TOP = 3, check late\n")
+    pyspec_command("new mine --from spec.pspec --bare", text)
+    done = pyspec_command("prove mine_proof.pspec")
+    assert done.code == 0, done.out

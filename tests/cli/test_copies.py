@@ -24,7 +24,7 @@ invariant small: n < 6
 @pytest.mark.library
 @pytest.mark.parametrize("name", [*library(), *in_folders().values()])
 def test_a_copy_differs_only_in_its_counts(pyspec_command, name):
-    assert pyspec_command(f"new mine --from {name}").code == 0
+    assert pyspec_command(f"new mine --from {name} --full").code == 0
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
     assert all(Path(file).resolve().is_relative_to(Path.cwd()) for file in copy.files)
     assert (copy.name, copy.actions, copy.properties) == ("mine", original.actions, original.properties)
@@ -56,9 +56,9 @@ def test_imports_from_above_keep_their_dotted_names(pyspec_command):
     Path("old/parts/main.pspec").write_text("protocol main\nimport parts.inner\n")
     Path("old/parts/inner.pspec").write_text("module inner\nimport top\n")
     Path("old/top.pspec").write_text("module top\nvar x: bool = false\n")
-    refused = pyspec_command("new top --from old/parts/main.pspec")
+    refused = pyspec_command("new top --from old/parts/main.pspec --full")
     assert (refused.code, "choose another name" in refused.err, Path("parts").exists()) == (2, True, False)
-    done = pyspec_command("new mine --from old/parts/main.pspec")
+    done = pyspec_command("new mine --from old/parts/main.pspec --full")
     assert "wrote mine.pspec, parts/inner.pspec, top.pspec\n" in done.out
     assert [var.name for var in load_spec("mine.pspec").vars] == ["x"]
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import sys
-import textwrap
 from pathlib import Path
 from typing import Any
 
@@ -167,18 +165,6 @@ def test_errors_name_the_revision(pyspec_command: Any) -> None:
     }.items():
         done = pyspec_command(f"diff specs/{line}")
         assert done.code == 2 and message in done.err, done.err
-
-
-@pytest.mark.processes
-@needs_git
-@pytest.mark.usefixtures("pyspec_command")
-def test_the_example_workflow_writes_the_job_summary(root: Path) -> None:
-    commit({"specs/p.pspec": OLD})
-    commit({"specs/p.pspec": LONGER, "specs/added.pspec": OLD})
-    script = textwrap.dedent((root / "docs/ci/pyspec.yml").read_text().rpartition("run: |\n")[2])
-    script = f'pyspec() {{ "{sys.executable}" -m pyspec "$@" --engine python; }}\n{script}'
-    subprocess.run(["bash", "-ec", script], env=os.environ | {"GITHUB_STEP_SUMMARY": "summary.md"}, check=True)
-    assert "```mermaid" in Path("summary.md").read_text()
 
 
 @pytest.mark.parametrize(

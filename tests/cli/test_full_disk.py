@@ -28,7 +28,7 @@ COMMANDS = [
     pytest.param("diagram steps.pspec --all out", marks=pytest.mark.compiler),
     pytest.param("explore steps.pspec --site out", marks=pytest.mark.compiler),
     pytest.param("prove steps.pspec --export out", marks=pytest.mark.solver),
-    "new mine --from two_phase_commit",
+    "new mine --from two_phase_commit --full",
 ]
 
 

@@ -29,6 +29,7 @@ class Edit:
 
     def apply(self, place: Path) -> None:
         if match := re.fullmatch(r"(file|append) (\S+)", self.what):
+            (place / match[2]).parent.mkdir(exist_ok=True)
             with open(place / match[2], "w" if match[1] == "file" else "a", encoding="utf-8") as stream:
                 stream.write(self.text)
         elif match := re.fullmatch(r"in (\S+) replace: (.*)", self.what):

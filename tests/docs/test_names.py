@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-NAME = re.compile(r"(?<![\w./-])(?:pyspec|impl|refinement)(?:\.[A-Za-z_]\w*)+")
+NAME = re.compile(r"(?<![\w./-])(?:pyspec|impl|refinement)(?!\.toml\b)(?:\.[A-Za-z_]\w*)+")
 DOCUMENTED = ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
 
 

@@ -162,7 +162,7 @@ def test_specifications_in_pages_are_coloured(tmp_path: Path) -> None:
     assert text.count("```pspec\n") > 4 and "-->\n```text\nprotocol" not in text
 
 
-@pytest.mark.parametrize("name", ["docs/ci/pyspec.yml", ".github/actions/check/action.yml", ".pre-commit-hooks.yaml"])
+@pytest.mark.parametrize("name", [".github/actions/check/action.yml", ".pre-commit-hooks.yaml"])
 def test_options_in_files_to_copy_exist(name: str) -> None:
     from pyspec.cli.main import COMMANDS, cli
 

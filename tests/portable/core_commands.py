@@ -128,7 +128,7 @@ def test_the_tutorial() -> None:
 
 def test_new_list_and_fmt() -> None:
     assert "raft" in run("list")
-    run("new mine --from two_phase_commit")
+    run("new mine --from two_phase_commit --full")
     run("fmt --check mine.pspec")
     run("fmt counter.pspec")
     assert Path("counter.pspec").read_bytes().decode() == run("fmt -", given=COUNTER) == COUNTER

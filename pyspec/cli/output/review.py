@@ -19,11 +19,16 @@ MOST_OF_MACHINES = 12
 MOST_OF_RUN = 22
 
 
-def write_review(report: DiffReport) -> str:
-    """The whole review, within the size limit of a job summary."""
+def write_reviews(reports: Sequence[DiffReport], room: int) -> str:
+    """Several reviews, which share the bytes that are left in a job summary."""
+    return "".join(f"\n{write_review(report, room // len(reports))}" for report in reports)
+
+
+def write_review(report: DiffReport, room: int = SUMMARY_LIMIT) -> str:
+    """The whole review, with as many details as fit into `room` bytes."""
     text = "\n\n".join(_write_overview(report)) + "\n\n<details><summary>all details</summary>\n"
     for part in _write_details(report):
-        if len((text + part).encode()) > SUMMARY_LIMIT:
+        if len((text + part).encode()) > room:
             text += "\n... and more: run `pyspec diff` with `--json`.\n"
             break
         text += f"\n{part}\n"

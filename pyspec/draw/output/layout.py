@@ -54,6 +54,11 @@ def graphviz_program() -> str:
     return found
 
 
+def has_wheel() -> bool:
+    """Whether Graphviz comes from the extra `diagrams`, and not from the system."""
+    return _wheel() is not None
+
+
 @cache
 def _wheel() -> str | None:
     return shutil.which("graphviz-pure", path=sysconfig.get_path("scripts")) or shutil.which("graphviz-pure")

@@ -106,8 +106,9 @@ def write(
 class Narrator:
     """Writes the reports of one file after another. A plain check that passes so far is written while it goes on."""
 
-    def __init__(self, out: Transcript, strict: bool) -> None:
+    def __init__(self, out: Transcript, strict: bool, importers: Sequence[str] = ()) -> None:
         self.out = out
+        self._importers = importers
         self.strict = strict
         self._rows: int | None = None  # those that are written, once the default model is
 
@@ -126,7 +127,11 @@ class Narrator:
         """Writes the rest. If all pass, the last report says how to try larger models."""
         has_passed = not any(exit_code(report, strict=self.strict) for report in reports)
         for number, report in enumerate(reports):
-            untried = describe_untried(only_searched(reports)) if has_passed and report is reports[-1] else ""
+            untried = (
+                describe_untried(only_searched(reports), self._importers)
+                if has_passed and report is reports[-1]
+                else ""
+            )
             if self._rows is None or report["verdict"] == "error":
                 write(self.out, report, self.strict, untried, list_file_warnings(reports[:number]))
                 continue

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.library import library
 from pyspec.base.words import plural
 from pyspec.run.reports.paths import shown
-from pyspec.run.reports.text import plain
+from pyspec.run.reports.text import name_within, plain
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import Report
@@ -31,8 +31,8 @@ def write_command(command: str, file: str, options: Sequence[str]) -> str:
     return plain(shlex.join(["pyspec", command, place, *options]))
 
 
-def describe_untried(reports: Sequence[Report]) -> str:
-    """The commands for what these searches of one file have left; empty if there is nothing."""
+def describe_untried(reports: Sequence[Report], importers: Sequence[str] = ()) -> str:
+    """The commands for what these searches of one file have left, such as its `importers`; or nothing."""
     untried, file = reports[0].get("not_tried", {}), reports[0]["file"]
     parts = []
     if models := untried.get("models"):
@@ -40,4 +40,14 @@ def describe_untried(reports: Sequence[Report]) -> str:
     has_hunted = any("larger" in report and not report["larger"]["is_brief"] for report in reports)
     if not has_hunted and (options := untried.get("larger")):
         parts.append(f"larger models ({write_check_command(file, options)})")
+    parts += [describe_importers(importers)] if importers else []
     return f"not tried: {'; '.join(parts)}" if parts else ""
+
+
+def describe_importers(importers: Sequence[str]) -> str:
+    """Names the files that build on those of a check, with the command that covers them."""
+    folder = os.path.commonpath([os.path.dirname(os.path.abspath(file)) for file in importers])
+    command = shlex.join(["pyspec", "verify", *([] if shown(folder) == "." else [shown(folder)])])
+    return plain(
+        f"the importer{'s' * (len(importers) > 1)} {name_within([shown(file) for file in importers], 200)} ({command})"
+    )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from pathlib import Path, PurePosixPath
 from tempfile import TemporaryDirectory
 
@@ -21,21 +22,28 @@ from pyspec.run.verbs.bare.stripping import make_bare
 from pyspec.run.verbs.prove.proof_files import find_proofs, name_proof
 
 
-def copy_specification(name: str, source: str, *, bare: bool = False) -> tuple[dict[str, str], str]:
-    """The text of each file of a copy called `name`, by its relative path, and what it lacks. Raises SpecError."""
+def copy_specification(
+    name: str, source: str, *, bare: bool = False, needed: Collection[str] = ()
+) -> tuple[dict[str, str], str]:
+    """The text of each file of a copy called `name`, by its relative path, and what it lacks. Raises SpecError.
+
+    A bare copy keeps the `needed` constants and variables, which another file names.
+    """
     load_spec(source)
     main = Path(source).resolve()
     try:
-        return _copy(name, main, bare=bare, with_importers=True)
+        return _copy(name, main, needed, bare=bare, with_importers=True)
     except SpecError as wrong:
         problem = wrong.diagnostics[0].message
     # If no importer was at fault, this raises the error again.
-    texts, left_out = _copy(name, main, bare=bare, with_importers=False)
+    texts, left_out = _copy(name, main, needed, bare=bare, with_importers=False)
     importers = f"the proof, the progress and the normal run, since a copy of them would have an error ({problem})"
     return texts, ", ".join(filter(None, (left_out, importers)))
 
 
-def _copy(name: str, main: Path, *, bare: bool, with_importers: bool) -> tuple[dict[str, str], str]:
+def _copy(
+    name: str, main: Path, needed: Collection[str], *, bare: bool, with_importers: bool
+) -> tuple[dict[str, str], str]:
     path, proof, progress, run = f"{name}.pspec", name_proof(name), name_progress(name), name_run(name)
     originals = {path: main}
     if with_importers and (proofs := find_proofs(main)):
@@ -44,26 +52,31 @@ def _copy(name: str, main: Path, *, bare: bool, with_importers: bool) -> tuple[d
         originals[progress] = original_progress.resolve()
     if with_importers and (earlier_run := main.with_name(name_run(main.stem))).is_file():
         originals[run] = earlier_run
-    texts = _read_with_imports(originals, main, bare=bare)
+    texts = read_with_imports(originals, main, bare=bare)
     for target in originals:
-        texts[target] = re.sub(r"(?m)^protocol\s+\w+", f"protocol {Path(target).stem}", texts[target], count=1)
+        texts[target] = rename_protocol(texts[target], target)
         if target != path:
             texts[target] = _redirect(ParsedText(target, texts[target]), main.stem, name)
     if not bare:
-        _load_copies(texts, [proof, progress, run])
+        load_copies(texts, [proof, progress, run])
         return texts, ""
     try:
-        texts, left_out = make_bare(texts, main.stem, with_importers=with_importers)
-        _load_copies(texts, [path, proof, progress, run])
+        texts, left_out = make_bare(texts, main.stem, with_importers=with_importers, needed=needed)
+        load_copies(texts, [path, proof, progress, run])
     except SpecError as wrong:
         if with_importers:
             raise
         message = f"a bare copy of {main.stem} would have an error: {wrong.diagnostics[0].message}"
-        raise error("E0004", message, hint="copy it without --bare") from None
+        raise error("E0004", message, hint="copy it with --full") from None
     return texts, left_out
 
 
-def _load_copies(texts: dict[str, str], paths: list[str]) -> None:
+def rename_protocol(text: str, path: str) -> str:
+    """The text with the name of the file that it is copied to."""
+    return re.sub(r"(?m)^protocol\s+\w+", f"protocol {Path(path).stem}", text, count=1)
+
+
+def load_copies(texts: dict[str, str], paths: list[str]) -> None:
     """Raises SpecError if one of these files is in the copy, and has an error."""
     if present := [path for path in paths if path in texts]:
         with TemporaryDirectory() as folder:
@@ -85,7 +98,7 @@ def _redirect(proof: ParsedText, old: str, new: str) -> str:
     return re.sub(rf"\b{word}\.pspec\b", f"{new}.pspec", proof.apply(splices).text)
 
 
-def _read_with_imports(roots: dict[str, Path], main: Path, *, bare: bool) -> dict[str, str]:
+def read_with_imports(roots: dict[str, Path], main: Path, *, bare: bool) -> dict[str, str]:
     """The texts of some files and of all that they need, by their paths in the copy."""
     library = (home() / "specs").resolve()
     originals = dict(roots)

@@ -61,6 +61,17 @@ def write_importer_model(file: ParsedText, gone: Collection[str], name: str | No
     return _write_model(file, replace(model, settings=tuple(settings), doc=None), gone)
 
 
+def write_choosing_models(original: ParsedText, claims: Collection[str | None], gone: Collection[str]) -> str:
+    """The text of a proof's models that are there to `check` one of these claims, which is vacuous in the default."""
+    models = _resolve_models(original)
+    text = ""
+    for model in (model for model in models.values() if model is not _get_default(models)):
+        chosen = {name for setting in model.settings if setting.kind == "check" for name in setting.words[1:]}
+        if chosen.intersection(claims):
+            text += "\n" + _write_model(original, model, {*gone, *chosen.difference(claims)})
+    return text
+
+
 def _list_for_variants(
     file: ParsedText, models: Mapping[str, s.ModelDecl], gone: Collection[str]
 ) -> Iterator[s.ModelDecl]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from pyspec.lang import syntax as s
 from pyspec.lang.modules.refined import list_nodes
@@ -14,13 +14,13 @@ from pyspec.run.verbs.bare.splices import ParsedText, TextSplice
 _DEFINITIONS = (s.AliasDecl, s.RecordDecl, s.EnumDecl, s.MessageDecl, s.DefDecl, s.ProcedureDecl)
 
 
-def prune(files: list[ParsedText], originals: list[ParsedText]) -> list[ParsedText]:
-    """The files of one specification, without what only their originals use."""
+def prune(files: list[ParsedText], originals: list[ParsedText], needed: Collection[str] = ()) -> list[ParsedText]:
+    """The files of one specification, without what only their originals use, unless it is `needed`."""
     uses = count_uses(originals)
     # A variable that nothing ever read may be there for its range, which a search checks.
     never_used = Counter(name for file in originals for name in _name_never_used(file, uses))
     while True:
-        uses = count_uses(files) + never_used
+        uses = count_uses(files) + never_used + Counter(needed)
         pruned = [simplify(file.apply(_remove_unused(file, uses))) for file in files]
         if pruned == files:
             return files

@@ -17,7 +17,7 @@ from pyspec.lang.modules.rename import declared
 from pyspec.run.verbs.bare.claims import name_claim
 from pyspec.run.verbs.bare.drawings import name_run, remove_causes, write_run
 from pyspec.run.verbs.bare.folding import fix_switches, get_truth, remove_clause
-from pyspec.run.verbs.bare.models import list_default_settings, write_models
+from pyspec.run.verbs.bare.models import list_default_settings, write_choosing_models, write_models
 from pyspec.run.verbs.bare.omissions import describe_omissions
 from pyspec.run.verbs.bare.progress import name_progress
 from pyspec.run.verbs.bare.proof import move_definitions, outline_proof, strip_proof
@@ -35,11 +35,18 @@ _GUARANTEES = ("invariant", "initially", "step", "law")
 _MODELS = f"# {'-' * 94} models\n\n"
 
 
-def make_bare(texts: Mapping[str, str], original: str, *, with_importers: bool) -> tuple[dict[str, str], str]:
+def make_bare(
+    texts: Mapping[str, str],
+    original: str,
+    *,
+    with_importers: bool,
+    needed: Collection[str] = (),
+    keeps_refinement: bool = False,
+) -> tuple[dict[str, str], str]:
     """Strip a specification and its imports, given by path with the main file first.
 
     The importers are the files of its proof, its normal run and its progress. The first two are written unless `texts`
-    has them.
+    has them. The `needed` constants and variables stay, whether or not the copy uses them.
     Returns the new texts, and a line on what they lack. Raises SpecError.
     """
     parsed = {path: ParsedText(path, text + "\n") for path, text in texts.items()}
@@ -51,7 +58,15 @@ def make_bare(texts: Mapping[str, str], original: str, *, with_importers: bool) 
         run = parsed.pop(name_run(protocol), None)
         progress = parsed.pop(name_progress(protocol), None)
     files = list(parsed.values())
-    copies = _strip_all(files, proof, run, progress, writes_run=with_importers and run is None)
+    copies = _strip_all(
+        files,
+        proof,
+        run,
+        progress,
+        needed,
+        writes_run=with_importers and run is None,
+        keeps_refinement=keeps_refinement,
+    )
     bare = {file.path: _tidy(file) for file in copies}
     remark = f"# A bare copy of {original}. The original has the flaws, goals and models that descriptions mention.\n"
     # The models of the progress may have the names of some that the protocol has lost.
@@ -64,20 +79,23 @@ def _strip_all(
     proof: ParsedText | None,
     run: ParsedText | None,
     progress: ParsedText | None,
+    needed: Collection[str],
     *,
     writes_run: bool,
+    keeps_refinement: bool,
 ) -> list[ParsedText]:
     main, *imported = files
     machines = [decl for decl in main.decls if isinstance(decl, s.MachineDecl)]
     settings = [*list_default_settings(main), *(setting for machine in machines for setting in machine.settings)]
-    given = {setting.name.rpartition(".")[2] for setting in settings}
+    given = {setting.name.rpartition(".")[2] for setting in settings}.union(needed)
     switches = {name: value for file in files for name, value in _list_switches(file, given)}
     gone = {name for file in files for name in _name_declared_by(file, switches)}
     citable = {name for file in files for name in _name_guarantees(file)}
     # The lemmas of a module speak of its parameters, so they cannot move to the proof.
     cited = {decl.claim for decl in proof.decls if isinstance(decl, s.Citation)} if proof else set()
     cited.difference_update(map(name_claim, main.decls))
-    stripped = [_strip(main, switches, given, citable, machines, gone)]
+    links = [decl for decl in main.decls if keeps_refinement and isinstance(decl, s.RefinesDecl)]
+    stripped = [_strip(main, switches, given, citable, [*machines, *links], gone)]
     for file in imported:
         lemmas = [decl for decl in file.decls if name_claim(decl) in cited]
         stripped.append(_strip(file, switches, given, citable, lemmas, gone))
@@ -88,13 +106,15 @@ def _strip_all(
         run = write_run(main, {*switches, *gone})
     if run is not None:
         stripped.append(run)
-    copies = prune(stripped, files)
+    copies = prune(stripped, files, needed)
     if proof is None:
         return copies
     gone |= _name_messages(main) - _name_messages(copies[0])
     # Pruned again from the start, since the lemmas may read ghosts that no guarantee does.
-    copy, *others, proof = prune([*stripped, strip_proof(proof, main, copies[0], switches, gone)], [*files, proof])
-    return [*move_definitions(copy, proof, others), *others]
+    whole = [*stripped, strip_proof(proof, main, copies[0], switches, gone)]
+    copy, *others, pruned = prune(whole, [*files, proof], needed)
+    models = write_choosing_models(proof, set(map(name_claim, pruned.decls)), switches)
+    return [*move_definitions(copy, ParsedText(pruned.path, pruned.text + models), others), *others]
 
 
 def _name_messages(file: ParsedText) -> set[str]:

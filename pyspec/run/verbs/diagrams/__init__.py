@@ -85,17 +85,20 @@ class Drawn:
 
 
 @ending_at_interrupt()
-def draw(wanted: Wanted) -> Drawn:
-    """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent."""
+def draw(wanted: Wanted, *, trusts_cache: bool = False) -> Drawn:
+    """Makes all diagrams, and writes or compares files only if all succeed. Raises SpecError and BudgetSpent.
+
+    Without `trusts_cache`, a comparison draws anew, and so finds out that a new font changes a diagram.
+    """
     wanted = dataclasses.replace(wanted, spec=source_of(wanted.spec).fit("roomy"))
-    drawn = _draw(wanted)
+    drawn = _draw(wanted, uses_cache=trusts_cache or not wanted.check)
     omitted = [f"{found.span}: {found.message}" for found in source_of(wanted.spec).list_omissions()]
     return dataclasses.replace(drawn, notes=[*drawn.notes, *omitted], complete=not omitted)
 
 
-def _draw(wanted: Wanted) -> Drawn:
+def _draw(wanted: Wanted, *, uses_cache: bool) -> Drawn:
     _check_suffix(wanted.output or ".")
-    key = make_key(wanted)
+    key = make_key(dataclasses.replace(wanted, check=False)) if uses_cache else None
     rendering = load_rendering(key) if key else None
     may_lack_arrows = False  # no such rendering is stored
     if rendering is None:

@@ -32,12 +32,10 @@ class Rendering:
 
 
 def make_key(wanted: Wanted) -> cache.Key | None:
-    """None if the diagrams depend on more than the specification's files, as a chain or a saved trace does.
-
-    `--check` is not cached either: it is how CI finds out that a new Graphviz or font changes a diagram.
-    """
-    is_explored = wanted.machine or wanted.graph or wanted.by is not None
-    if not is_explored or wanted.chain or wanted.runs or wanted.check or source_of(wanted.spec).is_translated:
+    """None if the diagrams depend on more than the specification's files, as a chain or a saved trace does."""
+    is_explored = wanted.machine or wanted.graph or wanted.by is not None or wanted.scenarios
+    has_other_runs = wanted.goals or wanted.properties or wanted.traces
+    if not is_explored or wanted.chain or has_other_runs or source_of(wanted.spec).is_translated:
         return None
     try:
         program = graphviz_program()

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from pyspec.base import system
 from pyspec.base.deadline import refusing_after
@@ -35,13 +35,13 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
     Diagnostics that are raised in the block name the revision instead of the copy.
     """
     folder = Path(path).parent.resolve()
-    top = Path(os.fsdecode(_git(folder, "rev-parse", "--show-toplevel").rstrip(b"\r\n"))).resolve()
+    top = _find_top(folder)
     inside = folder.relative_to(top) / Path(path).name
     commit = _commit(top, revision)
     with system.temporary_folder(prefix="pyspec-diff-") as temporary:
         root = Path(temporary).resolve()
         _extract(top, commit, inside, root)
-        if not (root / inside).is_file() and (earlier := _find_before_move(top, inside)):
+        if not (root / inside).is_file() and (earlier := _find_before_move(top, inside, commit)):
             inside = earlier
         if not (root / inside).is_file():
             raise error("E0001", f"there is no file {inside.as_posix()} in the revision {revision}")
@@ -57,8 +57,50 @@ def at_revision(path: str, revision: str, max_seconds: float | None = None) -> I
             raise SpecError([_renamed(one, f"{root}{os.sep}", f"{revision}:") for one in wrong.diagnostics]) from None
 
 
-def _find_before_move(top: Path, inside: Path) -> Path | None:
-    """Where a file of the library lay before each system had a folder."""
+class FileChanges(NamedTuple):
+    """How a work tree differs from a revision. All paths are absolute."""
+
+    #: Each edited, moved or new file, with its path in the revision. A new one has None.
+    earlier: dict[Path, Path | None]
+    deleted: list[Path]
+
+
+def list_changes(folder: Path, revision: str) -> FileChanges:
+    """The changes in the repository that has this folder. Git recognizes a moved file only once it is added."""
+    top = _find_top(folder)
+    changes = FileChanges({}, [])
+    listed = _git(top, "diff", "--find-renames", "--name-status", "-z", _commit(top, revision), "--")
+    words = map(os.fsdecode, listed.split(b"\0")[:-1])
+    for status in words:
+        old = top / next(words)
+        if status == "D":
+            changes.deleted.append(old)
+        else:
+            new = top / next(words) if status.startswith("R") else old
+            changes.earlier[new] = None if status == "A" else old
+    for name in _git(top, "ls-files", "--others", "--exclude-standard", "-z").split(b"\0")[:-1]:
+        changes.earlier[top / os.fsdecode(name)] = None
+    return changes
+
+
+def list_gone() -> list[str]:
+    """The specifications that were deleted or moved since the last commit, if there is one."""
+    try:
+        changes = list_changes(Path.cwd(), "HEAD")
+    except UsageError:
+        return []
+    moved = (old for new, old in changes.earlier.items() if old and old != new)
+    return [str(file) for file in (*changes.deleted, *moved) if file.suffix == ".pspec"]
+
+
+def _find_top(folder: Path) -> Path:
+    return Path(os.fsdecode(_git(folder, "rev-parse", "--show-toplevel").rstrip(b"\r\n"))).resolve()
+
+
+def _find_before_move(top: Path, inside: Path, commit: str) -> Path | None:
+    """Where git says that a file lay, or where one of the library lay before each system had a folder."""
+    if earlier := list_changes(top, commit).earlier.get(top / inside):
+        return earlier.relative_to(top)
     name = name_in_library(str(top / inside))
     return (home() / "specs" / f"{name}.pspec").relative_to(top) if name else None
 
