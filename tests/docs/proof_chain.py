@@ -26,7 +26,7 @@ _UNIMPLEMENTED = (
     "fenced_lock", "lease", "redlock_timers", "pbft_certificates", "two_phase_commit", "voting", "paxos",
     "raft_membership_core", "causal_crdt_core", "multi_value_register",
 )  # fmt: skip
-#: For a system whose proof is too long for `make verify`, a more abstract specification that it proves instead.
+#: For a system whose proof is long, a more abstract specification that is proved too.
 _ABSTRACTIONS = {"raft": "raft_core", "multi_paxos": "multi_voting", "pbft": "pbft_core", "replica_set": "replica_set"}
 #: These are too long for `make prove`.
 _NIGHTLY = (
@@ -48,10 +48,10 @@ _CAVEATS = {
 SYSTEM_PAGES = {system.page: sorted(system.implementations) for system in list_systems() if system.page}
 _TABLE_HEAD = """\
 # Every proof for any size, and the implementation that it covers. `make docs` writes this file with
-# tests/docs/proof_chain.py; the Makefile and .ci/verify read it.
+# tests/docs/proof_chain.py; the Makefile reads it.
 #
 # make: the target that runs the proof. refinement: whether those that the file claims are proved or only searched.
-# tested: what the steps of the system's code are tested against. quick: what `make verify` proves.
+# tested: what the steps of the system's code are tested against.
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
@@ -162,15 +162,14 @@ def list_proofs() -> list[str]:
 def write_table() -> str:
     """specs/chain.txt."""
     chains = {chain.proof: chain for chain in map(derive_chain, protocols())}
-    rows = [["# proof", "make", "refinement", "system", "tested", "quick", "open"]]
+    rows = [["# proof", "make", "refinement", "system", "tested", "open"]]
     for proof in list_proofs():
         refinement = "-"
         if load_named(proof).refines:
             refinement = "searched" if proof in _SEARCHED_REFINEMENTS else "proved"
-        covered = ["-"] * 4
+        covered = ["-"] * 3
         if chain := chains.get(proof):
-            quick = _ABSTRACTIONS.get(chain.system, proof)
-            covered = [chain.system, chain.tested, quick, ",".join(chain.unproved) or "-"]
+            covered = [chain.system, chain.tested, ",".join(chain.unproved) or "-"]
         rows.append([proof, "nightly" if proof in _NIGHTLY else "prove", refinement, *covered])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return _TABLE_HEAD + "".join("  ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows)
