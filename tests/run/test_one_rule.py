@@ -80,6 +80,44 @@ role Consumer:
             await ready > 0
             ready -= 1
 model ci: Consumer = 3"""
+RIVALS = """
+bound TERMS: int = 8
+var term: 1..TERMS = 1
+var leader: Server? = none
+role Server:
+    fair action take_over:
+        when leader != self and 2 * term <= TERMS
+        term *= 2
+        leader = self
+liveness settles: exists s in Server: eventually always leader == s
+model ci: Server = 2"""
+RESTARTS = """
+bound EPOCHS: int = 2
+var epoch: 0..EPOCHS = 0
+var copied: 0..9 = 0
+var synced: bool = false
+fair action copy:
+    when copied < 9
+    copied += 1
+fair action start_over:
+    when copied == 9 and epoch < EPOCHS and not synced
+    epoch += 1
+    copied = 0
+fair action finish:
+    when copied == 9
+    synced = true
+liveness syncs: eventually synced
+model ci: EPOCHS = 2"""
+LATE_WRITES = """
+role Node:
+    ticks: 0..2 = 0
+    log: seq[bool, 2] = []
+    action work(v: bool):
+        when ticks < 2
+        ticks += 1
+        if ticks > len(Node): log += [v]
+invariant agreed: all a, b in Node: prefix(a.log, b.log) or prefix(b.log, a.log)
+model ci: Node = 2"""
 #: Each text, its doubt, and the exit code once the line is pasted.
 DOUBTS = {
     "nobody can win": (ELECTION + "model ci: Node = 2", "U0801", 0),
@@ -96,6 +134,9 @@ DOUBTS = {
         "U0801",
         0,
     ),
+    "logs that only a branch which never runs writes": (LATE_WRITES, "U0801", 0),
+    "rivals that double the term": (RIVALS, "U0807", 0),
+    "a copy of many steps that starts over": (RESTARTS, "U0807", 0),
     "a holder that ends": (HOLDER, "U0802", 0),
     "too few items for the consumers": (CONSUMERS, "U0810", 0),
     "a new guarantee": (COUNTER + "invariant lower: x < 2\nmodel ci: check low", "U0712", 0),
@@ -204,9 +245,118 @@ def test_other_settings_must_keep_the_claims_of_an_import(write, tmp_path, setti
     assert [failure.name for failure in result.failures if failure.exit_code == 1] == [f"stairs.{broken}"]
 
 
-def test_a_flag_may_say_that_an_action_never_fires(write):
-    alarm = "var broken: bool = false\naction alarm:\n    when x == 3\n    broken = true\ninvariant sound: not broken"
-    assert check(write(COUNTER + alarm)).exit_code == 0
+def test_the_progress_of_an_import_is_checked_with_its_own_settings_too(write, tmp_path):
+    (tmp_path / "stairs.pspec").write_text(STAIRS.replace("n == 3", "n == 0 and false"))
+    assert [failure.name for failure in check(write("import stairs\nmodel ci: Rail = 2")).failures] == [
+        "stairs.arrives"
+    ]
+
+
+@pytest.mark.parametrize("claim", ["not broken", "alarms == 0", "alarms <= 0", "alarms < 1", "1 > alarms"])
+def test_a_flag_may_say_that_an_action_never_fires(write, claim):
+    alarm = "action alarm:\n    when x == 3\n    broken = true\n    alarms += 1\n"
+    text = f"{COUNTER}var broken: bool = false\nvar alarms: int = 0\n{alarm}invariant sound: {claim}"
+    assert check(write(text)).exit_code == 0
+
+
+@pytest.mark.parametrize(("mapped", "code"), [("0", 3), ("shown", 3), ("x", 0)])
+def test_a_refinement_whose_mapping_never_changes_is_vacuous(write, tmp_path, mapped, code):
+    (tmp_path / "abstract.pspec").write_text(f"protocol abstract\n{COUNTER}")
+    text = "var shown: 0..3 = 0\n" + COUNTER.replace("x += 1", "x += 1\n    if x > 2: shown = x")
+    assert check(write(f"{text}refines abstract with x = {mapped}")).exit_code == code
+
+
+def test_a_trap_that_keeps_busy_but_cannot_reach_the_terminal_is_a_doubt(write):
+    text = """
+var lock: Node? = none
+role Node:
+    finished, backs_off: bool = false
+    action take:
+        when lock == none and not finished and not backs_off
+        lock = self
+    action turn:
+        when lock not in {none, self} or backs_off
+        backs_off = not backs_off
+    action finish:
+        when lock == self and not finished
+        finished = true
+terminal over: all n in Node: n.finished
+deadlock free
+model ci: Node = 2"""
+    assert [failure.code for failure in check(write(text)).failures] == ["U0802"]
+    assert check(write(text.replace("finished = true", "finished = true\n        lock = none"))).exit_code == 0
+
+
+@pytest.mark.parametrize(("lines", "code"), [("reset\n    up", 3), ("up\n    reset", 0)])
+def test_a_scenario_that_goes_on_after_an_action_that_never_fires_is_untested(write, lines, code):
+    text = f"{COUNTER}action reset:\n    when x == 3\n    x = 0\nscenario late is impossible:\n    {lines}"
+    assert check(write(text)).exit_code == code
+
+
+def test_a_design_may_go_on_for_ever_if_only_crashes_end_it(write):
+    text = """
+role Node:
+    restart later
+    lit: bool = false
+    action blink: lit = not lit
+reachable shines: exists n in Node: n.lit
+terminal down: all n in Node: not up(n)
+deadlock free
+model ci: Node = 1, crashes <= 1"""
+    assert check(write(text)).exit_code == 0
+
+
+def test_a_design_that_is_stuck_for_want_of_a_bound_is_offered_more(write):
+    text = "bound GRANTS: int = 1\nvar n: 0..GRANTS = 0\nrole Worker:\n    process run:\n        atomic:\n"
+    text += "            await n < GRANTS\n            n += 1\nmodel ci: Worker = 2"
+    result = check(write(text))
+    assert result.to_json()["doubts"][0]["remedy"]["line"] == "GRANTS = 5"
+    assert check(write(paste(text, result.text))).exit_code == 0
+
+
+@pytest.mark.parametrize(("top", "line", "code"), [(3, "", 1), (3, ": skip base.overshoot", 0), (2, "", 0)])
+def test_an_added_action_must_keep_an_imported_scenario_impossible(write, tmp_path, top, line, code):
+    scenario = "scenario overshoot is impossible:\n    ...\n    when x == 3\n"
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{COUNTER.partition('invariant')[0]}{scenario}")
+    result = check(write(f"import base\naction jump: x = {top}\nreachable moves: x == 1\nmodel ci{line}"))
+    assert result.exit_code == code
+    assert [failure.name for failure in result.failures] == ["base.overshoot"] * code
+
+
+def test_a_count_down_from_a_bound_is_progress(write):
+    text = "bound CHUNKS: int = 3\nvar left: 0..CHUNKS = CHUNKS\nfair action copy:\n    when left > 0\n    left -= 1\n"
+    assert check(write(text + "liveness ends: eventually left == 0")).exit_code == 0
+
+
+def test_a_high_bound_hides_no_duel(write):
+    text = RIVALS.replace("2 * term <= TERMS", "term < TERMS").replace("*= 2", "+= 1").replace("= 8", "= 2500")
+    assert [failure.code for failure in check(write(text), model="ci").failures] == ["U0807"]
+
+
+FORGETFUL = """
+var cast: 0..9 = 0
+role Voter:
+    stable epoch: 0..1 = 0
+    voted: bool = false
+    action bump: epoch = 1
+    action vote:
+        when not voted and (len(Voter) > 1 or cast == 0)
+        voted = true
+        cast += 1
+"""
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "liveness once: always cast <= len(Voter)\nmodel ci: Voter = 2",
+        "liveness once: all v in Voter: always (v.voted implies always v.voted)\nmodel ci: Voter = 2",
+        "scenario twice is impossible:\n    ...\n    when cast == 3\nmodel ci: Voter = 2",
+        "invariant once: cast <= len(Voter)\nmodel ci: Voter = 1\nmodel two: Voter = 2",
+    ],
+)
+def test_a_crash_is_tried_against_all_safety_in_each_model(write, rest):
+    assert [failure.code for failure in check(write(FORGETFUL + rest)).failures] == ["U0809"]
 
 
 RISING = "bound TOP: int = 2\nvar n: 0..TOP = 0\naction up:\n    when n < TOP\n    n += 1\n"

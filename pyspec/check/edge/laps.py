@@ -35,6 +35,7 @@ from pyspec.check.edge.wider import (
     OutOfEffort,
     count_exact,
     count_nodes,
+    find_factor,
     find_stride,
     find_threshold,
     is_alternative,
@@ -73,6 +74,10 @@ LEAST_LAPS = 3
 MOST_LAPS = 40
 #: For repeating and confirming the laps, which most checks never come to.
 EFFORT_TO_CONFIRM = 150_000
+#: And for each unit of the highest bound, since the laps are repeated until they pass it.
+EFFORT_TO_RISE = 200
+#: A number that each lap multiplies may grow by this factor.
+MOST_GROWTH = 2**32
 #: The search ends once the assumptions have excluded this many laps.
 MOST_EXCLUDED = 8
 #: The states after a bound is used up, in which a step is looked for that a higher one would not allow.
@@ -125,18 +130,28 @@ class LapFinder:
         self._instance = instance
         self.bounds = [name for name in list_raisable(instance) if name not in list_premises(instance)]
         self._effort = Effort(0)
-        self._confirming = EFFORT_TO_CONFIRM
+        self._highest = max((list_raisable(instance)[name] for name in self.bounds), default=0)
+        self._confirming = EFFORT_TO_CONFIRM + EFFORT_TO_RISE * self._highest
         self._outliner = Outliner(0, list_counting_sorts(instance))
         self._outline = self._outliner.outline
         self._widen = cache(self._make_machine)
         self._list_read = cache(lambda action: list_bounds_read(instance, [action]))
-        #: A lap may use up a round for each node.
-        self._per_lap = max(2, count_nodes(instance)) * find_stride(instance)
-        self._more = (LEAST_LAPS + 1) * self._per_lap
+        self._room_for = cache(self._measure_room)
+        self._more = self._room_for(0)
+
+    @cached_property
+    def _threshold(self) -> int:
+        return find_threshold(self._instance)
 
     @cached_property
     def _laps(self) -> int:
-        return min(max(LEAST_LAPS, find_threshold(self._instance) + 1), MOST_LAPS)
+        return min(max(LEAST_LAPS, self._threshold + 1), MOST_LAPS)
+
+    def _measure_room(self, laps: int) -> int:
+        """How much higher the bounds must be for so many further laps. A lap may use up a round for each node."""
+        rounds = (LEAST_LAPS + 1 + 2 * laps) * max(2, count_nodes(self._instance))
+        growth: int = min(find_factor(self._instance, self.bounds) ** rounds, MOST_GROWTH)
+        return rounds * find_stride(self._instance) + (growth - 1) * self._highest
 
     def _make_machine(self, bounds: tuple[str, ...], more: int) -> CountingMachine | None:
         machine = widen(self._instance, bounds, more, with_fair_processes, self._effort)
@@ -170,7 +185,8 @@ class LapFinder:
         with suppress(EvaluationError):
             starts += itertools.islice(machine.each_start(), MOST_INITIAL)
         tried: Counter[Hashable] = Counter()
-        lengths = list(WALK_LENGTHS if cases and starts else ())
+        # A lap may have an inner loop that counts up to a number of the protocol.
+        lengths = [*WALK_LENGTHS, *[4 * self._threshold] * MOST_TRIES] if cases and starts else []
         for seed, length in enumerate(lengths):
             chance = random.Random(seed)
             params = chance.choice(cases)
@@ -202,6 +218,9 @@ class LapFinder:
         weights = {runner.name: chance.choice(WEIGHTS) for runner in machine.runners}
         states = [chance.choice(starts)]
         visits = {self._outline(states[0]): [0]}
+        # An inner counter gives many states one outline. So the last with the same count is tried as well.
+        fixed = [var.name for var in self._instance.spec.vars if var.type == machine.State.TYPES.get(var.name)]
+        last_like: dict[Hashable, int] = {}
 
         def is_goal(state: State) -> bool:
             return claim.is_goal(state, params)
@@ -213,8 +232,12 @@ class LapFinder:
                 return
             earlier = visits.setdefault(self._outline(after), [])
             states.append(after)
-            yield from ((states, start) for start in earlier[: -MOST_STARTS - 1 : -1] if states[start] != after)
+            values = after.values()
+            likeness = self._outline(after), *(values[name] for name in fixed)
+            starts_of_lap = [*earlier[: -MOST_STARTS - 1 : -1], last_like.get(likeness, -1)]
+            yield from ((states, start) for start in dict.fromkeys(starts_of_lap) if states[start] != after)
             earlier.append(len(states) - 1)
+            last_like[likeness] = len(states) - 1
 
     def _confirm(
         self, claim: LivenessClaim, params: Arguments, found: list[State], start: int, bounds: tuple[str, ...]
@@ -272,9 +295,6 @@ class LapFinder:
         while len(steps) > given and len(steps) - length > held_back:
             del steps[-length:]
         return held_back
-
-    def _room_for(self, laps: int) -> int:
-        return self._more + 2 * laps * self._per_lap
 
     def _repeat(
         self, name: str, params: Arguments, known: list[Step], length: int, bounds: tuple[str, ...], laps: int

@@ -353,9 +353,20 @@ def count_nodes(instance: Instance) -> int:
 
 def find_stride(instance: Instance) -> int:
     """The largest number by which a step counts a variable up or down."""
-    stores = (node for node in descendants(instance.spec.actions) if isinstance(node, core.Assign))
-    sums = (store.value for store in stores if store.var in variables_named(store.value))
-    terms = (term for total in sums for op in ("add", "sub") for term in operands(total, op))
+    return _find_largest_operand(instance.spec.actions, "add", "sub")
+
+
+def find_factor(instance: Instance, bounds: Collection[str]) -> int:
+    """The largest number by which a step that depends on one of these bounds multiplies a variable."""
+    growing = (action for action in instance.spec.actions if _find_largest_operand((action,), "mul") > 1)
+    bounded = tuple(one for one in growing if not list_bounds_read(instance, [one.name]).isdisjoint(bounds))
+    return _find_largest_operand(bounded, "mul")
+
+
+def _find_largest_operand(actions: tuple[core.Action, ...], *operators: str) -> int:
+    stores = (node for node in descendants(actions) if isinstance(node, core.Assign))
+    updates = (store.value for store in stores if store.var in variables_named(store.value))
+    terms = (term for update in updates for term in operands(update, *operators))
     return max([1, *(term.value for term in terms if isinstance(term, core.Lit) and type(term.value) is int)])
 
 
@@ -455,5 +466,8 @@ def list_constants_claimed(instance: Instance, name: str) -> set[str]:
                 parts.append(bodies.pop(part.name))
             case core.Op(op="and" | "always" | "eventually"):  # an alternative, as in `or term == TERMS`, is an excuse
                 parts += part.args
-    fixed = tuple(target for target in targets if not variables_named(target))
+    # A count down starts from the constant, as in `eventually left == 0`.
+    counters = {name for target in targets for name in variables_named(target)}
+    starts = (var.init for var in spec.vars if var.name in counters)
+    fixed = (*(target for target in targets if not variables_named(target)), *starts)
     return {node.name for node in descendants(fixed) if isinstance(node, core.Const)}

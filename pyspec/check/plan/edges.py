@@ -104,11 +104,7 @@ def _doubt_violation(instance: Instance, prop: PropertyResult) -> Diagnostic:
     if answer.outcome == "cured":
         message = f"{claim} is violated, but holds with more of {names}"
         advice = "give the model more"
-        values = list_raisable(instance)
-        if values.keys() >= set(answer.bounds) and not _starts_synchrony(instance, answer.bounds):
-            line = ", ".join(f"{name} = {values[name] + answer.more}" for name in answer.bounds)
-            if replaced := [one.name for one in instance.model.settings if one.name in answer.bounds]:
-                line += f"  # in place of the model's value of {', '.join(dict.fromkeys(replaced))}"
+        line = write_raised(instance, answer.bounds, answer.more) or line
     else:
         message = f"{claim} is violated, perhaps only because {names} is used up"
         end = "declare a `terminal` for" if prop.kind == "deadlock_free" else "let the property excuse"
@@ -119,6 +115,16 @@ def _doubt_violation(instance: Instance, prop: PropertyResult) -> Diagnostic:
     ]
     remedy = Remedy(line, model=instance.model.name)
     return Diagnostic(USED_UP, message, prop.span, "\n".join(lines), "unknown", claim=prop.name, remedy=remedy)
+
+
+def write_raised(instance: Instance, names: Sequence[str], more: int) -> str | None:
+    """The line of a model that gives these bounds so much more, if there is one."""
+    values = list_raisable(instance)
+    if not values.keys() >= set(names) or _starts_synchrony(instance, names):
+        return None
+    line = ", ".join(f"{name} = {values[name] + more}" for name in names)
+    replaced = dict.fromkeys(one.name for one in instance.model.settings if one.name in names)
+    return f"{line}  # in place of the model's value of {', '.join(replaced)}" if replaced else line
 
 
 def _starts_synchrony(instance: Instance, names: Collection[str]) -> bool:

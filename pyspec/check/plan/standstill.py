@@ -17,6 +17,7 @@ from pyspec.check.edge.cure import PLENTY
 from pyspec.check.edge.way_out import WayOutFinder
 from pyspec.check.edge.wider import list_choices, list_premises, list_raisable, raise_settings
 from pyspec.check.options import TrapGraph
+from pyspec.check.plan.edges import write_raised
 from pyspec.check.plan.idle_servers import write_idle_terminal
 from pyspec.check.plan.ledger import SearchLedger
 from pyspec.check.realtime.gaps import is_timed
@@ -59,7 +60,8 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None, expect
         most = LEAST_STATES["native"]
     finder = _StandstillFinder(ledger.instance, claim)
     reason = finder.search(ledger, most)
-    if finder.violation is not None and (names := _name_cure(ledger, claim, most)):
+    names = _name_cure(ledger, claim, most) if finder.violation or finder.bounds else ()
+    if names:
         finder.violation, reason = None, f"a run is stuck, but none is with more of {', '.join(names)}"
     if ledger.result.stopped_by == "interrupt":
         return
@@ -71,6 +73,8 @@ def search_standstill(ledger: SearchLedger, claim: PropertyResult | None, expect
         ledger.omit(QUESTION, reason, excused=False)
     elif reason:
         doubt = finder.doubt(f"cannot tell {QUESTION}: {reason}", "a smaller model, or a `terminal`, may tell")
+        if names and (line := write_raised(ledger.instance, names, PLENTY)):
+            doubt = replace(doubt, remedy=Remedy(line, ledger.instance.model.name))
         ledger.state(warnings=(replace(doubt, code="U0810"),))
     elif claim is None:
         extent = plural(main.distinct, "state")
@@ -110,7 +114,7 @@ class _StandstillFinder:
         self._way_out = WayOutFinder(instance)
         self.violation: PropertyResult | None = None
         self.guess: Diagnostic | None = None  # a run after which the design is stuck, or else has run out of work
-        self._bounds: set[str] = set()
+        self.bounds: set[str] = set()
         self._undecided: list[str] = []
         self._is_open_at_limit = False
         self._has_finished = False
@@ -171,7 +175,7 @@ class _StandstillFinder:
             return f"there are too many states to tell whether {', '.join(self._undecided)} is lost or used up"
         if self._is_open_at_limit:
             return "some runs stop at the limit, and may or may not get on beyond it"
-        return f"some runs stop at the bound {', '.join(sorted(self._bounds))}" if self._bounds else ""
+        return f"some runs stop at the bound {', '.join(sorted(self.bounds))}" if self.bounds else ""
 
     def doubt(self, message: str, hint: str, terminal: str | None = None) -> Diagnostic:
         """A doubt with the line that settles it."""
@@ -210,7 +214,7 @@ class _StandstillFinder:
             if not blamed:
                 self._report(run, goal, is_certain)
                 return
-            self._bounds.update(blamed)
+            self.bounds.update(blamed)
             if self._way_out.is_spent:
                 return
 
@@ -242,7 +246,8 @@ class _StandstillFinder:
         elif goal.resource is not None:
             problem = f"processes wait for `{goal.resource.name}`, and nobody gives it back"
         elif list_declared_terminals(self._instance.spec):
-            problem = "it reaches no `terminal`, and changes nothing on which a property depends"
+            problem = "it reaches no `terminal`"
+            problem += "" if goal.is_restless else ", and changes nothing on which a property depends"
         else:
             problem = "no step changes a variable any more"
         last = list(run.states())[-1]

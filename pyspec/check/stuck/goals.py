@@ -4,7 +4,7 @@ Each process must be able to end, or else to go round a loop that has no exit or
 No resource may be lost. And the design as a whole must be able to change something that matters, or have converged.
 
 Only a `terminal` can say that a rest is intended. Without one, further goals find the rests that were excused: they
-leave a `deadlock free` in doubt.
+leave a `deadlock free` in doubt. So does, with one, a design that stays busy and can no longer reach it.
 """
 
 from __future__ import annotations
@@ -53,7 +53,13 @@ def list_goals(spec: c.Spec) -> list[ProgressGoal]:
     goals = [goal for process in spec.processes for goal in _list_goals_of(spec, process)]
     servers = [process for process in spec.processes if list_first_waits(spec, process)]
     whole = ProgressGoal("the design is at rest", _UNCHANGED)
-    may_rest = [] if list_declared_terminals(spec) else [*(goal for goal in goals if goal.process in servers), whole]
+    may_rest = [*(goal for goal in goals if goal.process in servers), whole]
+    if ends := list_declared_terminals(spec):
+        # A design may be meant to go on for ever if its ends are those that crashes bring.
+        faults = {var.name for var in spec.vars if var.kind in ("up", "budget")}
+        functions = {function.name: function for function in spec.functions}
+        has_end = any(faults.isdisjoint(variables_read(end, functions)) for end in ends)
+        may_rest = [replace(whole, unchanged=None)] if has_end else []
     for resource in list_resources(spec):
         goals.append(ProgressGoal(f"{resource.var.name} is free", f"{resource.var.name} stays", resource=resource))
     return [*goals, whole, *(replace(goal, state=f"{goal.state} unexcused", is_restless=True) for goal in may_rest)]

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.source import Span
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
-from pyspec.check.vacuity.unchanging import list_changed, list_varying
+from pyspec.check.vacuity.unchanging import ChangeFinder, list_varying
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import TRUE
@@ -20,7 +20,6 @@ from pyspec.lang.core.walk import (
     locals_in,
     rewritten,
     variables_read,
-    variables_written,
 )
 from pyspec.model.data.domains import cardinality
 from pyspec.model.instances.instance import Instance
@@ -31,7 +30,7 @@ from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacu
 
 #: A place, what is wrong there, and a hint.
 Complaint = tuple[Span, str, str]
-_STATED = ("invariant", "initially", "step", "reachable", *core.LIVENESS)
+_STATED = ("invariant", "initially", "step", "reachable", "refines", *core.LIVENESS)
 _CHECK_NAMES = "check its names, primes, quantifiers and comparisons, and the sizes of the model"
 
 
@@ -45,7 +44,7 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
     holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
-    critic = _ClaimCritic(written, instance.spec, result.idle_actions or ())
+    critic = _ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
             message = f"no model checks `{prop.name}`: their settings alone make it true"
@@ -74,14 +73,13 @@ def _is_always_settled(instance: Instance, name: str) -> bool:
 
 
 class _ClaimCritic:
-    def __init__(self, written: core.Spec, concrete: core.Spec, idle: Collection[str]) -> None:
+    def __init__(self, written: core.Spec, concrete: core.Spec, changes: ChangeFinder) -> None:
         self._splitter = ClaimSplitter(concrete.functions)
         # As written, since a constant or a flaw that is off may remove a prime or an assignment.
         self._written = {prop.name: prop for prop in written.properties}
         self._functions = {function.name: function for function in written.functions}
         self._varying = list_varying(written, concrete)
-        self._idle = {action.name: variables_written(action.body) for action in concrete.actions if action.name in idle}
-        self._changed = list_changed(concrete, idle)
+        self._changes = changes
         self._empty = {var.name for var in written.vars if var.kind in ("var", "field") and _is_empty(var.init)}
 
     def examine(self, prop: core.Property) -> Iterator[Complaint]:
@@ -107,11 +105,10 @@ class _ClaimCritic:
         fixed = named if read.isdisjoint(self._varying) else (named & self._empty) - self._varying
         if prop.kind in ("invariant", "step") and self._varying and fixed:
             yield prop.span, f"no action changes {', '.join(sorted(fixed))}", "is an assignment missing, or wrong?"
-        writers = [name for name, variables in self._idle.items() if variables & read]
-        # `not broken` says that such an action never fires, and so is tested.
+        # `not broken` says that nothing changes the flag, and so is tested.
         is_of_more = prop.kind == "refines" or not all(map(_pins_value, demands))
-        if prop.kind in ("invariant", "step", "refines") and writers and read.isdisjoint(self._changed) and is_of_more:
-            lack = f"only {', '.join(writers)} could change what it reads, and never fired"
+        if prop.kind in ("invariant", "step", "refines") and is_of_more and self._changes.are_stuck(read):
+            lack = f"no run changes {', '.join(sorted(read))}"
             yield prop.span, lack, "is the model too small, or a guard wrong?"
         nodes = descendants_through_calls(as_written, self._functions)
         if prop.kind == "step" and not any(isinstance(node, core.Prime) for node in nodes):
@@ -125,10 +122,13 @@ class _ClaimCritic:
 
 
 def _pins_value(demand: Demand) -> bool:
-    """Whether it is a flag, or compares something with a literal, as `len(errors) == 0` does."""
+    """Whether it is a flag, or allows only one literal value, as `len(errors) == 0` and `errors < 1` do."""
     e = demand.predicate
     sides = [*operands(e, "eq"), *operands(e, "ne")]
     is_flag = isinstance(e, core.StateVar) or bool(operands(e, "map.at"))
+    if isinstance(e, core.Op) and e.op in ("lt", "le", "gt", "ge"):
+        most = e.args[e.op in ("lt", "le")]
+        return isinstance(most, core.Lit) and most.value == (e.op in ("lt", "gt"))
     return is_flag or any(isinstance(side, core.Lit) or _is_empty(side) for side in sides)
 
 

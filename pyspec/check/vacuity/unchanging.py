@@ -3,14 +3,23 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Iterator, Set
 from dataclasses import replace
 
+from pyspec.check.edge.wider import CountingMachine, Effort, OutOfEffort, list_differences
 from pyspec.check.vacuity.tableau import is_impossible
 from pyspec.lang import core
 from pyspec.lang.core.temporal import operands
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import descendants, descendants_through_calls, rewritten
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.result import CheckResult
+
+#: A model with no more states is interpreted again, until the variables change. In a larger one, each action that has
+#: fired is taken to change all that it assigns.
+MOST_STATES = 2_000
+EFFORT = 100_000
 
 
 def list_varying(written: core.Spec, concrete: core.Spec) -> set[str]:
@@ -29,11 +38,41 @@ def list_varying(written: core.Spec, concrete: core.Spec) -> set[str]:
     return {var.name for var in written.vars if may_vary(var)}
 
 
-def list_changed(concrete: core.Spec, idle: Collection[str]) -> set[str]:
-    """The variables that have a choice of initial values, or that some action other than the `idle` ones assigns."""
-    fired = replace(concrete, actions=tuple(action for action in concrete.actions if action.name not in idle))
-    unsettled = (var.name for var in concrete.vars if var.choices is not None or var.kind in ("up", "budget"))
-    return {*_collect_assigned(fired), *unsettled}
+class ChangeFinder:
+    """Tells from a finished search which variables no run has changed."""
+
+    def __init__(self, instance: Instance, result: CheckResult) -> None:
+        spec, idle = instance.spec, result.idle_actions or ()
+        fired = replace(spec, actions=tuple(action for action in spec.actions if action.name not in idle))
+        self._assignable, self._assigned = set(_collect_assigned(spec)), set(_collect_assigned(fired))
+        self._changed = {var.name for var in spec.vars if var.choices is not None or var.kind in ("up", "budget")}
+        is_small = result.idle_actions is not None and result.distinct <= MOST_STATES
+        self._steps = self._list_changes(instance) if is_small else iter([self._assigned])
+
+    def are_stuck(self, names: Set[str]) -> bool:
+        """Whether actions assign some of these variables, and yet all have the same value in every state."""
+        if names.isdisjoint(self._assignable) or not names.isdisjoint(self._changed):
+            return False
+        while not names.isdisjoint(self._assigned) and (changes := next(self._steps, None)) is not None:
+            self._changed |= changes
+            if not names.isdisjoint(changes):
+                return False
+        return True
+
+    def _list_changes(self, instance: Instance) -> Iterator[set[str]]:
+        """The variables in which each state differs from the first. If there are too many states, all that may."""
+        machine = CountingMachine(instance, Effort(EFFORT))
+        try:
+            pending = list(machine.each_start())
+            seen, first = set(pending), pending[0]
+            while pending:
+                state = pending.pop()
+                yield list_differences(state, first)
+                following = dict.fromkeys(move.after for move in machine.list_moves(state) if move.after not in seen)
+                seen.update(following)
+                pending += following
+        except (OutOfEffort, EvaluationError):
+            yield self._assigned
 
 
 def _collect_assigned(spec: core.Spec) -> defaultdict[str, list[core.Assign]]:

@@ -30,6 +30,16 @@ def is_temporal(e: c.Expr) -> bool:
     return any(isinstance(node, c.Op) and node.op in TEMPORAL for node in descendants(e))
 
 
+def is_safety(e: c.Expr) -> bool:
+    """Whether a formula only says that something never happens, as far as its form shows."""
+    if isinstance(e, c.Quant):
+        return is_safety(e.body)
+    if sides := operands(e, "implies"):
+        return not is_temporal(sides[0]) and is_safety(sides[1])
+    parts = operands(e, "always", "and", "or", OR_STUTTER)
+    return all(map(is_safety, parts)) if parts else not is_temporal(e)
+
+
 def operands(e: object, *operators: str) -> tuple[c.Expr, ...]:
     """The operands of an expression if it applies one of these operators, and otherwise ()."""
     return e.args if isinstance(e, c.Op) and e.op in operators else ()

@@ -37,7 +37,8 @@ class UncitedClaim:
     protocol: str
     written: str
     span: Span
-    is_progress: bool = False
+    #: Whether it is a claim of progress or a scenario.
+    is_of_runs: bool = False
 
     @property
     def full_name(self) -> str:
@@ -52,6 +53,8 @@ class UncitedClaims:
     with_refinements: bool
     #: Whether to keep liveness and `deadlock free` too.
     with_progress: bool
+    #: Whether to keep the scenarios that are claimed to be impossible in the default model.
+    with_scenarios: bool = False
     claims: list[UncitedClaim] = field(default_factory=list)
     #: For the place of a claim, the protocols that declare or cite it. Their models say when it is meant to hold.
     stated_in: dict[Span, set[str]] = field(default_factory=dict)
@@ -60,7 +63,7 @@ class UncitedClaims:
 
     def restart(self) -> UncitedClaims:
         """One for the same kinds of claims that has kept nothing yet."""
-        return UncitedClaims(self.with_refinements, self.with_progress)
+        return UncitedClaims(self.with_refinements, self.with_progress, self.with_scenarios)
 
     def keep(self, header: s.Header, decls: Decls, cited: Collection[s.Decl], own: Decls) -> tuple[Decls, list[s.Decl]]:
         """The declarations of a protocol, and those among them to keep besides the ones that `own` has `cited`."""
@@ -75,6 +78,8 @@ class UncitedClaims:
             is_claim = is_refinement or (isinstance(d, s.PropertyDecl) and d.kind in _KINDS)
             is_claim |= self.with_progress if isinstance(d, s.LivenessDecl) else False
             is_claim |= keeps_deadlock and isinstance(d, s.DeadlockDecl)
+            if self.with_scenarios and isinstance(d, s.ScenarioDecl) and d.claim and d.model is None:
+                is_claim = d.claim.name == "impossible"
             renamed.append(self._keep_claim(header, d, files, d in cited) if is_claim else d)
             if is_claim and d not in cited:
                 kept.append(renamed[-1])
@@ -88,12 +93,14 @@ class UncitedClaims:
         self.scopes.setdefault(d.span, files)
         if is_cited:
             return d
-        is_named = isinstance(d, s.PropertyDecl | s.LivenessDecl)
+        is_named = isinstance(d, s.PropertyDecl | s.LivenessDecl | s.ScenarioDecl)
         name = f"{header.name}.{written}" if is_named else written
-        is_progress = isinstance(d, s.LivenessDecl | s.DeadlockDecl)
-        self.claims.append(UncitedClaim(name, header.name, written, d.span, is_progress))
+        is_of_runs = isinstance(d, s.LivenessDecl | s.DeadlockDecl | s.ScenarioDecl)
+        self.claims.append(UncitedClaim(name, header.name, written, d.span, is_of_runs))
         if isinstance(d, s.LivenessDecl):
             return replace(d, name=name, rank=None)
         if isinstance(d, s.PropertyDecl):
             return replace(d, name=name, premises=())
+        if isinstance(d, s.ScenarioDecl):
+            return replace(d, name=name, unless=())
         return replace(d, premises=()) if isinstance(d, s.RefinesDecl) else d

@@ -31,6 +31,8 @@ FOR_BOUNDS = 0.25
 LEAST_SHARE = 0.6
 #: For a model of a short specification, once all work is spent. Many such models are tiny.
 GLANCE = 0.1
+#: For each scenario with a crash.
+SCENARIO_STATES = 100_000
 #: Takes the report so far.
 OnReport = Callable[["Report"], object]
 
@@ -103,7 +105,7 @@ class _FurtherSearches:
                     if not self._search_model(model, self._share(len(others) - number + bool(crashes), has_bounds)):
                         return self._further
                 self._doubt_goals(others)
-                for name in self._choose_crashing(others) if crashes else ():
+                for name in self._choose_crashing(others, has_bounds) if crashes else ():
                     if not self._add(self._try_crash(name, crashes, max(self._share(1, has_bounds), LEAST_SHARE))):
                         return self._further
                 if has_bounds:
@@ -119,7 +121,7 @@ class _FurtherSearches:
         from pyspec.check.small_models import MOST_NODES
 
         request = replace(self._ask(), model=model.name)
-        if share >= self._rationed.compiling + LEAST_SHARE or not self._untested.issubset(model.left_out):
+        if self._can_afford(share) or not self._untested.issubset(model.left_out):
             report = self._rationed.search(request, max(share, LEAST_SHARE))
         elif count_nodes(self.spec) <= MOST_NODES:
             report = self._rationed.interpret(request, GLANCE)
@@ -140,17 +142,18 @@ class _FurtherSearches:
                 remedy = Remedy(f"skip {goal.name}", model["name"])
                 model["doubts"].append(to_json(Diagnostic("U0811", message, goal.span, hint, "unknown", remedy=remedy)))
 
-    def _choose_crashing(self, others: Sequence[core.Model]) -> Iterator[str | None]:
-        """The default model, and for each claim of safety that it leaves out, one that checks it."""
-        from pyspec.model.traces.result import SAFETY
-
+    def _choose_crashing(self, others: Sequence[core.Model], has_bounds: bool) -> Iterator[str | None]:
+        """Each model while the work lasts. However little is left, each claim of safety gets one."""
         yield None
         checked = {prop["name"] for prop in self._first["properties"]}
-        missing = {prop.name for prop in self.spec.properties if prop.kind in SAFETY} - checked
+        missing = {prop.name for prop in self.spec.properties if _is_safety(prop)} - checked
         for model in others:
-            if not missing.issubset(model.left_out):
+            if self._can_afford(self._share(1, has_bounds)) or not missing.issubset(model.left_out):
                 missing.intersection_update(model.left_out)
                 yield model.name
+
+    def _can_afford(self, share: float) -> bool:
+        return share >= self._rationed.compiling + LEAST_SHARE
 
     def _ask(self) -> Request:
         return self._request.deduct(time.monotonic() - self._began)
@@ -173,16 +176,31 @@ class _FurtherSearches:
         """Neither progress nor deadlock is checked, since few protocols promise to go on after any crash."""
         from pyspec.check.plan.beyond import list_expected
         from pyspec.model.instances.instance import choose_model
-        from pyspec.model.traces.result import SAFETY
 
-        others = {prop.name for prop in self.spec.properties if prop.kind not in SAFETY} | {"deadlock_free"}
+        others = {prop.name for prop in self.spec.properties if not _is_safety(prop)} | {"deadlock_free"}
         others |= list_expected(choose_model(self.spec, name).expects)
         request = replace(self._ask(), model=name, consts=tuple((budget, "1") for budget in budgets))
         report = self._rationed.search(replace(request, without=tuple(sorted(others))), work)
+        if name is None and exit_code(report) == exits.OK:
+            report = self._add_crashing_scenarios(report, budgets)
         settings = ", ".join(f"{budget} <= 1" for budget in budgets)
         model = _describe_model(f"{settings} in {name}" if name else settings, report)
         has_failed = model["report"] is not None and exit_code(report) == exits.FAILED
         return {**model, "report": None, "doubts": [_doubt_crash(report, budgets)] if has_failed else []}
+
+    def _add_crashing_scenarios(self, report: Report, budgets: list[str]) -> Report:
+        """What is claimed to be impossible must stay so. A scenario takes no settings from a request."""
+        from pyspec.lang import core
+        from pyspec.run.search.scenarios import add_scenarios, make_goal_search
+
+        claims = (core.ScenarioClaim(possible=False),)
+        crash = tuple(core.Setting("budget", budget, core.Lit(core.types.Int(), 1)) for budget in budgets)
+        denied = (one for one in self.spec.scenarios if claims[0] in one.claims)
+        crashing = tuple(replace(one, claims=claims, overrides=(*crash, *one.overrides)) for one in denied)
+        request = replace(self._ask(), max_states=SCENARIO_STATES)
+        search = make_goal_search(request, runner.execute)
+        joined = add_scenarios(report, request, replace(self.spec, scenarios=crashing), search)
+        return joined if exit_code(joined) == exits.FAILED else report
 
     def _raise_bounds(self) -> None:
         from pyspec.check.options import WORK_PER_SECOND
@@ -192,6 +210,13 @@ class _FurtherSearches:
         request = replace(self._ask(), max_work=int(work * WORK_PER_SECOND))
         self._further["larger"], is_lasting = hunt_and_report(request, self.spec, self._progress)
         self.is_repeatable &= is_lasting
+
+
+def _is_safety(prop: core.Property) -> bool:
+    from pyspec.lang.core.temporal import is_safety
+    from pyspec.model.traces.result import SAFETY
+
+    return prop.kind in SAFETY or (prop.kind == "temporal" and is_safety(prop.body))
 
 
 def _name_tested(report: Report) -> set[str]:

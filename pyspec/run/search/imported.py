@@ -25,6 +25,8 @@ from pyspec.lang.queries.forged import narrow_forging
 from pyspec.model.instances.concrete import Concretizer
 from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
+from pyspec.model.instances.instance import choose_model
+from pyspec.model.traces.result import PropertyResult
 from pyspec.model.traces.vacuity import VACUOUS
 from pyspec.run.search import sources
 
@@ -47,15 +49,18 @@ def _adds_steps(spec: core.Spec) -> bool:
     return any(acting.difference(map(os.path.realpath, sources.resolve(file).files)) for file in imported)
 
 
+def _has_foreign_import(spec: core.Spec) -> bool:
+    return any(name_in_library(file) is None for file in spec.files[1:])
+
+
 def may_break_imported(spec: core.Spec, model: core.Model, overrides: Collection[str], flaws: Collection[str]) -> bool:
     """Whether a check searches the imported claims. It does, unless the library's own checks cover them."""
     if not spec.unimported or spec.with_uncited is None:
         return False
-    is_foreign = any(name_in_library(file) is None for file in spec.files[1:])
     imported = (const for const in spec.consts if const.span.file != spec.files[0])
     fixed = {const.name for const in imported if not (const.is_bound or const.is_budget)}
     has_other_constants = not fixed.isdisjoint(_name_new_settings(spec, model, overrides))
-    return bool(flaws) or is_foreign or has_other_constants or _adds_steps(spec)
+    return bool(flaws) or _has_foreign_import(spec) or has_other_constants or _adds_steps(spec)
 
 
 def _name_new_settings(spec: core.Spec, model: core.Model, overrides: Collection[str]) -> set[str]:
@@ -78,11 +83,13 @@ class ImportedClaims:
 
     @classmethod
     def load(cls, spec: core.Spec, *, is_changed: bool = False) -> ImportedClaims:
-        """Raises SpecError. The imported models decide progress, unless there are other settings or more steps."""
+        """Raises SpecError. The library's own models decide its progress, unless there are other settings or steps."""
         assert spec.with_uncited is not None
-        with_progress = is_changed or _adds_steps(spec)
+        adds_steps = _adds_steps(spec)
+        with_progress = is_changed or adds_steps or _has_foreign_import(spec)
+        kinds = UncitedClaims(with_refinements=True, with_progress=with_progress, with_scenarios=adds_steps)
         try:
-            return cls._link(spec.with_uncited(UncitedClaims(with_refinements=True, with_progress=with_progress)))
+            return cls._link(spec.with_uncited(kinds))
         except SpecError:  # what the importer declares may clash with a mapping, or with a `terminal`
             return cls._link(spec.with_uncited(UncitedClaims(with_refinements=False, with_progress=False)))
 
@@ -99,6 +106,18 @@ class ImportedClaims:
         decls = (*self.linked.decls, *self.linked.imported_models)
         regions = list_denials(claim.written, self.uncited.stated_in[claim.span], decls)
         return any(holds_in_model(values, self.spec, type_region(region, self.names)) for region in regions)
+
+
+def _refute(spec: core.Spec, scenario: core.Scenario, decide: Decide) -> PropertyResult:
+    """The verdict on a scenario that is claimed to be impossible."""
+    from pyspec.check.scenario.scenarios import list_goals, run_scenario
+
+    run = run_scenario(spec, scenario, (), lambda product: decide(product, list_goals(product)))
+    if run.outcome == "possible":
+        return PropertyResult(scenario.name, "scenario", "violated", "counterexample", run.trace, scenario.span)
+    if run.outcome == "impossible":
+        return PropertyResult(scenario.name, "scenario", "holds", "exhaustive", None, scenario.span)
+    return PropertyResult(scenario.name, "scenario", "unknown", "its search did not finish", None, scenario.span)
 
 
 def add_imported_claims(
@@ -120,7 +139,11 @@ def add_imported_claims(
         wanted = [claim.full_name for claim in claims]
         denied = [claim for claim in claims if imported.is_denied(claim, recipe)]
         ledger.state(omitted=tuple(SkippedClaim(claim.full_name, DENIED, excused=True) for claim in denied))
-        if names := tuple(claim.name for claim in claims if claim not in denied):
+        names = tuple(claim.name for claim in claims if claim not in denied)
+        scenarios = {scenario.name: scenario for scenario in imported.spec.scenarios if scenario.name in names}
+        if recipe.model == choose_model(recipe.spec, None) and not (recipe.overrides or recipe.flaws):
+            ledger.state(properties=tuple(_refute(imported.spec, one, decide) for one in scenarios.values()))
+        if names := tuple(name for name in names if name not in scenarios):
             narrowed = narrow_forging(imported.spec, recipe.model, names, dict(recipe.overrides))
             found = ledger.charge(decide(replace(recipe, spec=narrowed, changes=(), load=None).make(), names))
             # Whether a claim could fail at all is a question for the models of its own file.

@@ -159,6 +159,19 @@ def _decide_in(spec: core.Spec, scenario: core.Scenario, claim: core.ScenarioCla
     return run
 
 
+def _doubt_idle_step(scenario: core.Scenario, run: ScenarioRun, idle: Sequence[str]) -> ScenarioRun:
+    """Only the last line can mean that an action never fires. An earlier one leaves the rest untested."""
+    for line in scenario.lines[:-1]:
+        if (
+            line.kind == "step"
+            and run.blocked
+            and not run.vacuity
+            and all(pattern.action in idle for pattern in line.patterns)
+        ):
+            return replace(run, vacuity=f"the action of line {line.span.line} never fires in this model")
+    return run
+
+
 def add_scenarios(report: Report, request: Request, spec: core.Spec, search: GoalSearch) -> Report:
     """The report with the verdict of each scenario that belongs to the request. Raises SpecError."""
     chosen, skipped = choose_scenarios(request, spec)
@@ -172,6 +185,8 @@ def add_scenarios(report: Report, request: Request, spec: core.Spec, search: Goa
             skipped.append(SkippedClaim(f"scenario {scenario.name}", BUDGETS[stopped_by]))
             continue
         runs = [_decide(spec, scenario, claim, search) for claim in scenario.claims]
+        if not scenario.overrides and choose_model(spec, scenario.model).name == report["model"]:
+            runs = [_doubt_idle_step(scenario, run, report["idle_actions"] or ()) for run in runs]
         is_witnessed = any(run.outcome == "possible" for run in runs)
         decisions = [_Decision(claim, run, is_witnessed) for claim, run in zip(scenario.claims, runs, strict=True)]
         properties.append(_report(scenario, decisions))

@@ -72,7 +72,7 @@ def _group_claims(checked: SmallCheck, asked: Asked) -> list[tuple[InstanceRecip
     groups: list[tuple[InstanceRecipe, list[str]]] = []
     for claim in imported.uncited.claims:
         # An `init where` or a smaller budget may well be what the importer's progress needs.
-        if claim.name not in held or claim.is_progress:
+        if claim.name not in held or claim.is_of_runs:
             continue
         foreign = set(imported.spec.files) - imported.uncited.scopes[claim.span]
         lifted = lift_restrictions(recipe, _list_own_models(imported, claim), foreign)
