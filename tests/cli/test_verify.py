@@ -171,6 +171,59 @@ def test_an_adapter_is_found_by_its_contents_and_fails_at_its_line(pyspec_comman
     assert "skipped: test_notes.py (a test for pytest to run)" in result.text
 
 
+@pytest.mark.processes
+def test_an_adapter_is_found_through_a_helper_or_a_base_class(pyspec_command):
+    head, _, body = ADAPTER.partition("@checked(nodes=1, runs=1, faults=[])")
+    Path("common.py").write_text(f"{head}def ours(cls):\n    return checked(nodes=1, runs=1, faults=[])(cls)\n")
+    Path("first.py").write_text(f"from common import ours\n@ours{body}")
+    Path("second.py").write_text("import first\nclass Spare(first.Lamp): ...\n")
+    Path("program.py").write_text("class Unrelated(dict): ...\nraise SystemExit('not to be imported')\n")
+    assert list_steps(pyspec_command("verify --json")) == [("test", "first.py", 1), ("test", "second.py", 1)]
+
+
+@pytest.mark.solver
+@pytest.mark.parametrize("line", ["const SPARE: int = 1", "type Level = 0..2", "liveness lit: eventually n == 1"])
+def test_a_file_that_cites_a_claim_and_adds_no_behaviour_is_proved(pyspec_command, line):
+    write(lamp=LAMP, reasons=f"{PROOF}{line}\n")
+    assert ("prove", "reasons.pspec", 0) in list_steps(pyspec_command("verify --json"))
+
+
+@pytest.mark.solver
+def test_each_expectation_of_a_proof_is_compared(pyspec_command):
+    write(lamp=LAMP, reasons=PROOF + "model ci\nmodel ci_small: check small, expect 7 states\n")
+    assert pyspec_command("verify").code == 1
+
+
+@pytest.mark.solver
+def test_the_row_of_a_proof_names_the_claim_that_is_false(pyspec_command):
+    write(lamp=LAMP, reasons=PROOF + "reachable full: n == 2\n")
+    assert "full" in next(row for row in pyspec_command("verify").out.splitlines() if row.startswith("prove "))
+
+
+def test_an_unmet_expectation_does_not_hold_up_the_importers(pyspec_command):
+    write(lamp=LAMP.replace("fair ", "") + "model ci: expect 7 states\n", lights=PROGRESS)
+    assert list_steps(pyspec_command("verify --json")) == [("check", "lamp.pspec", 1), ("check", "lights.pspec", 1)]
+
+
+@pytest.mark.parametrize(("name", "code"), [("consensus", 3), ("lamp", 0)])
+def test_the_library_does_not_stand_in_for_a_renamed_file_unseen(pyspec_command, name, code):
+    importer = "protocol mine\nimport consensus\nreachable decides: chosen != {}\nmodel ci: Value = 2\n"
+    write(renamed=LAMP.replace("lamp", name), mine=importer)
+    done = pyspec_command("verify")
+    assert done.code == code
+    assert "consensus is the library's file" in " ".join(done.out.split())
+
+
+def test_a_review_names_what_is_no_longer_run(pyspec_command):
+    write(lamp=LAMP, other=LAMP)
+    Path("wiring.py").write_text(ADAPTER)
+    commit_all(Path.cwd())
+    subprocess.run(["git", "mv", "other.pspec", "other.pspec.off"], check=True)
+    Path("wiring.py").unlink()
+    steps = list_steps(pyspec_command("verify --base HEAD --json"))
+    assert {file for kind, file, _ in steps if kind == "review"} == {"other.pspec", "wiring.py"}
+
+
 def test_an_interrupt_ends_all_steps(pyspec_command, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt

@@ -37,6 +37,8 @@ def copy_with_code(name: str, source: str) -> tuple[str, dict[str, str], str]:
         tested = f"{name}_nodes.pspec"
         files, left_out = _copy_linked(name, design, nodes, settings)
     code[f"test_{program}.py"] = adapter.replace(f'"{nodes}"', f'"{tested}"', 1)
+    if not any(re.search(r"^(guarantee )?liveness ", text, re.MULTILINE) for text in files.values()):
+        left_out += f"; progress, which the library does not claim of {design}"
     return design, files | code, left_out
 
 

@@ -83,6 +83,12 @@ def list_changes(folder: Path, revision: str) -> FileChanges:
     return changes
 
 
+def read_at(folder: Path, revision: str, file: Path) -> bytes:
+    """What a file of the repository that has this folder held in a revision."""
+    top = _find_top(folder)
+    return _git(top, "cat-file", "blob", f"{_commit(top, revision)}:{file.relative_to(top).as_posix()}")
+
+
 def list_gone() -> list[str]:
     """The specifications that were deleted or moved since the last commit, if there is one."""
     try:

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.folders import files_in
+from pyspec.base.library import list_borrowed
 from pyspec.base.resources import processors
 from pyspec.base.scope import NOT_IMPORTED, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
@@ -105,6 +106,15 @@ def _check(work: dict[str, tuple[Purpose, bool]], threads: int | None, progress:
     return check_file(path, purpose, is_changed=is_changed, threads=threads, progress=progress)
 
 
+def _in_order(paths: list[str], ended: Iterator[tuple[str, list[VerifyStep]]]) -> Iterator[list[VerifyStep]]:
+    """Yields the steps of each file as soon as it and all before it have ended."""
+    done = {}
+    for path, steps in ended:
+        done[path] = steps
+        while paths and paths[0] in done:
+            yield done[paths.pop(0)]
+
+
 class _Project:
     """The files of a folder, and the order of their steps."""
 
@@ -123,7 +133,7 @@ class _Project:
         # A file reads all that its imports read, so this puts it after them.
         self.specs.sort(key=lambda path: len(self._reads[path]))
         self._purposes = {path: find_purpose(path) for path in self.specs}
-        python = {path: kind for path in files_in(folder, ".py") if (kind := classify_python(path))}
+        python = classify_python(files_in(folder, ".py"))
         self.adapters = [path for path in self._keep(list(python)) if python[path] == "adapter"]
         if not self.specs and not self.adapters:
             raise UsageError(f"there is no protocol and no adapter to verify in the folder {folder}")
@@ -131,6 +141,7 @@ class _Project:
             if python[path] == "test" and not is_among(path, self._settings.skip):
                 self.not_run.append(SkippedClaim(path, "a test for pytest to run", excused=True))
         self._note_unread([path for path in files if path not in self.specs], configured)
+        self._note_borrowed()
         #: The files with a violation or an error. Their importers would only repeat it.
         self._broken: list[str] = []
         self._held: set[str] = set()
@@ -155,6 +166,15 @@ class _Project:
             if not is_among(unread.claim, self._settings.skip):
                 self.not_run.append(replace(unread, reason=f"{unread.reason}, and {remedy}"))
 
+    def _note_borrowed(self) -> None:
+        """After a file is renamed, its importers may find one of that name in the library."""
+        own = {purpose.name: path for path, purpose in self._purposes.items()}
+        for path in self.specs:
+            for name in list_borrowed(sources.resolve(path).files):
+                rival = own.get(name) if own.get(name) != path else None
+                reason = f"{name} is the library's file" + (f", not {rival}: rename one of them" if rival else "")
+                self.not_run.append(SkippedClaim(f"{path}: edits of {name}", reason, excused=not rival))
+
     def run_steps(self) -> Iterator[VerifyStep]:
         """Yields each step as it ends. The searches come first, since they find most bugs soonest."""
         yield from self._check_all()
@@ -169,7 +189,10 @@ class _Project:
             if not is_among(drawing.wanted.spec, self._settings.skip) and self._may_run("diagram", drawing.wanted.spec):
                 yield compare_drawing(drawing)
         for path in self.adapters:
-            yield try_adapter(path, progress=self._progress)
+            if step := try_adapter(path, progress=self._progress):
+                yield step
+            else:
+                self.not_run.append(SkippedClaim(path, "it has no adapter at its top level", excused=True))
         if self._change is not None:
             for step, report in self._change.review(self._folder, self.specs):
                 self.reviews += [report] if report else []
@@ -189,15 +212,14 @@ class _Project:
             }
             # With fewer files than processors, the threads of each search make better use of them.
             if len(work) >= processors() > 1:
-                done = dict(parallel.each(list(work), partial(_check, work, 1, False)))
-                results: Iterator[list[VerifyStep]] = (done[path] for path in work)
+                results = _in_order(list(work), parallel.each(list(work), partial(_check, work, 1, False)))
             else:
                 results = map(partial(_check, work, None, self._progress), work)
             for path, steps in zip(work, results, strict=True):
-                codes = {step.exit_code for step in steps if step.kind == "check"}
-                if codes & {exits.FAILED, exits.WRONG}:
+                failures = [one for step in steps if step.kind == "check" for one in step.outcomes if one.problem]
+                if any(one.exit_code != exits.BUDGET and one.code != "expectation" for one in failures):
                     self._broken.append(path)
-                elif codes == {exits.OK}:
+                elif not failures:
                     self._held.add(path)
                 yield from steps
 

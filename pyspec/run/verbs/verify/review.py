@@ -8,11 +8,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
+from pyspec.base.folders import files_in
 from pyspec.run.reports.paths import shown
 from pyspec.run.search import sources
 from pyspec.run.verbs.diff import diff
 from pyspec.run.verbs.diff.report import choose_run, conclude, describe_edits, sections
-from pyspec.run.verbs.diff.revision import FileChanges, list_changes
+from pyspec.run.verbs.diff.revision import FileChanges, list_changes, read_at
+from pyspec.run.verbs.verify.contents import has_adapter
 from pyspec.run.verbs.verify.steps import VerifyStep
 
 if TYPE_CHECKING:
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
 
 #: For each search of a comparison. A review only informs, so it must not hold up the verdict for long.
 REVIEW_SECONDS = 60
+_SUFFIXES = (".pspec", ".tla", ".py")
 
 
 @dataclass(frozen=True)
@@ -42,9 +45,12 @@ class Change:
 
     def review(self, folder: str, paths: Sequence[str]) -> Iterator[tuple[VerifyStep, DiffReport | None]]:
         """A step for each deleted or edited specification. `paths` has each import before its importers."""
-        for file in self.files.deleted:
-            if file.suffix in (".pspec", ".tla") and file.is_relative_to(Path(folder).resolve()):
-                yield VerifyStep("review", shown(str(file)), "deleted: its claims are no longer checked"), None
+        found = {Path(path).resolve() for suffix in _SUFFIXES for path in files_in(folder, suffix)}
+        hidden = (old for new, old in self.files.earlier.items() if old and old != new and new not in found)
+        for file in (*self.files.deleted, *hidden):
+            if file.suffix in _SUFFIXES and file.is_relative_to(Path(folder).resolve()):
+                if file.suffix != ".py" or has_adapter(read_at(Path(folder), self.base, file)):
+                    yield VerifyStep("review", shown(str(file)), "deleted: its claims are no longer checked"), None
         reviewed: set[Path] = set()
         for path in paths:
             own = Path(path).resolve()

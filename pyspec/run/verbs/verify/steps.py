@@ -109,7 +109,8 @@ def _list_unfinished_models(result: CheckRun) -> list[str]:
 
 def _describe_failure(result: Result) -> str:
     word = "unknown" if result.exit_code == exits.BUDGET else "failed"
-    return f"{word}: {RunResult(result.outcomes).group_failures()[0][0].problem}"
+    causes = (group[0] for group in RunResult(result.outcomes).group_failures())
+    return f"{word}: {min(causes, key=lambda cause: cause.exit_code != result.exit_code).problem}"
 
 
 def prove_file(path: str, *, with_refinement: bool, has_held: bool, progress: bool) -> VerifyStep:
@@ -157,9 +158,11 @@ def _list_repairs(path: str, result: ProveRun) -> list[str]:
     return [*lines, f"to see the steps that break it: {shlex.join(['pyspec', 'prove', path])}"]
 
 
-def try_adapter(path: str, *, progress: bool) -> VerifyStep:
-    """Runs each adapter of a file, for the runs that its decorator names."""
+def try_adapter(path: str, *, progress: bool) -> VerifyStep | None:
+    """Runs each adapter of a file, for the runs that its decorator names. None if loading it shows that it has none."""
     result = _refine(path, progress)
+    if result.exit_code == exits.WRONG and "the file has no class that" in result.failures[0].problem:
+        return None
     runs = sum(one.findings.runs for one in getattr(result, "checks", ()))
     summary = f"passed: none of {plural(runs, 'run')} failed" if result.ok else _describe_failure(result)
     return summarize("test", path, result, summary)
