@@ -48,9 +48,9 @@ class Change:
         found = {Path(path).resolve() for suffix in _SUFFIXES for path in files_in(folder, suffix)}
         hidden = (old for new, old in self.files.earlier.items() if old and old != new and new not in found)
         for file in (*self.files.deleted, *hidden):
-            if file.suffix in _SUFFIXES and file.is_relative_to(Path(folder).resolve()):
-                if file.suffix != ".py" or has_adapter(read_at(Path(folder), self.base, file)):
-                    yield VerifyStep("review", shown(str(file)), "deleted: its claims are no longer checked"), None
+            was_here = file.suffix in _SUFFIXES and file.is_relative_to(Path(folder).resolve())
+            if was_here and (file.suffix != ".py" or has_adapter(read_at(Path(folder), self.base, file))):
+                yield VerifyStep("review", shown(str(file)), "deleted: its claims are no longer checked"), None
         reviewed: set[Path] = set()
         for path in paths:
             own = Path(path).resolve()
