@@ -125,7 +125,7 @@ def _pins_value(demand: Demand) -> bool:
     """Whether it is a flag, or allows only one literal value, as `len(errors) == 0` and `errors < 1` do."""
     e = demand.predicate
     sides = [*operands(e, "eq"), *operands(e, "ne")]
-    is_flag = isinstance(e, core.StateVar) or bool(operands(e, "map.at"))
+    is_flag = sum(isinstance(node, core.StateVar) for node in expressions(e)) == 1
     if isinstance(e, core.Op) and e.op in ("lt", "le", "gt", "ge"):
         most = e.args[e.op in ("lt", "le")]
         return isinstance(most, core.Lit) and most.value == (e.op in ("lt", "gt"))
