@@ -15,9 +15,15 @@ Steps = list[list[Any]]
 
 @dataclass
 class Redis:
-    """A `redis.Redis` that does not retry: a write that is sent twice takes effect twice."""
+    """A `redis.Redis`. Its retries are turned off: a write that is sent twice takes effect twice."""
 
     client: Any
+
+    def __post_init__(self) -> None:
+        from redis.backoff import NoBackoff
+        from redis.retry import Retry
+
+        self.client.set_retry(Retry(NoBackoff(), 0))
 
     def read(self, key: str) -> int | None:
         """GET."""

@@ -17,6 +17,7 @@ order = "files"
 
 [model]
 Server = ["n1", "n2", "n3"]
+skip = ["log_matching"]
 Value = 8
 BATCH = 1000
 

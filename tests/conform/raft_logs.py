@@ -12,6 +12,9 @@ node = "node"
 
 [model]
 BATCH = 2
+skip = [
+    "log_matching", "one_vote_a_term", "votes_are_of_this_term", "matches_are_of_this_term", "appends_are_of_the_log",
+]
 
 [after]
 "self.term" = "state.term"

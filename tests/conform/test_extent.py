@@ -25,6 +25,8 @@ liveness moves: eventually exists n in Node: n.noisy
 model ci: Node = 2
 """
 EVENTS = '[log]\nnode = "node"\n{log}\n[[event]]\nname = "tick"\naction = "tick"\nafter = {{ {after} }}\n'
+SKIP_LOW = '[model]\nskip = ["low"]\n'
+UNMATCHED = 'unmatched = "skip"\norder = "file"'
 TICK = {"event": "tick", "node": "a", "count": 1, "tag": "t"}
 
 
@@ -43,7 +45,7 @@ def events(log: str = "", after: str = 'count = "count"') -> str:
 
 
 def test_each_property_and_variable_is_checked_or_listed(tmp_path: Path) -> None:
-    result = validate(tmp_path, events(after='count = "count", sane = true, "low or noisy" = true'), [TICK])
+    result = validate(tmp_path, events(after='count = "count", "low or noisy" = true') + SKIP_LOW, [TICK])
     assert result.ok and [claim.claim for claim in result.checked] == ["the trace is a behaviour", "sane"]
     assert [omission.claim for omission in result.skipped] == ["low", "grows", "moves", "sane in the initial state"]
     assert result.to_json()["skipped"] == result.to_json()["traces"][0]["skipped"] != []
@@ -65,7 +67,7 @@ def test_lines_that_were_not_validated_are_counted(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "mapping", [events('unmatched = "skip"'), '[log]\nnode = "node"\nunmatched = "skip"\n[state]\ncount = "count"\n']
+    "mapping", [events(UNMATCHED), f'[log]\nnode = "node"\n{UNMATCHED}\n[state]\ncount = "count"\n']
 )
 def test_a_file_that_was_not_understood_is_no_pass(tmp_path: Path, mapping: str) -> None:
     result = validate(tmp_path, mapping, [TICK], ["event=tick node=b count=7"])
@@ -114,15 +116,9 @@ def test_assumptions_are_evaluated(tmp_path: Path, mapping: str, settings: str, 
     assert ("SKIPPED: enough" in result.text) == (exit_code == 3)
 
 
-def test_the_last_state_is_listed_if_an_invariant_is_required_before_events(tmp_path: Path) -> None:
-    mapping = '[log]\nnode = "node"\n[after]\nlow = true\n[[event]]\nname = "tick"\naction = "tick"\nobserve = "before"'
-    result = validate(tmp_path, mapping, [TICK, TICK])
-    assert result.ok and "low in the last state" in [omission.claim for omission in result.skipped]
-
-
 @pytest.mark.parametrize(
     "mapping",
-    [events(after='count = "count", noisy = "noisy"'), STATES + 'noisy = "noisy"\n'],
+    [events(after='count = "count", noisy = "noisy?"'), STATES + 'noisy = "noisy"\n'],
     ids=["events", "states"],
 )
 def test_a_comparison_that_some_lines_do_not_allow_is_listed(tmp_path: Path, mapping: str) -> None:
@@ -134,13 +130,12 @@ def test_a_comparison_that_some_lines_do_not_allow_is_listed(tmp_path: Path, map
     ("rule", "places"),
     [
         ('action = "tick"', ["sane in the initial state"]),
-        ('action = "tick"\nbefore = { sane = true }', []),
-        ('steps = ["tick+"]\nbefore = { sane = true }', ["sane between `steps`"]),
+        ('steps = ["tick+"]', ["sane in the initial state and between `steps`"]),
         ('action = "tick"\n[silent]\nactions = ["tick"]', ["sane in the initial state and after silent steps"]),
     ],
 )
 def test_the_states_that_no_event_shows_are_listed(tmp_path: Path, rule: str, places: list[str]) -> None:
-    result = validate(tmp_path, f'[log]\nnode = "node"\n[after]\nsane = true\n[[event]]\nname = "tick"\n{rule}', [TICK])
+    result = validate(tmp_path, f'[log]\nnode = "node"\n{SKIP_LOW}[[event]]\nname = "tick"\n{rule}', [TICK])
     assert result.ok and [item.claim for item in result.skipped if item.claim.startswith("sane")] == places
 
 
@@ -157,12 +152,6 @@ model ci: Node = 2
 """
     mapping = '[model]\nNode = 2\n[[event]]\nname = "fill"\naction = "fill"\nafter = { cells = "cells" }\n'
     assert validate(tmp_path, mapping, [{"event": "fill", "cells": cells}], spec=spec).exit_code == exit_code
-
-
-def test_events_after_which_an_invariant_is_not_required_are_listed(tmp_path: Path) -> None:
-    rules = '[[event]]\nname = "look"\naction = "none"\n[[event]]\nname = "tick"\naction = "tick"\nobserve = "none"'
-    result = validate(tmp_path, f'[log]\nnode = "node"\n[after]\nlow = true\n{rules}', [TICK | {"event": "look"}, TICK])
-    assert result.ok and "low after tick" in [item.claim for item in result.skipped]
 
 
 @pytest.mark.parametrize(

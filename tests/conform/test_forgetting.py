@@ -22,6 +22,8 @@ model ci: Office = 1
 MAPPING = """[log]
 keep = 1
 node = "node"
+[model]
+skip = {skipped}
 {sections}
 [[event]]
 name = "issue"
@@ -30,10 +32,10 @@ with = {{ n = "n" }}
 """
 
 
-def validate(folder: Path, numbers: list[int], guard: str = "pass", sections: str = "") -> str:
+def validate(folder: Path, numbers: list[int], guard: str = "pass", sections: str = "", skipped: str = '"few"') -> str:
     spec = folder / "tickets.pspec"
     spec.write_text(SPEC.format(guard=guard), encoding="utf-8")
-    session = make_mapping(spec, MAPPING.format(sections=sections)).session({"Office": 1})
+    session = make_mapping(spec, MAPPING.format(sections=sections, skipped=skipped)).session({"Office": 1})
     for number in numbers:
         session.feed({"event": "issue", "node": "Office1", "n": number})
     return session.finish().verdict
@@ -67,6 +69,10 @@ def test_a_guard_finds_an_old_message(wanted: str, tmp_path: Path) -> None:
 def test_a_guard_that_misses_a_dropped_message_gives_no_verdict(tmp_path: Path) -> None:
     guard = "when n < 5 or Ticket(0, from = self) in network.Ticket"
     assert validate(tmp_path, [0, 1, 2, 3, 4, 5], guard) == "unknown"
+
+
+def test_an_invariant_sees_old_messages(tmp_path: Path) -> None:
+    assert validate(tmp_path, [0, 1, 2, 3, 4, 5, 6], skipped="[]") == "rejected"
 
 
 def test_a_condition_at_the_end_sees_old_messages(tmp_path: Path) -> None:

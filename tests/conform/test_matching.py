@@ -34,6 +34,7 @@ def test_damaged_lines_get_the_same_rule_values_and_errors():
         for plan in session.plans:
             if session.kind_of(line) in plan.typed.rule.names and (values := plan.match(line)) is not None:
                 absent[plan].append({slot for slot, value in enumerate(values) if value is ABSENT})
+                plan.require_fields(line, sum(1 << slot for slot in absent[plan][-1]))
                 return plan, repr(values)
         return None
 

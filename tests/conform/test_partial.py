@@ -19,6 +19,7 @@ MODEL = """
 [model]
 Server = ["n1", "n2", "n3"]
 BATCH = 1000
+skip = ["log_matching"]
 """
 OBJECTS = f'''
 [log]

@@ -22,6 +22,7 @@ ignore = ["initial configuration", "heartbeat timeout reached"]
 
 [model]
 Server = ["n1", "n2", "n3"]
+skip = ["log_matching"]
 
 [[event]]                      # later terms that the node has heard of meanwhile are not written down
 name = "entering candidate state"

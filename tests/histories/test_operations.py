@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from pyspec import run
 from pyspec.base.diagnostics import SpecError
 from pyspec.histories.linear import MODELS, check_history, read_history
 from pyspec.histories.operations import FOREVER, Call, Recording, read_calls
@@ -208,10 +209,17 @@ def test_what_was_read_is_known_in_every_form(text: str, verdict: str, tmp_path:
     assert check_history(found, MODELS["register"]()).verdict == verdict and not found.notes
 
 
-def test_a_read_without_a_result_gets_a_note(tmp_path: Path) -> None:
-    lines = ['{"process": 0, "type": "invoke", "f": "read"}', '{"process": 0, "type": "ok", "f": "read"}']
-    (tmp_path / "history").write_text("\n".join(lines))
-    assert "have no result" in " ".join(read_history(tmp_path / "history").notes)
+@pytest.mark.parametrize(("model", "write", "read"), [("register", "write", "read"), ("set", "add", "contains")])
+@pytest.mark.parametrize(("fields", "advice"), [({"output": 2}, "if `output` holds it"), ({}, "write the type `info`")])
+def test_a_read_without_a_result_is_no_pass(tmp_path: Path, model: str, write: str, read: str, fields, advice) -> None:
+    rows = []
+    for f, returned in [(write, {}), (read, {"result": 1}), (read, fields)]:
+        rows += [{"process": 0, "type": "invoke", "f": f, "value": 1}, {"process": 0, "type": "ok", **returned}]
+    (tmp_path / "history").write_text("\n".join(map(json.dumps, rows)))
+    result = run.linearizable(tmp_path / "history", model=model)
+    assert result.verdicts == ("unknown",)
+    assert result.exit_code == 3
+    assert advice in result.skipped[0].reason
 
 
 @pytest.mark.parametrize("change", [

@@ -31,7 +31,7 @@ def history(folder: Path, *calls: tuple) -> Path:
     ("model", "blind", "telling"),
     [
         ("register", [("write", 1, "info"), ("read", None, "info")], ("read", None, "ok", None)),
-        ("register", [("write", 1, "ok"), ("read", None, "fail"), ("read", None, "ok")], ("read", None, "ok", 1)),
+        ("register", [("write", 1, "ok"), ("read", None, "fail")], ("read", None, "ok", 1)),
         ("register", [("write", 1, "ok", "OK"), ("cas", [1, 2], "info")], ("cas", [7, 8], "ok", False)),
         ("kv", [("set", 1, "ok", "OK"), ("append", "a", "ok"), ("del", None, "ok", "OK")], ("del", None, "ok", 0)),
         ("kv", [("set", 1, "ok", "OK")], ("del", None, "ok", 1)),

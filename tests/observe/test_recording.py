@@ -8,6 +8,9 @@ from pathlib import Path
 
 import pymongo
 import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from pyspec.cli.main import guarded
 from pyspec.histories.recording import Aborted, History, lists, record
@@ -39,6 +42,20 @@ def test_pymongo_on_our_replica_set(tmp_path):
         with pymongo.MongoClient(list(live.plan.clients.values()), readConcernLevel="majority") as client:
             client.admin.command("ping")
             assert linearizable(tmp_path / "history", [clients.MongoDB(client.test.registers)] * 3) == 0
+
+
+def test_a_client_of_redis_does_not_retry():
+    with redis.Redis(HOST, retry=Retry(NoBackoff(), 3)) as client:  # it never connects
+        clients.Redis(client)
+        attempts = []
+
+        def fail():
+            attempts.append(None)
+            raise redis.ConnectionError
+
+        with pytest.raises(redis.ConnectionError):
+            client.connection_pool.make_connection().retry.call_with_retry(fail, lambda error: None)
+    assert len(attempts) == 1
 
 
 class Faulty:

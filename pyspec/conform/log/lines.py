@@ -47,7 +47,7 @@ def getter(path: Any) -> Get:
     """Compiles a path to a function that reads it from a record.
 
     `a.b` is a nested field, `a.0` a list item, `len(a)` a length, `a + 1` a number with an offset, `not a` a negation,
-    and `a | b` the first field that is present. `a?` may be absent from all lines. Anything but a string is a constant,
+    and `a | b` the first field that is present. `a?` may be absent. Anything but a string is a constant,
     and so is a string after `=`.
     """
     if not isinstance(path, str):
@@ -65,6 +65,12 @@ def getter(path: Any) -> Get:
     if match := re.fullmatch(r"\s*(\S.*?)\s+([+-])\s+(\d+)\s*", path):
         return _shifted(getter(match[1]), int(match[3]) if match[2] == "+" else -int(match[3]))
     return _at(path.strip())
+
+
+def has_field(record: Record, path: str) -> bool:
+    """Whether a record has a field that a path reads, even if that is null."""
+    fields = (re.sub(r"^(\s*(not\s|len\())*|(\)|\s+[+-]\s+\d+|\s)*$", "", part) for part in path.split("|"))
+    return any(_at(name.strip())(record) is not ABSENT for name in fields)
 
 
 def _at(path: str) -> Get:

@@ -9,7 +9,7 @@ import difflib
 import math
 import re
 import tomllib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sized
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -80,6 +80,7 @@ class LogForm:
     only: tuple[tuple[str, tuple[Any, ...]], ...] = ()
     ignore: frozenset[str] = frozenset()
     order: str = "file"
+    is_order_stated: bool = False
     time: str = "time"
     slack: float = 0.0
     clock: str = "clock"
@@ -123,6 +124,16 @@ class MappingText:
     end_event: tuple[str, ...] = ()
     end_holds: tuple[str, ...] = ()
     state: tuple[tuple[str, Any], ...] = ()
+    skip: tuple[str, ...] = ()  # the properties that are not to be evaluated
+
+    def require_order(self, files: Sized) -> None:
+        """Raises SpecError if there are several files, and the mapping does not say how they belong together."""
+        if len(files) > 1 and not self.log.is_order_stated:
+            hint = (
+                'under [log], write order = "time", "clock", "interval" or "files" for the logs of one run, '
+                'or order = "file" if each is a run of its own'
+            )
+            raise error("E0822", "several logs need an `order`", self.place("[log]"), hint)
 
     def place(self, *words: str) -> Span:
         """Returns the location of the first line that has all these words."""
@@ -197,7 +208,8 @@ class _Reader:
             self.text,
             self._log(self.tables.get("log", {}), rules),
             rules,
-            model=tuple(self.tables.get("model", {}).items()),
+            model=tuple(pair for pair in self.tables.get("model", {}).items() if pair[0] != "skip"),
+            skip=self._strings(self.tables.get("model", {}), "skip"),
             names=self.tables.get("names", {}),
             fields=self._pairs(self.tables, "fields"),
             before=self._pairs(self.tables, "before"),
@@ -320,6 +332,7 @@ class _Reader:
             self.wrong(f"there is no encoding {texts['encoding']!r}, only utf-8, cp1252, ...", "encoding")
         return LogForm(
             form or "json", patterns, only=self._tests(table, "only"), ignore=ignore, order=order or "file",
+            is_order_stated="order" in table,
             slack=float(slack), keep=self._whole(table, "keep", 20_000), looks_back="@previous" in self.text,
             named=frozenset(name for rule in rules for name in rule.names),
             then=self._strings(table, "then") if "then" in table else None, **texts,

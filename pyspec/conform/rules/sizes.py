@@ -4,24 +4,25 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from pyspec.base.diagnostics import error
+from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import name_in_library
 from pyspec.conform.log.decode import NONE, mentioned
 from pyspec.conform.log.fetching import Fetcher
 from pyspec.conform.log.lines import Line, Record, getter, tester
 from pyspec.conform.log.mapping import MappingText
 from pyspec.conform.log.numerals import whole
-from pyspec.conform.rules.typed import Slot, TypedMapping
+from pyspec.conform.rules.typed import Condition, Slot, TypedMapping
 from pyspec.inference.assumptions import TraceConstants
 from pyspec.inference.bounds import (
     MOST_ENUMERATED,
     constants_in,
     evaluate_constants,
     find_bounds,
+    find_enumerated,
     pop_named_bounds,
     upper_bound,
 )
@@ -29,7 +30,7 @@ from pyspec.inference.unbounded import CAPACITY, FAR, MOST_NAMES
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.calls import recursive
-from pyspec.lang.core.walk import expressions
+from pyspec.lang.core.walk import expressions, functions_called
 from pyspec.model.data.domains import values_of
 from pyspec.model.data.recursion import MOST_DEPTH
 from pyspec.model.data.values import show
@@ -230,10 +231,34 @@ class _Sizer:
         key = repr((block.name, flaws, sorted(values.items())))
         instance = made.get(key)
         if instance is None:
-            spec = dataclasses.replace(self.spec, functions=(*self.spec.functions, *self.typed.functions))
-            instance = instantiate(spec, trace_model, values, flaws, most_elements=MOST_NAMES)
+            instance = self._instantiate(trace_model, values, flaws)
         guessed = frozenset(self.guessed)
         return Sizes(instance, key, self.renames, tuple(self.notes), trace_model, values, guessed, own_values)
+
+    def _instantiate(self, model: core.Model, values: dict[str, Any], flaws: tuple[str, ...]) -> Instance:
+        """Returns the instance with the invariants that can be evaluated in it. A flaw is meant to break them."""
+
+        def make(invariants: Collection[Condition]) -> Instance:
+            return instantiate(self.typed.make_spec(invariants), model, values, flaws, most_elements=MOST_NAMES)
+
+        def fits(invariant: Condition) -> bool:
+            try:
+                return bool(make([invariant]))
+            except SpecError:
+                return False
+
+        lifted = {name for name in self.guessed if isinstance(values[name], int) and values[name] >= FAR}
+        functions = {function.name: function for function in self.typed.known.spec.functions}
+        invariants = []
+        for invariant in () if flaws else self.typed.invariants:
+            reached = (invariant.function, *map(functions.__getitem__, functions_called(invariant.function, functions)))
+            alone = dataclasses.replace(self.spec, vars=(), actions=(), init_where=(), functions=reached)
+            if lifted.isdisjoint(find_enumerated(alone)):
+                invariants.append(invariant)
+        try:
+            return make(invariants)
+        except SpecError:
+            return make(list(filter(fits, invariants)))
 
     def _list_values(self) -> dict[str, Any]:
         return {**self.values, **{name: _override(value) for name, value in self.given.items()}}

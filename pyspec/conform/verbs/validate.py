@@ -93,6 +93,7 @@ def validate(
     covered = Coverage() if coverage else None
     results: list[TraceResult] = []
     diagnoses: list[Diagnosis | None] = []
+    loaded.text.require_order(logs)
     with ExitStack() as folders:
         for files in _inputs(_kept(logs, folders), loaded.text.log.order):
             results.append(result := loaded.validate(files, *setting, covered, recheck))

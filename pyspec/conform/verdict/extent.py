@@ -1,13 +1,13 @@
 """What the validation of one trace checked and skipped.
 
-A trace is one run, so it says nothing about the properties that its mapping does not ask for, or about the lines and
-variables that the mapping does not read. The user chose those, and so they are listed without failing the trace.
+A trace is one run, so it says nothing about liveness, or about the lines and variables that the mapping does not
+read. The user chose those, and so they are listed without failing the trace.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
@@ -18,16 +18,20 @@ from pyspec.conform.verdict.explain import Rejection
 from pyspec.inference.checker import AT_VIEWS
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions, tabulate_reads, variables_read_by_table
+from pyspec.model.instances.instance import Instance
 
 MAX_NAMES = 6  # in one entry, so that a clean pass stays short
 #: A rule that some line matched, and the slots that none of those lines had.
 UsedRule = tuple[TypedRule, set[int]]
-_OF_ONE_STATE = ("invariant", "lemma")
 
 
 def of_rejection(rejection: Rejection, events: int) -> VerdictScope:
     """The lists of a trace with an event that is not explained."""
     place = f"{rejection.file}:{rejection.line}"
+    if rejection.cause == "invariant" and not rejection.conclusive:
+        return VerdictScope(
+            (_explained(events),), (), (SkippedClaim("the invariants", f"one may be false at {place}"),)
+        )
     if rejection.conclusive:
         return VerdictScope(
             (_explained(events + 1),), (), (SkippedClaim(f"the events after {place}", "it is rejected"),)
@@ -35,48 +39,46 @@ def of_rejection(rejection: Rejection, events: int) -> VerdictScope:
     return VerdictScope((_explained(events),), (), (SkippedClaim(f"the events from {place}", "the search gave up"),))
 
 
-def of_events(typed: TypedMapping, used: Sequence[UsedRule], events: int, tally: LineTally) -> VerdictScope:
+def list_unevaluated(typed: TypedMapping, instance: Instance) -> dict[str, SkippedClaim]:
+    """The invariants that the instance of a trace lacks."""
+    present = {function.name for function in instance.spec.functions}
+    left_out = {}
+    for invariant in (invariant for invariant in typed.invariants if invariant.function.name not in present):
+        name = _original(typed.known.spec, invariant.text)
+        reason = f'it has too many cases: under [model], set its bounds, or write skip = ["{name}"]'
+        left_out[invariant.text] = SkippedClaim(
+            name, "a flaw is on" if instance.flaws else reason, bool(instance.flaws)
+        )
+    return left_out
+
+
+def of_events(
+    typed: TypedMapping,
+    used: Sequence[UsedRule],
+    events: int,
+    tally: LineTally,
+    unevaluated: Mapping[str, SkippedClaim],
+) -> VerdictScope:
     """The lists of an accepted trace whose mapping has rules for events. `events` includes the ignored ones."""
     spec = typed.known.spec
-    made = [
-        (rule, condition)
-        for rule, absent in used
-        for condition in _conditions(rule)
-        if _is_made(condition, rule, absent)
-    ]
-    required = {name for rule, condition in made if _must_hold(condition, rule) for name in _conjuncts(condition)}
-    at_end = {name for condition in typed.end for name in _conjuncts(condition)}
-    only_before = _find_only_before(used)
+    made = [condition for rule, absent in used for condition in _conditions(rule) if _is_made(condition, rule, absent)]
+    names = dict.fromkeys(_original(spec, item.text) for item in typed.invariants if item.text not in unevaluated)
     checked = [_explained(events - tally.ignored.total())]
-    unfinished: list[SkippedClaim] = []
-    unevaluated: dict[str, str] = {}
-    for prop in spec.properties:
-        if prop.kind in _OF_ONE_STATE and prop.name in required | at_end:
-            where = (
-                "at the events that the mapping names it for" if prop.name in required else "at the end of the trace"
-            )
-            if prop.name in only_before:
-                where = where.replace("at the events", "before the events")
-            if prop.name in only_before - at_end:
-                claim = f"{_original(spec, prop.name)} in the last state"
-                unfinished.append(SkippedClaim(claim, "it is required before events, and not in [end]", excused=True))
-            if prop.name in required:
-                unfinished += _list_unlogged_states(prop.name, typed, used)
-            checked.append(CheckedClaim(_original(spec, prop.name), "sampled", where))
-        elif prop.kind in _OF_ONE_STATE:
-            unevaluated[prop.name] = "an invariant is evaluated only if the mapping requires it, as in [after]"
+    checked += [CheckedClaim(name, "sampled", "after each event") for name in names]
+    listed = {*names, *(claim.claim for claim in unevaluated.values())}
     functions = tabulate_reads(spec.functions)
-    conditions = [*(condition for _, condition in made), *typed.end]
+    conditions = [*made, *typed.end]
     compared = {
         name for condition in conditions for name in variables_read_by_table(condition.function.body, functions)
     }
     skipped = [
-        *_list_properties(spec, unevaluated, {claim.claim for claim in checked}),
-        *unfinished,
+        *_list_properties(spec, typed.skipped, listed),
+        *unevaluated.values(),
+        *_list_unlogged_states(names, typed, used),
         *_list_variables(
             spec, [var.name for var in spec.vars if var.kind in ("var", "field") and not var.ghost], compared
         ),
-        *_list_unmade(typed, used, {condition.text for _, condition in made}),
+        *_list_unmade(typed, used, {condition.text for condition in made}),
         *_list_idle_rules(used),
         *_list_assignments(used),
         *_list_lines(tally, typed.text.log),
@@ -129,42 +131,15 @@ def is_trivial(condition: Condition) -> bool:
     return not any(isinstance(node, core.StateVar | core.Call) for node in nodes) and not condition.locals
 
 
-def _find_only_before(used: Sequence[UsedRule]) -> set[str]:
-    """The names that some rule requires before its steps, and not after them."""
-    names: set[str] = set()
-    for rule, absent in used:
-        for way in rule.ways:
-            before, after = (_find_required(side, rule, absent) for side in (way.before, way.after))
-            names |= before - after
-    return names
-
-
-def _list_unlogged_states(name: str, typed: TypedMapping, used: Sequence[UsedRule]) -> Iterator[SkippedClaim]:
-    """The states of the run that no event shows, for an invariant that is required at events."""
-    ways = [(way, rule, absent) for rule, absent in used for way in rule.ways]
-    places = []
-    if typed.silent or not all(name in _find_required(way.before, rule, absent) for way, rule, absent in ways):
-        places.append("in the initial state")
+def _list_unlogged_states(names: Collection[str], typed: TypedMapping, used: Sequence[UsedRule]) -> list[SkippedClaim]:
+    """The states of the run that no event shows, and in which the invariants are therefore not evaluated."""
+    places = ["in the initial state"]
     if typed.silent:
         places.append("after silent steps")
-    if any(sum(step.most for step in way.steps) > 1 for way, _, _ in ways):
+    if any(sum(step.most for step in way.steps) > 1 for rule, _ in used for way in rule.ways):
         places.append("between `steps`")
-    if places:
-        claim = f"{_original(typed.known.spec, name)} {' and '.join(places)}"
-        yield SkippedClaim(claim, "it is evaluated only at events", excused=True)
-    unnamed = [
-        rule.rule.names[0]
-        for way, rule, absent in ways
-        if way.steps and name not in _find_required((*way.before, *way.after), rule, absent)
-    ]
-    if unnamed:
-        claim = f"{_original(typed.known.spec, name)} after {_shorten(unnamed)}"
-        yield SkippedClaim(claim, "the mapping does not require it there", excused=True)
-
-
-def _find_required(conditions: Iterable[Condition], rule: TypedRule, absent: set[int]) -> set[str]:
-    required = (item for item in conditions if _is_made(item, rule, absent) and _must_hold(item, rule))
-    return {name for condition in required for name in _conjuncts(condition)}
+    claim = f"{_shorten(names)} {' and '.join(places)}"
+    return [SkippedClaim(claim, "no event shows those states", excused=True)] if names else []
 
 
 def _explained(events: int) -> CheckedClaim:
@@ -188,16 +163,6 @@ def _conditions(rule: TypedRule) -> Iterator[Condition]:
 def _is_made(condition: Condition, rule: TypedRule, absent: set[int]) -> bool:
     """Whether some line had the fields that a comparison needs."""
     return absent.isdisjoint([condition.slot, *(rule.names.get(name) for name in condition.locals)])
-
-
-def _must_hold(condition: Condition, rule: TypedRule) -> bool:
-    return condition.slot is None or rule.slots[condition.slot].path is True
-
-
-def _conjuncts(condition: Condition) -> list[str]:
-    """The names in a condition of the form `a and b`. In any other condition, an invariant may be false."""
-    names = [part.strip("() \n") for part in condition.text.split(" and ")]
-    return names if all(name.replace(".", "_").isidentifier() for name in names) else []
 
 
 def _list_properties(spec: core.Spec, reasons: Mapping[str, str], checked: set[str]) -> list[SkippedClaim]:

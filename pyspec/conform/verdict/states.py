@@ -57,27 +57,34 @@ def as_states(typed: TypedMapping) -> tuple[MappingText, core.Spec] | None:
     actions = tuple(dataclasses.replace(action, restarts=False) for action in spec.actions if action.name in listed)
     if any(action.kind == "fault" and action.role is not None for action in actions):
         return None  # inference takes a crash only at a restart line, and would reject what the mapping allows
-    return dataclasses.replace(text, state=text.after), dataclasses.replace(spec, actions=actions, properties=())
+    names = {invariant.text for invariant in typed.invariants}
+    properties = tuple(prop for prop in spec.properties if prop.name in names)
+    return dataclasses.replace(text, state=text.after), dataclasses.replace(
+        spec, actions=actions, properties=properties
+    )
 
 
 def validate_states(
-    text: MappingText,
-    spec: core.Spec,
+    typed: TypedMapping,
     files: list[str],
     setting: Setting,
     seconds: float | None,
-    declared: core.Spec | None = None,
+    form: tuple[MappingText, core.Spec] | None = None,
     recheck: bool = False,
 ) -> TraceResult:
     """Validate the files of one trace with the `[state]` of a mapping. Raises SpecError.
 
-    `declared` is the whole specification, if `spec` is only a part of it. With `recheck`, long logs are judged too.
+    `form` is from `as_states`, for a mapping with events. With `recheck`, long logs are judged too.
     """
+    declared = typed.known.spec
+    text, spec = form or (typed.text, declared)
+    kept = tuple(prop for prop in spec.properties if prop.name not in typed.skipped)
+    spec = dataclasses.replace(spec, properties=kept)
     start = time.monotonic()
     try:
         with limited(seconds):
             log = _StateLog(text, spec, files, *setting)
-            assumptions = check_assumptions(declared or spec, log.checker.instances.constants(log.guessed))
+            assumptions = check_assumptions(declared, log.checker.instances.constants(log.guessed))
             judged = recheck or not spec.messages or len(log.lines) <= MOST_JUDGED
             events, rejection, outcome = log.check(judged)
     except OutOfTime:
@@ -87,19 +94,19 @@ def validate_states(
     notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
     if rejection is None:
         checker = log.checker
-        # Without `declared` the actions are the specification's own, and not a list that the mapping chose.
-        if declared is None and (names := ", ".join(checker.unmarked_restarts)):
+        # Without `form` the actions are the specification's own, and not a list that the mapping chose.
+        if form is None and (names := ", ".join(checker.unmarked_restarts)):
             notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
-        evaluated, unevaluated = checker.evaluated, checker.unevaluated
+        evaluated, unevaluated = checker.evaluated, checker.unevaluated | typed.skipped
         warnings = (*warn_of_leaps(checker, outcome.leaps), describe_missing_keys(checker.gaps))
         notes += tuple(f"warning: {warning}" for warning in warnings if warning)
-        if declared is not None:  # the mapping allows any number of steps for a line
+        if form is not None:  # the mapping allows any number of steps for a line
             outcome.leniencies.extra_steps.clear()
         for name, reason in (list_open_properties(spec, checker.gaps) | list_unproven(checker, outcome.leaps)).items():
             if evaluated.pop(name, None):
                 unevaluated[name] = reason
         shown = events - log.tally.blank.total()
-        scope = extent.of_states(declared or spec, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
+        scope = extent.of_states(declared, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
         assumed = (*scope.assumed, *describe_then(checker, outcome.leaps), *outcome.leniencies.describe())
         scope = dataclasses.replace(scope, assumed=assumed, skipped=(*scope.skipped, *skip_durations(checker)))

@@ -11,11 +11,9 @@ from pyspec.base.words import count, duration, plural
 from pyspec.histories.linear import History, Verdict, check_history, read_history
 from pyspec.histories.linear.explain import explanation
 from pyspec.histories.linear.models import ALIASES, MODELS
-from pyspec.histories.linear.operation import UNKNOWN
 from pyspec.histories.linear.table import Table
 from pyspec.histories.linear.timeline import timeline
 from pyspec.histories.operations.formats import read_value
-from pyspec.histories.operations.tables import GETS
 from pyspec.histories.verbs.files import CheckedHistory, HistoriesRun, check_files, history_files
 from pyspec.run.reports import exits
 from pyspec.run.reports.text import OnLine
@@ -65,18 +63,25 @@ def linearizable(
 
 def _scope(history: History, verdict: Verdict, initial: str | None) -> VerdictScope:
     completed = [one for one in history.operations if one.outcome == "ok"]
-    if verdict.is_vacuous:
+    if verdict.is_vacuous and not verdict.unanswered:
         reason = "no completed operation returned a result that the model constrains: record reads that succeed"
         return VerdictScope(skipped=(SkippedClaim("linearizability", reason),))
     extent = f"{count(len(completed))} completed, {count(len(history.operations) - len(completed))} of unknown outcome"
     skipped = [SkippedClaim(f"key {key}" if key else "linearizability", "time ran out") for key in verdict.unknown_keys]
+    if verdict.unanswered:
+        skipped.append(SkippedClaim(plural(len(verdict.unanswered), "read"), _explain_unanswered(history, verdict)))
     checked = () if skipped else (CheckedClaim("linearizability", "exhaustive", extent),)
-    if silent := sum(one.result is UNKNOWN and one.f in GETS for one in completed):
-        skipped.append(SkippedClaim(plural(silent, "read"), "no result was recorded", excused=True))
     assumed = [] if initial is None else [f"the initial value is {initial[:80]}"]
     if history.failed:
         assumed.append("operations that failed had no effect")
     return VerdictScope(checked, tuple(assumed), tuple(skipped))
+
+
+def _explain_unanswered(history: History, verdict: Verdict) -> str:
+    problem = f"no `result` or `value` was recorded, first for the call in line {verdict.unanswered[0].line}"
+    if history.unread_fields:
+        return f"{problem}; if `{'` or `'.join(history.unread_fields)}` holds it, rename that field to `result`"
+    return f"{problem}; record it, or write the type `info`"
 
 
 def _to_json(reports: list[dict[str, Any]]) -> dict[str, Any]:

@@ -209,7 +209,8 @@ def _checked(
     seen = chosen.observe(sources)
     for note in seen.notes:
         out.print(plain(unpacked.rename(note)))
-    mapping = load_mapping(chosen.spec, chosen.mapping)
+    # A real server may be set up to break an invariant. The observer's promises say which of them count, as harm.
+    mapping = load_mapping(chosen.spec, chosen.mapping).of_steps_alone()
     for trace, place in zip(observing.traces_in(seen), places):
         progress.advance(0)
         result = observing.validate(chosen, mapping, trace, seen.sizes, place, progress.seconds_left)

@@ -31,7 +31,7 @@ def explain(system: System, one: Comparison, place: Path, seconds: float | None)
             from pyspec.conform import load_mapping
 
             for trace in observing.traces_in(seen):
-                mapping = load_mapping(system.spec, system.mapping)
+                mapping = load_mapping(system.spec, system.mapping).of_steps_alone()
                 return observing.validate(system, mapping, trace, seen.sizes, place, limit)
     return None
 

@@ -1,0 +1,112 @@
+"""Evaluates the invariants after each event.
+
+The search follows only the runs in which they hold. So a trace in whose matching runs they cannot hold is rejected.
+The runs that the search has dropped are followed here, behind its window, to tell whether one of them matches too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from operator import is_
+from typing import NamedTuple
+
+from pyspec.conform.following.moments import Moment, Silent
+from pyspec.conform.following.plan import EventStep, Problems
+from pyspec.conform.log.lines import Line
+from pyspec.conform.rules.typed import Condition
+from pyspec.lang.core.walk import variables_read
+from pyspec.model.data.errors import EvaluationError
+from pyspec.model.persistent.machine import FastModel
+from pyspec.model.persistent.operators import State
+
+
+class Violation(NamedTuple):
+    """An invariant that is false in the state after a line. `explained` counts the events before that line."""
+
+    invariant: Condition
+    state: State
+    line: Line
+    explained: int
+
+
+@dataclass
+class _Compiled:
+    condition: Condition
+    holds: Callable[[State], object]
+    attributes: list[str]  # of the state, that it reads
+    true_of: list[object] | None = None  # their values when it last held
+
+
+class InvariantWatch:
+    """The invariants of one trace."""
+
+    def __init__(self, invariants: Iterable[Condition], model: FastModel, problems: Problems) -> None:
+        functions = {function.name: function for function in model.instance.spec.functions}
+        self._compiled = [
+            _Compiled(
+                invariant,
+                _as_stateful(model, invariant.function.name),
+                [model.attributes[name] for name in variables_read(functions[invariant.function.name].body, functions)],
+            )
+            for invariant in invariants
+        ]
+        self.invariants = [compiled.condition for compiled in self._compiled]
+        self._problems = problems
+        self._has_dropped = False
+        #: The latest state of each dropped run that still matches, with its first violation.
+        self._dropped: dict[State, Violation] = {}
+
+    def guard(self, step: EventStep) -> EventStep:
+        """Returns the step without its outcomes in which an invariant is false."""
+        if not self._compiled:
+            return step
+        return lambda state, values: (after for after in step(state, values) if self._find_false(after) is None)
+
+    def _find_false(self, state: State) -> Condition | None:
+        for invariant in self._compiled:
+            values = [getattr(state, attribute) for attribute in invariant.attributes]
+            if invariant.true_of is not None and all(map(is_, values, invariant.true_of)):
+                continue
+            try:
+                if invariant.holds(state):
+                    invariant.true_of = values
+                    continue
+            except EvaluationError as wrong:
+                self._problems.found.append(wrong)
+            self._has_dropped = True
+            return invariant.condition
+        return None
+
+    def follow(self, moment: Moment, silent: Silent, width: int) -> None:
+        """Takes the dropped runs through an event on which the search will not go back."""
+        if self._has_dropped:
+            self._dropped = self._advance(self._dropped, moment, silent, width)
+
+    def find_violation(self, moments: Iterable[Moment], silent: Silent, width: int) -> Violation | None:
+        """Returns the violation of a dropped run that also matches the remaining events, if there is one."""
+        dropped = self._dropped
+        for moment in moments if self._has_dropped else ():
+            dropped = self._advance(dropped, moment, silent, width)
+        return next(iter(dropped.values()), None)
+
+    def _advance(
+        self, dropped: dict[State, Violation], moment: Moment, silent: Silent, width: int
+    ) -> dict[State, Violation]:
+        event = moment.event
+        # With more runs than the search itself may follow, the doubt stands.
+        if event.plan is None or len(dropped) > width:
+            return dropped
+        for _ in range(moment.silent):
+            dropped = {after: first for state, first in dropped.items() for after in silent.steps(state)} | dropped
+        step = event.plan.unguarded
+        following = {after: first for state, first in dropped.items() for after in step(state, event.values)}
+        for after in (after for state in (*moment.states, *moment.aside) for after in step(state, event.values)):
+            if after not in following and (invariant := self._find_false(after)):
+                following[after] = Violation(invariant, after, event.line, sum(moment.cut))
+        return following
+
+
+def _as_stateful(model: FastModel, name: str) -> Callable[[State], object]:
+    function = model.function(name)
+    return function if name in model.stateful else lambda state: function()
