@@ -32,6 +32,16 @@ class Model(Protocol):
         """Whether there is such an operation."""
 
 
+def can_run(order: Iterable[Operation], model: Model) -> bool:
+    """Whether a model allows the operations in this order."""
+    states: list[Any] = [model.initial()]
+    for one in order:
+        states = list(dict.fromkeys(after for state in states for after in model.step(state, one)))
+        if not states:
+            return False
+    return True
+
+
 def freeze(value: Any) -> Hashable:
     """Converts a value to a hashable one."""
     if isinstance(value, list | tuple):
@@ -54,6 +64,14 @@ def seen(result: Any, value: Any) -> bool:
 
 class Unclear(Exception):
     """A fast algorithm does not apply to these operations."""
+
+
+class Contradiction(Exception):
+    """Operations that have no linearization, so that a history with them has none."""
+
+    def __init__(self, *core: Operation) -> None:
+        super().__init__()
+        self.core = core
 
 
 def same(value: Any) -> Hashable:
@@ -173,6 +191,14 @@ class Table:
     def step(self, state: Any, operation: Operation) -> Iterable[State]:
         """The states after an operation."""
         return self.rules[operation.f](state, operation)
+
+    def divide(self, key: Hashable, operations: list[Operation]) -> Mapping[Hashable, list[Operation]]:
+        """Splits the operations on a key further, if parts of its state are independent."""
+        return {key: operations}
+
+    def allows(self, order: Iterable[Operation]) -> bool:
+        """Whether the operations can run in this order."""
+        return can_run(order, self)
 
     def alike(self, operation: Operation) -> tuple[Hashable, ...]:
         """Returns a key that is equal for operations with the same effect on every state."""
