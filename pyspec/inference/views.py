@@ -7,10 +7,12 @@ import difflib
 import enum
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass
+from operator import is_
 from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.inference.bounds import constants_in, upper_bound
+from pyspec.inference.copies import copied, extends, is_same
 from pyspec.inference.flat import record
 from pyspec.inference.gaps import ViewGap, find_gaps
 from pyspec.inference.patterns import Partial, Pattern, is_exact
@@ -149,24 +151,25 @@ class Views:
     def snapshot(self, node: str, view: object) -> View:
         """Validate and copy a view. An unchanged view gives the same object. Raises SpecError."""
         known = self._whole.get(node)
-        if known is not None and known[0] == view:
+        if known is not None and is_same(known[0], view):
             return known[1]
         if not isinstance(view, Mapping):
             message = f"the view of {node} is a {type(view).__name__}"
             raise error("E0837", message, hint="return a dict from variables of the specification to their values")
         last = self._last[node]
         for name, value in view.items():
-            if name not in last or last[name][0] != value:
+            old, before = last.get(name, (None, None))
+            if before is None or not is_same(old, value):
+                shown = self._shown(node, name, value, extends(value, old))
                 # The copy is for the next comparison: the program may change its own object in place.
-                old: Any = last[name][0] if name in last else None
-                extends = _extends(value, old)
-                shown = self._shown(node, name, value, extends)
-                last[name] = (old + _copy_value(value[len(old) :]) if extends else _copy_value(value), shown)
+                last[name] = (_copy_value(value, old), before if before is not None and before == shown else shown)
         made = tuple([last[name][1] for name in view])
+        if known is not None and len(made) == len(known[1]) and all(map(is_, made, known[1])):
+            made = known[1]
         self._whole[node] = ({name: last[name][0] for name in view}, made)
         return made
 
-    def _shown(self, node: str, name: str, value: object, extends: bool) -> Shown:
+    def _shown(self, node: str, name: str, value: object, has_grown: bool) -> Shown:
         known = self._last[node].get(name)
         if known is None:
             var, keyed = self._variable(node, name)
@@ -179,7 +182,7 @@ class Views:
         if self._spec.origin is not None:
             value = self._spec.origin.from_python(var.name, value, of_one_key=keyed)
         try:
-            if known is not None and isinstance(of, ty.Seq) and extends:
+            if known is not None and isinstance(of, ty.Seq) and has_grown:
                 pattern = self._decoder.extended(known[1], value, of)
             else:
                 pattern = self._decoder.decode(value, of)
@@ -226,27 +229,10 @@ def _keys_named(node: str, instance: Instance) -> dict[str, Any]:
     return {name: key for name, of in maps for key in values_of(of) if spec.origin.show(key, of, spec) in names}
 
 
-_IMMUTABLE = frozenset({int, str, bool, float, bytes, type(None), type(...)})
-
-
-def _extends(value: object, old: object) -> bool:
-    return type(value) is list and type(old) is list and value[: len(old)] == old
-
-
-def _copy_value(value: Any) -> object:
-    """Return a copy that later changes of the program's data do not reach."""
-    kind = type(value)
-    if kind in _IMMUTABLE:
-        return value
-    if kind is list or kind is tuple:
-        return kind([item if type(item) in _IMMUTABLE else _copy_value(item) for item in value])
-    if kind is dict:
-        return {key: item if type(item) in _IMMUTABLE else _copy_value(item) for key, item in value.items()}
-    if kind is set and _IMMUTABLE.issuperset(map(type, value)):
-        return set(value)
+def _copy_value(value: object, earlier: object) -> object:
     try:
-        return copy.deepcopy(value)
-    except (TypeError, copy.Error):
+        return copied(value, earlier)
+    except (TypeError, RecursionError, copy.Error):
         return object()  # equal to nothing, so the value is decoded each time
 
 

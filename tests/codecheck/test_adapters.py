@@ -11,7 +11,7 @@ import pytest
 import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck.adapter import prepare
-from pyspec.codecheck.recording.views import copied
+from pyspec.inference.copies import copied
 from tests.codecheck.conftest import LATCH, checked, error_of, line_of
 from tests.codecheck.latch import Latch, adapter
 

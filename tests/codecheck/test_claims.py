@@ -22,6 +22,7 @@ from pyspec.codecheck.reporting.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.searching.search import prepared
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
+from pyspec.inference.copies import copied
 from tests.codecheck.conftest import LATCH, checked, error_of, plain
 from tests.codecheck.latch import adapter
 
@@ -337,7 +338,7 @@ LONG = list(range(40))
     ],
 )
 def test_a_chart_shows_the_part_of_a_value_that_changed(old, new, parts):
-    assert describe_change("v", old, new) == parts
+    assert describe_change("v", copied(old), copied(new)) == parts
 
 
 def test_a_chart_shows_the_part_of_a_long_text_that_matters():

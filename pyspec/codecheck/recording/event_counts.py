@@ -11,8 +11,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from pyspec.codecheck.recording.arrivals import StepInput, WireContents
-from pyspec.codecheck.recording.views import View, copied
+from pyspec.codecheck.recording.views import View
 from pyspec.inference import Observation
+from pyspec.inference.copies import copied, is_same
 from pyspec.sim import Simulation, Step
 
 _NO_INPUT = StepInput()
@@ -21,7 +22,7 @@ _NO_INPUT = StepInput()
 def _copy_changed(view: Mapping[Any, Any], earlier: View) -> View:
     """Returns a copy of a view that shares with an earlier copy what has not changed."""
     return {
-        name: earlier[name] if name in earlier and earlier[name] == value else copied(value, earlier.get(name))
+        name: earlier[name] if name in earlier and is_same(earlier[name], value) else copied(value, earlier.get(name))
         for name, value in view.items()
     }
 
@@ -51,7 +52,9 @@ class EventCounter:
             earlier = self._views[node] if self._latest is None else self._latest
             try:
                 shown = view(program)
-                if shown is not None and shown != earlier and (shown := _copy_changed(shown, earlier)) != earlier:
+                if shown is None or is_same(earlier, shown):
+                    return
+                if (shown := _copy_changed(shown, earlier)) != earlier:
                     self._latest = shown
                     self._runners.add(ended)
             except Exception:  # noqa: BLE001 - the user's code, on a change that is half done

@@ -43,6 +43,7 @@ from pyspec.codecheck.recording.work import WorkDone
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.unrun import LineWatch
 from pyspec.inference import Observation
+from pyspec.inference.copies import is_same
 from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
 from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step
@@ -528,7 +529,7 @@ class Run(RunRecord):
     def _is_unchanged(self, node: str) -> bool:
         program = self.sim.program(node)
         try:
-            return program is not None and self._view is not None and self._view(program) == self._views[node]
+            return program is not None and self._view is not None and is_same(self._views[node], self._view(program))
         except Exception:  # noqa: BLE001 - the user's code, on a change that is half done
             return False
 
@@ -551,7 +552,7 @@ class Run(RunRecord):
             has_threads and self.sim.is_midway(node, stalls=False)
         ):  # it took a lock that a thread holds
             return None, None, None
-        if new == old and node in self._snapshots:
+        if is_same(old, new) and node in self._snapshots:
             return self._snapshots[node], None, None
         if self.keyed is not None:
             return self._record_keys(step, self.keyed.read(node, new))

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.codecheck.recording.views import View, copy_changes
+from pyspec.inference.copies import is_same
 from pyspec.inference.keys import Unlisted
 
 METHOD = "view_by_key"
@@ -49,7 +50,7 @@ class KeyedViews:
             raise error("E0874", message, self._place, "return a dict with a view for each key")
         listed = self._listed[node]
         changes = {}
-        for key in [key for key, view in views.items() if listed.get(key, Unlisted.KEY) != view]:
+        for key in [key for key, view in views.items() if not is_same(listed.get(key, Unlisted.KEY), view)]:
             if change := self._read_key(node, key, views[key]):
                 changes[require_key(key, self._place)] = change
         if len(listed) > len(views):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -12,7 +13,6 @@ from pyspec.base.source import Span
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.recording.keyed_views import require_key
 from pyspec.codecheck.recording.record import RunRecord
-from pyspec.codecheck.recording.views import copied
 from pyspec.inference.observations import ClientRequest
 from pyspec.lang.core.action_names import declared_name
 
@@ -35,7 +35,7 @@ class RequestReader:
 
     def note(self, action: object, arguments: Sequence[object], key: object, at: object, place: Span) -> None:
         """Notes one use."""
-        self._asked.append(_Asked(action, copied(arguments), key, at, place))
+        self._asked.append(_Asked(action, copy.deepcopy(arguments), key, at, place))
 
     def take(self, node: str) -> tuple[ClientRequest, ...]:
         """Returns the requests of the step that a node has just ended. Raises SpecError."""

@@ -15,7 +15,7 @@ from typing import Any
 from pyspec.base.user_modules import is_user_module
 from pyspec.codecheck.adapter import METHODS
 from pyspec.codecheck.recording.tracing import SourceLine, read_attributes
-from pyspec.codecheck.recording.views import ATOMS
+from pyspec.inference.copies import ATOMS
 from pyspec.sim.process import CURRENT
 from pyspec.sim.program_files import is_program_file
 

@@ -10,7 +10,7 @@ from types import FrameType, GetSetDescriptorType
 from typing import Any, NamedTuple
 
 from pyspec.base.code_owners import find_owner
-from pyspec.codecheck.recording.views import ATOMS
+from pyspec.inference.copies import ATOMS
 from pyspec.sim.cleanup import trace_nothing
 from pyspec.sim.host import Node
 from pyspec.sim.process import CURRENT

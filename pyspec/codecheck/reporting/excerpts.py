@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import dataclasses
 import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from enum import Enum
 from typing import Any
+
+from pyspec.inference.copies import ObjectCopy
 
 WIDTH = 72  # of a value, or of one line of a message
 MESSAGE_LINES = 3
@@ -37,10 +38,10 @@ def _find_changes(path: str, old: Any, new: Any) -> Iterator[str]:
                 yield f"{path} {sign}= {_shorten(_format_value(members), 0, WIDTH)}"
     elif isinstance(new, list | tuple):
         yield from _find_changed_items(path, old, new)
-    elif dataclasses.is_dataclass(new):
-        for name in (field.name for field in dataclasses.fields(new)):
-            if getattr(old, name) != getattr(new, name):
-                yield from _find_changes(f"{path}.{name}", getattr(old, name), getattr(new, name))
+    elif isinstance(new, ObjectCopy) and old.fields.keys() == new.fields.keys():
+        for name, item in new.fields.items():
+            if old.fields[name] != item:
+                yield from _find_changes(f"{path}.{name}" if name else path, old.fields[name], item)
     else:
         yield f"{path} = {_shorten(text, _find_difference(_format_value(old), text), WIDTH)}"
 

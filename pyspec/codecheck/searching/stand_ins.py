@@ -13,6 +13,8 @@ from enum import Enum
 from functools import cache
 from typing import Any
 
+from pyspec.inference.copies import ObjectCopy
+
 _ADDRESS = re.compile(r" at 0x[0-9a-f]+")
 
 
@@ -27,6 +29,8 @@ class _StandInPickler(pickle.Pickler):
     def reducer_override(self, value: Any) -> Any:
         kind = type(value)
         if value is ... or value is _Printed or value is _make_member or value is _make_record:
+            return NotImplemented
+        if value is ObjectCopy or kind is ObjectCopy:
             return NotImplemented
         if issubclass(kind, Enum) and (value.name or "").isidentifier():
             return _make_member, (kind.__name__, value.name, _print(value.value))
