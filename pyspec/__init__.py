@@ -106,7 +106,7 @@ def implements(
     `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
     is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
     Among them, `bounds=[...]` lists the constants that only keep a model finite, if the specification marks none.
-    With `then`, each event of the program is one step, and only the actions that it lists may follow in that event.
+    Each event of the program is one step, and only the actions that `then` lists may follow in that event.
     With `view_by_key(self, node)` in place of `view`, each key is an instance of the specification.
     docs/your-code.md and docs/services.md describe the rest. Wrong arguments are reported when the test runs.
     """

@@ -10,13 +10,14 @@
             assert self.lock.holder == str(state.holder)
 
 An action without a method is not driven, unless its name is in `silent`: such steps happen in the specification alone.
-Where an action has several outcomes, the code agrees if it agrees with one of them. With `try_disabled`, methods are
-also called when their action is disabled, and must then leave the state as it is.
+Where an action has several outcomes, the code agrees if it agrees with one of them. Methods are also called when
+their action is disabled, and must then leave the state as it is. `try_disabled` may limit that to some actions.
 """
 
 from __future__ import annotations
 
 import inspect
+import json
 import keyword
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -63,7 +64,7 @@ def stateful(
     *,
     model: str | None = None,
     silent: Iterable[str] = (),
-    try_disabled: bool | Iterable[str] = False,
+    try_disabled: bool | Iterable[str] = True,
     refusals: Refusals = (),
     **overrides: Any,
 ) -> Callable[[type], Any]:
@@ -85,7 +86,8 @@ def stateful(
             raise TypeError(f"no method of {user.__name__} is an action of {path}: {', '.join(loaded.actions)}")
         tried = _tried(loaded, methods, asked)
         if tried and not hasattr(user, "check"):
-            raise TypeError(f"try_disabled needs a method check(self, state) in {user.__name__}")
+            problem = f"try_disabled needs a method check(self, state) in {user.__name__}"
+            raise TypeError(f"{problem}; if the callers keep all guards, pass try_disabled=[]")
         case: Any = _machine(user, Plan(loaded, methods, quiet, tried, refusals)).TestCase
         case.__name__ = case.__qualname__ = user.__name__
         case.__module__ = user.__module__
@@ -256,7 +258,9 @@ def _machine(user: type, plan: Plan) -> type[RuleBasedStateMachine]:
                 return
             choice = data.draw(st.one_of(groups), label="step")
             if choice not in moves:
+                others = sorted(plan.tried - {choice.action})
                 note(f"# {choice} is disabled: the state must not change")
+                note(f"# if its callers keep that guard, pass try_disabled={json.dumps(others)}")
             self.run.take(choice, moves.get(choice, []))
 
         def teardown(self) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -114,7 +115,18 @@ def conclude(
     if totals.failed is not None:  # before shrinking, which a file that outlives its run would mislead
         notes = earlier_runs.explain_failure(adapter, trial.schedule, has_own_state=bool(trial.reach.own_state))
     found = _explained(adapter, trial, on_shrink)
+    if found.kind in ("rejected", "unknown"):
+        notes += _suggest_followers(adapter, trial)
     return findings(adapter, totals, timescales, replace(found, reason=(*found.reason, *notes)))
+
+
+def _suggest_followers(adapter: Adapter, trial: Trial) -> list[str]:
+    """A shrunk run shows one action that `then` lacks. The whole run often needs several, so all are named at once."""
+    assert adapter.checker is not None
+    assert trial.failure is not None
+    run = execute_apart(Run(adapter, trial.schedule)).narrow(trial.failure.key)
+    then = adapter.checker.find_followers(run.compared)
+    return [] if then is None else [f"if the program is as you meant it, the whole run needs then={json.dumps(then)}"]
 
 
 def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object] | None) -> Counterexample:

@@ -8,17 +8,6 @@ from pyspec.base.scope import SkippedClaim
 from pyspec.inference.checker import Checker
 
 
-def list_unproven(checker: Checker, leaps: Mapping[str, str]) -> dict[str, str]:
-    """Return the step properties that hold only through steps for which nobody has vouched, each with the reason."""
-    return dict.fromkeys(leaps if checker.then is None else (), "it is false between two consecutive views")
-
-
-def warn_of_leaps(checker: Checker, leaps: Mapping[str, str]) -> Iterator[str]:
-    """Yield a warning for each of those."""
-    for name in list_unproven(checker, leaps):
-        yield f"{name} is false between two consecutive views, and holds only if the program took {leaps[name]}"
-
-
 def describe_then(checker: Checker, leaps: Mapping[str, str]) -> Iterator[str]:
     """Yield the lines for `assumed`."""
     if checker.then:

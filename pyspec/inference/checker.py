@@ -63,8 +63,8 @@ class Checker:
 
     `roles` gives the names of the program's nodes for each role or sort. `settings` gives sizes and constants; bounds
     that it leaves out are lifted, and its entry `bounds` may name them.
-    `rule_out` names leniencies that no run may need. With `then`, each event is one step, and only the actions that
-    it names may follow in the same event. The actions in `client_only` then also need a request of a client.
+    `rule_out` names leniencies that no run may need. Each event is one step, and only the actions that `then`
+    names may follow in the same event; with None, any may. Those in `client_only` also need a request of a client.
 
     Raises SpecError for a wrong specification, role or setting.
     """
@@ -136,7 +136,7 @@ class Checker:
 
     def _list_durable(self) -> set[str]:
         """Return the variables of which the specification says that only its own restarts may lose them."""
-        if self.unmarked_restarts:  # W0879 asks for the mark, and a pass lists what these explained
+        if self.unmarked_restarts:  # U0879 asks for the mark, and a pass lists what these explained
             return set()
         has_restarts = any(action.restarts for action in self.spec.actions)
         return {var.name for var in self.spec.vars if var.stable and (var.kind == "field" or has_restarts)}
@@ -403,6 +403,15 @@ class Checker:
             for name in _take_for(seconds, flipped)
             if self._explains(observations, index, {name: flipped[name]})
         ]
+
+    def find_followers(self, observations: Sequence[Observation]) -> list[str] | None:
+        """Return the `then` with which a whole run is explained, if the fast search finds a longer one that does."""
+        roles, settings, model = self._arguments
+        lenient = Checker(self.spec, roles, settings, model, self.flaws)
+        lenient.add_view_notes(self.view_notes)
+        outcome = lenient.check(observations, effort=0, goals=False)
+        more = outcome.leniencies.followers.difference(self.then or ())
+        return sorted({*(self.then or ()), *more}) if more and outcome.verdict == "accepted" else None
 
     def _explains(
         self,

@@ -200,6 +200,8 @@ class RunCheck:
             doubt = (f"the replay does not confirm the inferred steps: {objection}", "no verdict: other steps may fit")
             return Outcome("unknown", objection.index, doubt, steps=steps)
         first = f"{objection}, and {objection.leniency} is ruled out"
+        if objection.leniency == "unarrived_messages":
+            first = str(objection)
         if objection.unlisted:
             first = f'{objection}; if that is meant, add "{objection.unlisted}" to `then`'
         # The judge has seen one explanation. Only if the views leave no choice of states is there no better one.
@@ -215,6 +217,9 @@ class RunCheck:
             pools = {info.var for info in self._models.spec.messages}
             is_open = bool(read & self._hidden & self._stepper.written - pools)
             lines += ["with the messages that had arrived, a guard is false:", *quote(objection.guard.span)]
+        if objection.leniency == "unarrived_messages":
+            lines.append("is a duplicate counted, or the quorum too small? if one message stands for another,")
+            lines.append("  let `view_message` return that one too")
         if is_open:
             reason = (*lines, "no verdict: other steps may do without it")
             return Outcome("unknown", objection.index, (*reason, *self._advise()), steps=steps)

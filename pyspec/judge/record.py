@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, NamedTuple
 
-from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.model.data.values import Rec, Value
 from pyspec.model.persistent.values import plain
@@ -86,43 +84,24 @@ class LeniencyTally:
 
     counts: Counter[Leniency] = field(default_factory=Counter)
     examples: dict[Leniency, str] = field(default_factory=dict)
-    #: The same for the steps that no event stands for, by the name that `then` would need.
-    extra_steps: Counter[str] = field(default_factory=Counter)
-    extra_examples: dict[str, str] = field(default_factory=dict)
-    unasked: set[str] = field(default_factory=set)  # the handlers of `unasked_answers`, which `then` would need too
+    followers: set[str] = field(default_factory=set)  # without `then`: the actions that it would have to list
     explained_crashes: set[int] = field(default_factory=set)  # of one run: the observations of `steps_at_crash`
-    #: The actions and guards that needed `unarrived_messages` in an event whose messages are all known.
-    unarrived: set[tuple[str, Span]] = field(default_factory=set)
     requested: Counter[str] = field(default_factory=Counter)  # the steps for which a call has paid, by action
 
     def add(self, other: LeniencyTally) -> None:
         """Counts another run."""
         self.counts += other.counts
         self.examples = other.examples | self.examples
-        if other.unarrived and not self.unarrived:  # the case that gets a warning
-            self.examples["unarrived_messages"] = other.examples["unarrived_messages"]
-        self.extra_steps += other.extra_steps
-        self.extra_examples = other.extra_examples | self.extra_examples
-        self.unasked |= other.unasked
-        self.unarrived |= other.unarrived
+        self.followers |= other.followers
         self.requested += other.requested
 
     def describe(self) -> list[str]:
         """The lines for `assumed`."""
-        lines = [
+        return [
             f"{meaning} ({name}: {self.counts[name]:,}; as when {self.examples[name]})"
             for name, meaning in LENIENCIES.items()
             if self.counts[name]
         ]
-        if extra := self.extra_steps.most_common():
-            counts = ", ".join(f"{name} {times:,}" for name, times in extra)
-            rarest, _ = extra[-1]  # a program's habits are frequent, and its bugs rare
-            allowing = json.dumps(sorted({*self.extra_steps, *self.unasked}))
-            lines.append(
-                f"an event may stand for extra steps that nobody saw ({counts}; as when "
-                f"{self.extra_examples[rarest]}); if the program takes them, say then={allowing}, and if not, then=[]"
-            )
-        return lines
 
 
 class Objection(Exception):

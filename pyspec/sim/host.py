@@ -134,6 +134,7 @@ class Host:
         if node.dead:
             return False
         network, target = node.network, node.machines[to]
+        network.has_own_transport = True
         link = network.link(node.machine, target)
         copier, content = _freeze(message)
         # Only the node can copy a message of one of its private packages, and it may not outlive this step.

@@ -74,6 +74,7 @@ class Network:
         self._usual_latency = conditions.delay[1]
         self._links: dict[tuple[Machine, Machine], Link] = {}
         #: For each node and port to which a connection or a datagram came: whether a socket ever took one.
+        self.has_own_transport = False
         self.listened: dict[tuple[str, int], bool] = {}
         self.dialed: dict[int, set[str]] = {}  #: each "node:port" that a step addressed, if transmissions are recorded
         self.notes_lines = False  #: whether a stream keeps the line that last wrote to it

@@ -178,6 +178,11 @@ class Simulation:
         return sum((machine.effects for machine in self._machines.values()), Counter())
 
     @property
+    def has_own_transport(self) -> bool:
+        """Whether a node has used `Host.send`."""
+        return self._network.has_own_transport
+
+    @property
     def listened(self) -> dict[str, bool]:
         """For each "node:port" to which a connection or a datagram came, whether a socket ever took one."""
         return {f"{node}:{port}": is_taken for (node, port), is_taken in self._network.listened.items()}

@@ -352,7 +352,7 @@ class UploadWithoutMessages(Upload):
 class Cache:
     """The bug answers with the version of the first request."""
 
-    spec, options = REGISTER, {"roles": PAIR}
+    spec, options = REGISTER, {"roles": PAIR, "faults": {"unreliable_send": False}}
     delay = 0
 
     def start(self, me):
@@ -386,7 +386,7 @@ class CacheWithSlowAnswers(Cache):
 class Lock:
     """The bug takes the lock from its holder, as if it had expired first."""
 
-    spec, options = LOCK, {"roles": {"Producer": 2, "Consumer": 1}}
+    spec, options = LOCK, {"roles": {"Producer": 2, "Consumer": 1}, "faults": {"unreliable_send": False}}
 
     def start(self, me):
         def acquire(sender, _):

@@ -129,12 +129,12 @@ def test_a_pass_names_the_actions_that_never_ran():
     assert "blink" in " ".join(result.never_taken) and "finish" not in " ".join(result.never_taken)
 
 
-def test_a_view_that_never_changes_gets_a_warning():
+def test_a_view_that_never_changes_is_a_doubt():
     (warning,) = checked(adapter(members={"client": None})).warnings
-    assert (warning.code, warning.message) == ("W0871", "no view ever changed")
+    assert (warning.code, warning.message) == ("U0871", "no view ever changed")
 
 
-def test_a_view_that_cannot_be_wrong_gets_a_warning():
+def test_a_view_that_cannot_be_wrong_is_a_doubt():
     def client(self, node, random):
         node.lamp = not node.lamp
 

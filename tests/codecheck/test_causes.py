@@ -42,20 +42,9 @@ class Announces(CountsTwice):
         self.boxes[key]["learned"] = value
 
 
-def list_codes(findings):
-    return [warning.code for warning in findings.warnings]
-
-
 @pytest.mark.parametrize("base", [OneBox, ManyBoxes])
-@pytest.mark.parametrize("then", [[], None])
-def test_a_vote_that_is_counted_twice_gives_a_warning(base, then):
-    result = replay(adapt(base, {"program": CountsTwice}, then=then), "n1", events=DEAF)
-    assert result.verdict == "passed"
-    assert "W0891" in list_codes(result)
-
-
-def test_it_fails_if_the_adapter_asks_for_that():
-    reason = read_reason(replay(adapt(OneBox, {"program": CountsTwice}, **RULED_OUT), "n1", events=DEAF))
+def test_a_vote_that_is_counted_twice_fails(base):
+    reason = read_reason(replay(adapt(base, {"program": CountsTwice}), "n1", events=DEAF))
     assert "from=n2), which had not reached n3" in reason
     assert "when majority(" in reason
 
@@ -66,7 +55,7 @@ def test_a_correct_count_may_include_the_own_vote():
 
 def test_a_decision_without_a_name_is_only_assumed():
     result = replay(adapt(OneBox, {"program": Announces}), "n1", events=DEAF)
-    assert "W0891" not in list_codes(result)
+    assert result.verdict == "passed"
     assert any("unarrived_messages: 1" in line for line in result.scope.assumed)
 
 

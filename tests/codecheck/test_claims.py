@@ -78,11 +78,11 @@ def test_a_named_fault_without_effect_is_no_pass(faults):
 
 
 @pytest.mark.parametrize("client", [write_through_memory, write_in_c])
-@pytest.mark.parametrize(("faults", "code"), [(None, 0), (["power_loss"], 3)])
-def test_files_out_of_reach_are_named(client, faults, code):
+@pytest.mark.parametrize("faults", [None, ["power_loss"]])
+def test_files_out_of_reach_are_named(client, faults):
     result = checked(plain({"client": client}, faults=faults))
-    assert exit_code(result) == code and not {"power_loss", "crash_in_write"} & set(result.faults)
-    assert [warning.code for warning in result.warnings if "reach state" in warning.message] == ["W0876"]
+    assert exit_code(result) == 3 and not {"power_loss", "crash_in_write"} & set(result.faults)
+    assert [warning.code for warning in result.warnings if "reach state" in warning.message] == ["U0876"]
 
 
 def test_state_outside_the_folder_is_named_and_a_log_is_not(tmp_path):

@@ -1,4 +1,4 @@
-"""One event is one step: with `then`, and what a pass says without it."""
+"""One event is one step, and `then` names what may follow it."""
 
 import pytest
 
@@ -22,7 +22,6 @@ from tests.codecheck.event_programs import (
     Rooms,
     Seats,
     TallyOverTcp,
-    Upload,
     UploadCountedEarly,
     save,
     spawn,
@@ -35,7 +34,7 @@ def adapt(tmp_path, monkeypatch):
 
     def make(program, faulty=True, spec=None, **options):
         (tmp_path / "mine.pspec").write_text(spec or program.spec)
-        options = {"timescale": 1, "steps": 150, **program.options, **options}
+        options = {"timescale": 1, "steps": 150, "client_only": [], **program.options, **options}
         return pyspec.implements(tmp_path / "mine.pspec", **options)(type("Mine", (program,), {"faulty": faulty}))
 
     return make
@@ -53,14 +52,13 @@ def test_a_faulty_program_is_rejected(adapt, program):
     assert checked(adapt(program, then=[]), 20).counterexample.kind == "rejected"
 
 
-@pytest.mark.parametrize("then", [None, []])
-def test_a_crash_may_cut_short_a_stalled_thread_that_has_restored_the_view(adapt, then):
+def test_a_crash_may_cut_short_a_stalled_thread_that_has_restored_the_view(adapt):
     class Rebooked(Rooms):
         def client(self, me, random):
             for guest in (None, "bob") if me.state["holder"] else ("bob",):
                 spawn(self.serve, me, guest)
 
-    adapter = prepared(adapt(Rebooked, faulty=False, then=then))
+    adapter = prepared(adapt(Rebooked, faulty=False))
     events = (
         Event(1, "client", ("n1", 0)),
         Event(2, "preemption", (0.1,)),
@@ -99,11 +97,9 @@ def test_the_advised_then_allows_the_run(adapt, program, name):
     assert checked(adapt(program, then=[name]), 6).verdict == "passed"
 
 
-@pytest.mark.parametrize("faulty", [False, True])
-def test_without_then_what_explains_a_torn_write_is_an_extra_step(adapt, faulty):
-    result = checked(adapt(HitsWithReset, faulty), 20)
-    assert result.verdict == "passed"
-    assert any("inside a write" in line and 'then=["reset"]' in line for line in result.scope.assumed) == faulty
+def test_an_action_does_not_explain_a_torn_write(adapt):
+    assert checked(adapt(HitsWithReset, faulty=False), 20).verdict == "passed"
+    assert checked(adapt(HitsWithReset), 20).counterexample.reason[0].endswith("as if it had taken reset")
 
 
 def test_a_later_loss_is_not_blamed_on_a_crash_that_kept_the_first_of_two_writes(adapt):
@@ -132,36 +128,14 @@ def test_a_restart_may_finish_a_request_that_was_written_ahead(adapt):
     assert result.verdict == "passed" and any("steps_at_crash" in line for line in result.scope.assumed)
 
 
-@pytest.mark.parametrize("program", [Upload, UploadCountedEarly])
-def test_without_then_a_part_of_a_message_is_an_extra_step(adapt, program):
-    result = checked(adapt(program), 3)
-    assert result.verdict == "passed" and any('then=["on_Add"]' in line for line in result.scope.assumed)
-
-
 def test_a_rejection_says_that_a_write_counted_as_one_message(adapt):
     undivided = type("Undivided", (TallyOverTcp,), {"view_message": None})
-    assert "`view_message`" in checked(adapt(undivided, faulty=False, then=[])).counterexample.reason[-1]
+    assert "`view_message`" in "".join(checked(adapt(undivided, faulty=False)).counterexample.reason)
 
 
-def test_a_lost_message_explains_nothing_even_without_then(adapt):
-    assert checked(adapt(Feed)).verdict == "failed"
-
-
-def test_without_then_nothing_is_invented_in_silence(adapt):
-    result = checked(adapt(Rooms, faults=[]))
-    (assumed,) = result.scope.assumed
-    assert result.verdict == "passed" and "leave(n1), then book(n1" in assumed and 'then=["book"]' in assumed
-    assert "never_taken_over" in {claim.claim for claim in result.scope.skipped} - {
-        c.claim for c in result.scope.checked
-    }
-    assert "W0886" in [warning.code for warning in result.warnings]
-    assert not any("more variables" in warning.hint for warning in result.warnings)
-    assert not checked(adapt(Rooms, faulty=False, faults=[])).scope.assumed
-
-
-def test_without_then_missing_keys_get_a_warning(adapt):
-    (warning,) = [warning for warning in checked(adapt(Seats)).warnings if warning.code == "W0887"]
-    assert "missing from taken" in warning.message
+@pytest.mark.parametrize("program", [Rooms, Seats])
+def test_one_event_is_one_step_by_default(adapt, program):
+    assert checked(adapt(program)).verdict == "failed"
 
 
 def test_a_constant_called_then_is_still_set(adapt):

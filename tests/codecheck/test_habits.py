@@ -56,7 +56,7 @@ def test_lines_and_assertions_that_never_ran_are_named():
 
     result = checked(plain({"client": client, "check": check}), 3)
     assert [line.text for line in result.never_ran] == ['return "sold out"', "assert not name"]
-    assert [(warning.code, line_of(warning)) for warning in result.warnings] == [("W0888", "assert not name")]
+    assert [(warning.code, line_of(warning)) for warning in result.warnings] == [("U0888", "assert not name")]
     assert any("sold out" in claim.claim for claim in result.scope.skipped)
 
 
@@ -81,8 +81,8 @@ def test_an_assertion_that_only_a_late_run_reaches_has_run():
     assert not checked(plain({"finish": finish}), 24).never_ran
 
 
-@pytest.mark.parametrize(("seconds", "codes"), [(1, []), (1e6, ["W0889"])])
-def test_calls_that_never_return_get_a_warning_with_a_schedule(seconds, codes):
+@pytest.mark.parametrize(("seconds", "codes"), [(1, []), (1e6, ["U0889"])])
+def test_calls_that_never_return_are_a_doubt_with_a_schedule(seconds, codes):
     async def client(self, me, random):
         await asyncio.sleep(random.choice([0, seconds]))
 
@@ -145,7 +145,7 @@ def test_reading_another_copy_gets_a_warning(write, monkeypatch):
             assert not outer_shop.charges  # noqa: F821 - it is set above
 
     (warning,) = checked(Imported, 1).warnings
-    assert warning.code == "W0890" and "shop" in warning.message
+    assert warning.code == "U0890" and "shop" in warning.message
 
 
 @pytest.mark.parametrize("is_shared", [False, True])
@@ -190,7 +190,7 @@ def test_a_call_that_polls_for_a_thread_is_no_error(monkeypatch):
     schedule = Schedule(0, 1.0, 6.0, (Event(0.5, "client", ("n1", 0)),))
     result = campaign.replay(prepared(plain({"client": client})), schedule)
     (warning,) = result.warnings
-    assert warning.code == "W0889" and line_of(warning).startswith("while not done")
+    assert warning.code == "U0889" and line_of(warning).startswith("while not done")
 
 
 def test_a_long_check_that_makes_progress_is_no_error(monkeypatch):

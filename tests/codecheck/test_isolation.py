@@ -208,7 +208,7 @@ def test_a_pass_warns_of_times_that_were_read_before_the_simulation(refine):
                 self.started = time.time()
                 return me
     """
-    assert "W0882: adapter.BEGAN, self.due came from the real clock" in refine(source, runs=2).text
+    assert "U0882: adapter.BEGAN, self.due came from the real clock" in refine(source, runs=2).text
 
 
 def test_a_program_that_needs_a_thread_from_its_import_is_not_forked(refine):
@@ -304,7 +304,7 @@ def test_a_pass_warns_of_results_that_no_later_run_sees(refine):
             def close(self):
                 totals.append(scratch.pop())
     """
-    assert "W0884: a run ends by changing adapter.totals, which" in refine(source, runs=2).text
+    assert "U0884: a run ends by changing adapter.totals, which" in refine(source, runs=2).text
 
 
 @pytest.mark.parametrize("isolate", [True, False])

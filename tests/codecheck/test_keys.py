@@ -237,7 +237,6 @@ def test_a_key_that_no_view_shows_is_not_claimed(view):
     result = show_box_2_as(lambda box: view, program=VotesTwiceInBox2)
     assert {"refinement", "each key by itself"}.isdisjoint(claim.claim for claim in result.scope.checked)
     assert "the state of key 2" in [claim.claim for claim in result.scope.skipped]
-    assert "W0871" in [warning.code for warning in result.warnings]
 
 
 def test_messages_alone_do_not_check_the_state_of_a_key():

@@ -156,7 +156,7 @@ def consume(lock, items):
         items.get()
 
 
-@pytest.mark.parametrize(("first", "warnings"), [(leak, ["W0878"]), (overfill, ["W0878"]), (consume, [])])
+@pytest.mark.parametrize(("first", "warnings"), [(leak, ["U0878"]), (overfill, ["U0878"]), (consume, [])])
 def test_a_long_wait_for_a_lock_whose_holder_cannot_go_on_is_named(first, warnings):
     def client(self, me, random):
         shared = threading.Lock(), queue.Queue(1)
@@ -169,5 +169,5 @@ def test_a_long_wait_for_a_lock_whose_holder_cannot_go_on_is_named(first, warnin
 def test_an_action_that_only_sounds_like_a_crash_is_named(tmp_path):
     spec = tmp_path / "latch.pspec"
     spec.write_text(LATCH.read_text().replace("action blink", "action crash_and_blink"))
-    assert "W0879" in codes(checked(adapter(spec), runs=1))
-    assert "W0879" not in codes(checked(adapter(), runs=1))
+    assert "U0879" in codes(checked(adapter(spec), runs=1))
+    assert "U0879" not in codes(checked(adapter(), runs=1))

@@ -146,8 +146,8 @@ def test_a_library_may_block_in_plain_calls_that_overlap_and_not_in_a_task(write
 
 @pytest.mark.processes
 @pytest.mark.parametrize("change", ["paying.add(len(paying))", "Till.total += 1", "till.rows.append(1)"])
-@pytest.mark.parametrize(("nodes", "codes"), [(1, []), (2, ["W0880"])])
-def test_a_pass_warns_if_two_nodes_changed_an_imported_variable(write, change, nodes, codes):
+@pytest.mark.parametrize(("nodes", "codes"), [(1, []), (2, ["U0880"])])
+def test_it_is_a_doubt_if_two_nodes_changed_an_imported_variable(write, change, nodes, codes):
     write(
         ledger=f"paying = set()\nclass Till: total = 0\ntill = Till()\ntill.rows = []\ndef pay(): {change}",
         shop="from ledger import pay",

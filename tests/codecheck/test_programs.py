@@ -196,11 +196,3 @@ def test_the_report_names_what_a_power_loss_undid(synced, lost):
     cls = gossip({"start": start, "client": client, "finish": None}, nodes=1, faults=["power_loss"])
     *_, head, line = checked(cls, 20).counterexample.reason
     assert head.startswith("the power loss at n1") and line.startswith(f"  {lost}")
-
-
-def test_a_coroutine_that_is_never_awaited_is_a_warning():
-    def client(self, node, random):
-        asyncio.sleep(1)
-
-    (warning,) = checked(gossip({"client": client}), 2).warnings
-    assert warning.message.startswith("coroutine 'sleep' was never awaited") and line_of(warning) == "asyncio.sleep(1)"

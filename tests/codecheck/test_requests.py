@@ -166,13 +166,6 @@ def test_an_action_that_never_ran_is_skipped():
     assert "calls for learn" in [claim.claim for claim in result.scope.skipped]
 
 
-@pytest.mark.parametrize(("name", "is_named"), [("twice", True), ("at once", False)])
-def test_without_client_only_a_pass_names_what_also_ran_without_a_call(name, is_named, monkeypatch):
-    monkeypatch.setattr(pyspec, "asks_for", lambda *_: None)
-    assumed = replay(with_client((ALLOWED | FORBIDDEN)[name], client_only=[]), "n1").scope.assumed
-    assert any("without a call (ask 1)" in line for line in assumed) == is_named
-
-
 @pytest.mark.parametrize(
     ("base", "arguments", "options", "message"),
     [
@@ -189,12 +182,9 @@ def test_a_wrong_request_is_an_error(base, arguments, options, message):
         replay(with_client(lambda node: pyspec.asks_for(*arguments, **options), base), "n1")
 
 
-@pytest.mark.parametrize(
-    ("options", "message"), [({"then": None}, "needs then="), ({"client_only": ["on_Ask"]}, "no action 'on_Ask'")]
-)
-def test_a_wrong_client_only_is_an_error(options, message):
-    with pytest.raises(SpecError, match=message):
-        checked(with_client(forward, **options))
+def test_a_wrong_client_only_is_an_error():
+    with pytest.raises(SpecError, match="no action 'on_Ask'"):
+        checked(with_client(forward, client_only=["on_Ask"]))
 
 
 def test_it_cannot_be_called_outside_a_run():

@@ -51,7 +51,7 @@ def test_a_flaw_that_another_action_explains_is_not_exposed(spec):
     spec.write_text(
         spec.read_text().replace("    action order(", "    action clear:\n        latest = 0\n\n    action order(")
     )
-    result = checked(orders({}, spec, faults=LATE, steps=60), 16)
+    result = checked(orders({}, spec, faults=LATE, steps=60, then=["clear", "on_Receipt"]), 16)
     assert "takes_any" in result.unexposed_flaws and not result.guards_never_false
 
 

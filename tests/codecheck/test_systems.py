@@ -71,7 +71,6 @@ def test_an_example_passes(load_example, program, runs):
     result = checked(load_example(program), runs)
     assert result.verdict == "passed", result.counterexample
     assert GUARANTEES[program] in {claim.claim for claim in result.scope.checked}
-    assert "W0891" not in [warning.code for warning in result.warnings]
 
 
 @pytest.mark.parametrize("runs", [1, pytest.param(100, marks=pytest.mark.slow)])

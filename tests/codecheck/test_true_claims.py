@@ -69,7 +69,9 @@ def test_a_property_over_open_values_is_skipped(tmp_path, item, flags, unchecked
             return {"items": items, "flags": flags}
 
     found = checked(Program, 1)
-    assert found.verdict == "passed" and list_unchecked(found.scope) == set(found.not_evaluated) == unchecked
+    assert [warning.code for warning in found.warnings] == (["U0887"] if flags == {0: True} else [])
+    assert found.verdict == ("unknown" if found.warnings else "passed")
+    assert list_unchecked(found.scope) == set(found.not_evaluated) == unchecked
 
 
 def test_a_log_of_states_names_its_open_values_and_its_leniencies(tmp_path):
@@ -87,7 +89,9 @@ def test_a_log_of_states_names_its_open_values_and_its_leniencies(tmp_path):
 def make_mint(tmp_path, start_mint):
     (tmp_path / "serials.pspec").write_text(SERIALS)
 
-    @pyspec.implements(tmp_path / "serials.pspec", roles={"Mint": 1, "Purse": 1}, timescale=1)
+    @pyspec.implements(
+        tmp_path / "serials.pspec", roles={"Mint": 1, "Purse": 1}, timescale=1, faults={"unreliable_send": False}
+    )
     class Program:
         def start(self, me):
             if me.role == "Mint":
@@ -138,7 +142,7 @@ def keep_in_adapter(adapter, me):
 @pytest.mark.parametrize("keep", [keep_in_file, keep_in_mapped_file, keep_in_adapter])
 def test_a_missing_sync_is_exposed_only_on_the_simulated_disk(tmp_path, keep):
     found = checked(make_mint(tmp_path, keep), 20)
-    assert found.verdict == "passed"
+    assert found.verdict == ("unknown" if keep is keep_in_mapped_file else "passed"), found.warnings
     assert found.exposed_flaws == (("not_synced",) if keep is keep_in_file else ())
 
 

@@ -74,7 +74,8 @@ class ManyBoxes(OneBox):
 
 def adapt(base, members=(), **options):
     """Returns an adapter with other methods or options."""
-    options = {"Value": ["x", "y"], "then": [], "timescale": 1, "faults": {"crash": False}, "steps": 150, **options}
+    faults = {"crash": False, "unreliable_send": False}
+    options = {"Value": ["x", "y"], "timescale": 1, "faults": faults, "steps": 150, **options}
     return pyspec.implements(VOTES, **options)(type("Voting", (base,), dict(members)))
 
 

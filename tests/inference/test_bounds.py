@@ -140,9 +140,9 @@ def test_a_bound_that_is_enumerated_and_computed_with_grows_only_with_events(spe
 def test_a_mark_in_an_imported_file_leaves_the_guess_to_the_importer(spec):
     spec.with_name("rounds.pspec").write_text("module rounds\nbound ROUNDS: int = 2\n")
     spec.write_text(write().replace("const ROUNDS: int = 2\n", "").replace("\n", "\nimport rounds\n", 1))
-    has_failed, scope = run_states(spec, {}, [*TURNS, (5, 4)])
-    extra_steps, guess = scope.assumed
-    assert not has_failed and "extra steps" in extra_steps and "LIMIT" in guess
+    has_failed, scope = run_states(spec, {}, [*TURNS, *((x, 4) for x in range(1, 6))])
+    (guess,) = scope.assumed
+    assert not has_failed and "LIMIT" in guess
 
 
 def test_a_program_that_obeys_a_limit_in_some_runs_only_is_no_pass(spec):

@@ -146,7 +146,7 @@ def test_a_capacity_excuses_only_a_view_that_exceeds_it(tmp_path, last, verdict)
 
 @pytest.mark.parametrize(
     ("then", "code", "text"),
-    [("", 0, "skipped: never_taken_over"), ("then = []", 1, "holder == none is false"), ('then = "book"', 0, "(then)")],
+    [("", 1, "holder == none is false"), ("then = []", 1, "holder == none is false"), ('then = "book"', 0, "(then)")],
 )
 def test_a_log_of_states_follows_the_same_rules(tmp_path, then, code, text):
     (tmp_path / "rooms.pspec").write_text(ROOMS)

@@ -178,7 +178,7 @@ def test_the_runs_see_what_fixtures_patch(tmp_path, top, program):
     (tmp_path / "conftest.py").write_text(CONFTEST)
     (tmp_path / "test_shop.py").write_text(SEES_ALL.format(top=top, program=program))
     output = run_pytest(tmp_path)
-    assert "1 passed" in output, output
+    assert "unknown: no run failed" in output, output
     missed = {part.partition(":")[0] for part in output.split("a fixture's change of ")[1:]}
     assert missed == {"shop.log", "shop.sleep", "time.sleep", "socket.create_connection"}
 
@@ -272,7 +272,8 @@ def test_the_runs_see_caches_and_containers_as_fixtures_left_them_and_not_as_oth
     (tmp_path / "store.py").write_text(STORE)
     (tmp_path / "test_store.py").write_text(ONLY_FIXTURES)
     output = run_pytest(tmp_path)
-    assert "4 passed" in output, output
+    assert "3 passed" in output, output
+    assert "unknown: no run failed" in output, output
     assert {part.partition(":")[0] for part in output.split("a fixture's change of ")[1:]} == {"store.get(...)"}
 
 
@@ -305,5 +306,5 @@ class TestFaked:
 def test_a_client_is_patched_only_if_its_service_is_not_simulated(tmp_path, name):
     (tmp_path / "test_guarded.py").write_text(GUARDED)
     output = run_pytest(tmp_path, "-k", name)
-    assert "1 passed" in output, output
+    assert ("unknown: no run failed" if name == "TestSimulated" else "1 passed") in output, output
     assert ("Connection._connect: the simulator needs its own" in output) == (name == "TestSimulated")

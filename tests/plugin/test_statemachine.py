@@ -25,7 +25,7 @@ model ci: Client = 2
 def case(path: Path, broken: bool) -> Any:
     path.write_text(LOCK)
 
-    @pyspec.stateful(str(path))
+    @pyspec.stateful(str(path), try_disabled=[])
     class Lock:
         def start(self) -> None:
             self.holder: str | None = None
@@ -130,14 +130,14 @@ def test_a_handler_gets_its_node(tmp_path: Path, network: str, alias: str) -> No
         def check(self, state: Any) -> None:
             assert self.greeted == {node for node, greeted in state.Node.greeted.items() if greeted}
 
-    run(tmp_path, PING.format(network=network, alias=alias), Ping)
+    run(tmp_path, PING.format(network=network, alias=alias), Ping, try_disabled=[])
     assert calls
 
 
 def test_a_method_need_not_take_the_node_and_may_use_the_name_in_the_role(tmp_path: Path) -> None:
     calls = []
     methods = {"greet": lambda self, me, peer: None, "on_Hello": lambda self, msg: calls.append(msg)}
-    run(tmp_path, PING.format(network="set", alias=" as me"), type("Ping", (), methods))
+    run(tmp_path, PING.format(network="set", alias=" as me"), type("Ping", (), methods), try_disabled=[])
     assert calls
 
 
@@ -155,7 +155,7 @@ model ci: Node = 1
         "start_": lambda self, self_, node, lambda_: calls.add((str(self_), type(node), type(lambda_))),
         "raise_": lambda self: calls.add("raise"),
     }
-    run(tmp_path, text, type("Names", (), methods))
+    run(tmp_path, text, type("Names", (), methods), try_disabled=[])
     assert calls == {"set up", "raise", ("Node1", bool, bool)}
 
 
@@ -194,13 +194,13 @@ GUARD_IN_DOMAIN = LOCK.replace("(c: Client):\n    when holder == none", "(c in {
 
 
 @pytest.mark.parametrize("text", [LOCK, GUARD_IN_DOMAIN])
-def test_disabled_actions_are_tried_on_request(tmp_path: Path, text: str) -> None:
-    run(tmp_path, text, Stealing)
+def test_disabled_actions_are_tried(tmp_path: Path, text: str) -> None:
     run(tmp_path, text, Stealing, try_disabled=["release"])
-    run(tmp_path, text, Careful, try_disabled=True)
+    run(tmp_path, text, Careful)
     with pytest.raises(AssertionError) as caught:
-        run(tmp_path, text, Stealing, try_disabled=True)
+        run(tmp_path, text, Stealing)
     assert "is disabled" in "\n".join(caught.value.__notes__)
+    assert 'try_disabled=["release"]' in "\n".join(caught.value.__notes__)
 
 
 def test_only_a_disabled_action_may_be_refused(tmp_path: Path) -> None:
@@ -227,7 +227,7 @@ def test_numbers_that_have_left_a_parameter_set_are_tried(tmp_path: Path) -> Non
         def check(self, state: Any) -> None:
             assert self.paid + len(state.due) == 2
 
-    run(tmp_path, text, PaysTwice)
+    run(tmp_path, text, PaysTwice, try_disabled=[])
     with pytest.raises(AssertionError):
         run(tmp_path, text, PaysTwice, try_disabled=True)
 
@@ -270,5 +270,5 @@ def test_a_method_drives_every_action_of_its_name_that_has_no_method_of_its_own(
         def Client_expire(self, node: Any) -> None:
             calls.add(f"client {node}")
 
-    run(tmp_path, f"protocol s\n{roles}model ci: Client = 1, Server = 1\n", Nodes)
+    run(tmp_path, f"protocol s\n{roles}model ci: Client = 1, Server = 1\n", Nodes, try_disabled=[])
     assert calls == {"any Server1", "client Client1"}

@@ -203,11 +203,11 @@ def test_refine_warns(tmp_path):
 
 
 @pytest.mark.processes
-def test_a_test_of_a_program_warns_of_the_text_and_of_a_context_variable(pytester):
+def test_a_test_of_a_program_warns_of_the_text_and_doubts_a_context_variable(pytester):
     write_example("W0713", pytester.path)
     result = pytester.runpytest_inprocess(pytester.makepyfile(test_dial=PROGRAM), "--assert=plain", "-Wdefault")
-    assert (result.ret, result.stdout.str().count("UserWarning: W0713")) == (0, 1)
-    result.stdout.fnmatch_lines(["*W0885*TENANT*context variable*"])
+    assert (result.ret, result.stdout.str().count("UserWarning: W0713")) == (1, 1)
+    result.stdout.fnmatch_lines(["*U0885*TENANT*context variable*"])
 
 
 @pytest.fixture

@@ -13,7 +13,8 @@ class TestEtcdRaft:
 
     def view(self, node):
         self.committed = max(self.committed, node.view["commit"])
-        return node.view
+        unknown = dict.fromkeys(["n1", "n2", "n3"], ...)  # the library shows only a leader's progress of the others
+        return node.view | {"match_index": unknown | node.view["match_index"]}
 
     def view_message(self, sender, receiver, data):
         return data["view"]

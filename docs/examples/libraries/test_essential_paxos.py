@@ -40,7 +40,9 @@ class Node:
         return None if ballot == NO_BALLOT else (ballot.number - 1) * 3 + self.everyone.index(ballot.uid)
 
 
-@pyspec.implements("paxos", role="Acceptor", nodes=3, Value=["x", "y"], faults={"crash": False, "power_loss": False})
+@pyspec.implements(
+    "paxos", role="Acceptor", nodes=3, Value=["x", "y"], faults={"crash": False, "unreliable_send": True}
+)
 class TestEssentialPaxos:
     def start(self, me):
         return Node(me)

@@ -9,6 +9,8 @@ import pyspec
 RAFT = {"Value": ["any"], "BATCH": 1000} | dict.fromkeys(
     ["PIECES", "CHECK_QUORUM", "LATE_TERMS", "STORED_COMMIT"], True
 )
+# It never calls fsync, keeps its journal in a memory map, and runs on TCP.
+FAULTS = {"power_loss": False, "crash_in_write": False, "unreliable_send": False}
 
 
 class Items(SyncObj):
@@ -21,7 +23,7 @@ class Items(SyncObj):
         self.items.append(item)
 
 
-@pyspec.implements("raft", faults={"power_loss": False}, **RAFT)  # it never calls fsync
+@pyspec.implements("raft", faults=FAULTS, **RAFT)
 class TestPySyncObj:
     snapshot_after = 4  # entries; short runs must reach snapshots
 
@@ -59,11 +61,11 @@ class TestPySyncObj:
         node.add(random.randrange(10**6))
 
 
-@pyspec.implements("raft", faults={"power_loss": False}, flaws=["skips_log_check"], **RAFT)
+@pyspec.implements("raft", faults=FAULTS, flaws=["skips_log_check"], **RAFT)
 class TestPastTheFirstFinding(TestPySyncObj):
     pass
 
 
-@pyspec.implements("raft", faults={"power_loss": False}, **RAFT)
+@pyspec.implements("raft", faults=FAULTS, **RAFT)
 class TestWithoutSnapshots(TestPySyncObj):
     snapshot_after = 5000

@@ -5,7 +5,7 @@ from replica import Replica
 import pyspec
 
 
-@pyspec.implements("primary_backup.pspec", role="Node", nodes=3, Value=["x", "y"], then=[])
+@pyspec.implements("primary_backup.pspec", role="Node", nodes=3, Value=["x", "y"])
 class TestReplica:
     async def start(self, me):
         node = Replica(me.name, me.addresses, me.folder)

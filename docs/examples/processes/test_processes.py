@@ -4,7 +4,14 @@ import pyspec
 from pyspec.codecheck.processes import Command
 
 
-@pyspec.implements("../primary_backup/primary_backup.pspec", role="Node", nodes=3, Value=["x", "y"], runs=20)
+@pyspec.implements(
+    "../primary_backup/primary_backup.pspec",
+    role="Node",
+    nodes=3,
+    Value=["x", "y"],
+    faults={"unreliable_send": True},
+    runs=20,
+)
 class TestReplica:
     start = Command("node", "replica.js")
 

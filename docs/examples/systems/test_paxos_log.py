@@ -5,7 +5,7 @@ from paxos_log import Node
 import pyspec
 
 
-@pyspec.implements("paxos_nodes", Value=["x", "y"], then=[], rule_out=["unarrived_messages"])
+@pyspec.implements("paxos_nodes", Value=["x", "y"], then=[], client_only=[], rule_out=["unarrived_messages"])
 class TestPaxosLog:
     async def start(self, me):
         return await Node(me.name, me.addresses, me.folder).start()

@@ -5,7 +5,7 @@ from paxos_node import Node
 import pyspec
 
 
-@pyspec.implements("paxos_nodes", Value=["x", "y"], then=[])
+@pyspec.implements("paxos_nodes", Value=["x", "y"], then=[], client_only=[])
 class TestPaxos:
     async def start(self, me):
         return await Node(me.name, me.addresses, me.folder).start()

@@ -5,7 +5,7 @@ from redlock_node import MASTERS, Client, Master
 import pyspec
 
 
-@pyspec.implements("redlock_nodes", roles={"Master": MASTERS, "Client": 2}, then=[], timescale=1)
+@pyspec.implements("redlock_nodes", roles={"Master": MASTERS, "Client": 2}, client_only=[], timescale=1)
 class TestRedlock:
     def __init__(self):
         self.tokens = {None: None}

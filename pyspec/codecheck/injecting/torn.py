@@ -59,7 +59,7 @@ def find_torn_step(run: RunRecord, index: int, execute: Executor) -> TornStep | 
 
 
 def judge_torn_steps(run: RunRecord, execute: Executor) -> Failure | None:
-    """An action that explains a torn step is an extra step: it is rejected with `then`, and counted without."""
+    """An action that explains a torn step is an extra step, and is rejected."""
     checker, outcome = run.adapter.checker, run.outcome
     if checker is None or outcome is None or not outcome.leniencies.explained_crashes:
         return None
@@ -79,11 +79,8 @@ def judge_torn_steps(run: RunRecord, execute: Executor) -> Failure | None:
             continue
         name = declared_name(action)
         problem = f"a crash inside a write left {actor} as if it had taken {name}"
-        if checker.then is not None:
-            advice = f'save the change with one write or one rename; if that state is meant, add "{name}" to `then`'
-            return Failure("rejected", index, (problem, *torn.describe(), advice))
-        outcome.leniencies.extra_steps[name] += 1
-        outcome.leniencies.extra_examples[name] = f"{problem}, with {'; '.join(torn.describe())}"
+        advice = f'save the change with one write or one rename; if that state is meant, add "{name}" to `then`'
+        return Failure("rejected", index, (problem, *torn.describe(), advice))
     return None
 
 
@@ -91,7 +88,7 @@ def _judge_each_key(run: RunRecord, keyed: KeyedOutcome, execute: Executor) -> F
     for key, outcome in keyed.by_key.items():
         if outcome.leniencies.explained_crashes:
             narrowed = run.narrow(key)
-            narrowed.outcome = replace(outcome, leniencies=keyed.outcome.leniencies)  # which gets the extra steps
+            narrowed.outcome = replace(outcome, leniencies=keyed.outcome.leniencies)
             if failure := judge_torn_steps(narrowed, execute):
                 first, *lines = failure.reason
                 return replace(failure, reason=(f"{describe_key(key)}: {first}", *lines), key=key)

@@ -114,6 +114,7 @@ class Run(RunRecord):
         self._busy = 0
         self._exceptions = ExceptionJudge(self, self.sim, self.services)
         self._ended = False
+        self._unawaited: tuple[str, ...] = ()  # the reason for which the current step is to fail
         self._operations: dict[str, int] = {}  # on the files of each node, up to its latest step
         self._answered = -1  # the latest step in which a call of a client returned
         self._killed_idle: set[str] = set()  # the nodes that were killed between two steps, until their next step
@@ -169,11 +170,11 @@ class Run(RunRecord):
         self._check = getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
-        if self.adapter.checker is not None and self.adapter.checker.then is not None and self._view is not None:
+        if self.adapter.checker is not None and self._view is not None:
             self._events.watch_turns(self._view)
         try:
             with (
-                noting_unawaited(self.tolerated, self.adapter.place),
+                noting_unawaited(self._note_unawaited),
                 noting_logged_exceptions(self._exceptions.note_logged),
                 self.sim,
                 self.tracer or nullcontext(),
@@ -298,6 +299,14 @@ class Run(RunRecord):
         self.tolerated.update(
             list(dict.fromkeys((f"{STUCK} {one.reason}", Span(one.file, one.line, 1)) for one in waits))
         )
+
+    def _note_unawaited(self, problem: str, place: Span | None) -> None:
+        """A program that drops a coroutine has forgotten an `await`, unless it is one that a crash has left behind."""
+        has_crashed = bool(self.sent_before_crash)
+        if place is not None and not has_crashed and CURRENT.process is not None and not CURRENT.process.dead:
+            self._unawaited = self._unawaited or (problem, f"at {place.file}:{place.line}")
+        else:
+            self.tolerated[problem, place or self.adapter.place] += 1
 
     def _note_ended_workers(self) -> None:
         for node, time in self.sim.ended_workers.items():
@@ -452,6 +461,8 @@ class Run(RunRecord):
             self._exceptions.judge_logged(step)
         if self._check is not None or program is None or self._exceptions.has_new_errors:
             self._check_step(step, program)
+        if self._unawaited and self.failure is None:
+            self.failure = Failure("exception", step.index, self._unawaited)
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
             self.sim.stop()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -92,9 +92,3 @@ class ActionCauses:
         """Counts another run."""
         self.called |= other.called
         self.uncalled += other.uncalled
-
-    def describe(self, limited: set[str]) -> Iterator[str]:
-        """Yields the line for `assumed`. The `limited` actions are in `client_only`."""
-        if names := sorted(self.called.intersection(self.uncalled) - limited):
-            counts = ", ".join(f"{name} {self.uncalled[name]:,}" for name in names)
-            yield f"what a client's call does may also happen without a call ({counts}); client_only forbids that"

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 import warnings
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -16,13 +15,13 @@ UNAWAITED = re.compile(r"coroutine .* was never awaited")
 
 
 @contextmanager
-def noting_unawaited(counts: Counter[tuple[str, Span]], fallback: Span) -> Iterator[None]:
-    """Counts Python's warnings about coroutines that were never awaited, since a search discards all output."""
+def noting_unawaited(report: Callable[[str, Span | None], None]) -> Iterator[None]:
+    """Reports Python's warnings about coroutines that were never awaited, with the place if that is in the program."""
     show = warnings.showwarning
 
     def note(message: Warning | str, category: type[Warning], file: str, line: int, *more: Any) -> None:
         if found := UNAWAITED.match(str(message)):
-            counts[found[0], Span(file, line, 1) if is_program(file) else fallback] += 1
+            report(found[0], Span(file, line, 1) if is_program(file) else None)
         else:
             show(message, category, file, line, *more)
 

@@ -13,7 +13,7 @@ from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
 from pyspec.codecheck.searching.search import WATCHED, Totals
 from pyspec.codecheck.unrun import LinesRun, LineWatch, UnrunLine, list_unrun
 from pyspec.inference import Checker
-from pyspec.inference.caveats import describe_then, list_unproven, skip_durations
+from pyspec.inference.caveats import describe_then, skip_durations
 from pyspec.inference.gaps import list_open_properties
 from pyspec.lang.core.action_names import declared_name
 
@@ -51,7 +51,6 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool, weakness: s
             *_describe_fixtures(adapter, totals),
             *(describe_then(adapter.checker, totals.reach.leaps) if adapter.checker else ()),
             *totals.reach.leniencies.describe(),
-            *(totals.reach.causes.describe(_list_client_only(adapter.checker)) if adapter.checker else ()),
         ),
         (*(claim for claim in claims if isinstance(claim, SkippedClaim)), *adapter.assumptions.skipped),
     )
@@ -78,7 +77,7 @@ def list_unchecked_properties(adapter: Adapter, totals: Totals) -> dict[str, str
             reasons[name] = f"it reads {names}, which no view shows"
         elif name in left_open:
             reasons[name] = left_open[name]
-    return reasons | list_unproven(checker, totals.reach.leaps) | checker.unevaluated
+    return reasons | checker.unevaluated
 
 
 def name_files(files: list[str], most: int = MOST_FILES) -> str:
@@ -155,7 +154,8 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool, weak
     yield from skip_durations(checker)
 
 
-def _list_client_only(checker: Checker) -> set[str]:
+def list_client_only(checker: Checker) -> set[str]:
+    """Returns the actions of `client_only`, by the names that the specification gives them."""
     return {declared_name(action) for action in checker.spec.actions if action.name in checker.client_only}
 
 
@@ -164,7 +164,7 @@ def _judge_requests(checker: Checker, totals: Totals) -> Iterator[Claim]:
     if counts:
         extent = ", ".join(f"{name} {number:,}" for name, number in sorted(counts.items()))
         yield CheckedClaim("one step for each call", "sampled", extent)
-    for name in sorted(_list_client_only(checker) - counts.keys()):
+    for name in sorted(list_client_only(checker) - counts.keys()):
         yield SkippedClaim(f"calls for {name}", "no such step changed a view", excused=True)
 
 

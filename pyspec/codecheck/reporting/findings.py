@@ -10,35 +10,31 @@ from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import VerdictScope
-from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.recording.execution import LATE, STUCK, Run
 from pyspec.codecheck.recording.record import Failure, RunRecord
 from pyspec.codecheck.recording.tracing import SourceLine
 from pyspec.codecheck.recording.unhandled import LOGGED
 from pyspec.codecheck.reporting.alternatives import describe_unplayed_roles, suggest_alternative
 from pyspec.codecheck.reporting.chart import describe_service_faults, message_chart
-from pyspec.codecheck.reporting.claims import find_scope, list_unchecked_properties, name_files
+from pyspec.codecheck.reporting.claims import find_scope, list_unchecked_properties
 from pyspec.codecheck.reporting.crashes import explain_with_early_send, lost_writes, torn_step
+from pyspec.codecheck.reporting.doubts import doubt, list_doubts, list_remedies
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.searching.finished import execute_apart
-from pyspec.codecheck.searching.search import UNARRIVED, Totals
+from pyspec.codecheck.searching.search import Totals
 from pyspec.codecheck.searching.strength import list_flaws
 from pyspec.codecheck.unrun import UnrunLine, list_unrun
 from pyspec.inference import Observation
-from pyspec.inference.caveats import warn_of_leaps
-from pyspec.inference.gaps import describe_missing_keys
 from pyspec.sim.program_files import is_program_file
 
 MOST_LINES = 40
-MOST_ASSERTIONS = 2  # that get a warning each
+MOST_TOLERATED = 5  # that get a warning each
 CORRUPTIONS = 12
 CORRUPTION_TRIES = 1_000  # of the checker for a step; a failing search costs all of them
 FLAW_SECONDS, SETTING_SECONDS = 6, 3  # of CPU time, to find those that would explain a rejected step
-UNARRIVED_HINT = 'is a duplicate counted, or the quorum too small? rule_out=["unarrived_messages"] makes this a failure'
 
 
 @dataclass(frozen=True)
@@ -79,7 +75,7 @@ CodeVerdict = Literal["passed", "failed", "unknown"]
 class Findings:
     """The result of a search or a replay. The verdict is "passed", "failed" or "unknown".
 
-    It is "unknown" without a counterexample if something that was asked for was skipped.
+    It is "unknown" without a counterexample if something that was asked for was skipped, or `warnings` has a doubt.
     """
 
     verdict: CodeVerdict
@@ -108,6 +104,7 @@ class Findings:
     possibly_exposed_flaws: tuple[str, ...] = ()
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
     spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
+    remedies: tuple[str, ...] = field(default=(), kw_only=True)  # arguments of `implements` that would settle doubts
     never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
     calls_never_returned: int = field(default=0, kw_only=True)
     infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
@@ -179,62 +176,23 @@ def findings(
     checker = adapter.checker
     if checker is not None:  # workers may have read all the views
         checker.add_view_notes((totals.reach.shown, set(), totals.reach.gaps))
-    tolerated = totals.tolerated.most_common(5)
-    warnings = [
-        Diagnostic(
-            _choose_code(what),
-            f"{what} ({times:,} times)" if times > 1 else what,
-            place,
-            UNARRIVED_HINT if what.endswith(UNARRIVED) else None,
-            severity="warning",
-        )
-        for (what, place), times in tolerated
-    ]
-    schedules = [totals.tolerated_in[warning] for warning, _ in tolerated]
-    if totals.demoted is not None:
-        reason = totals.demoted.failure.reason[0] if totals.demoted.failure else "`finish` did not hold"
-        message = f"the program does not survive the demotion of a Redis master: {reason}"
-        warnings.append(Diagnostic("W0883", message, adapter.place, severity="warning"))
-        schedules.append(totals.demoted.schedule)
-    waits = totals.reach.waits
-    if found is None and waits.is_suspicious and waits.schedule is not None:
-        message = (
-            f"{plural(waits.unreturned, 'call')} never returned; one waited {waits.longest_wait:.3g} s without a fault"
-        )
-        warnings.append(Diagnostic("W0889", message, waits.place or adapter.place_of("client"), severity="warning"))
-        schedules.append(waits.schedule)
     unrun = list_unrun(adapter.cls, totals.reach.lines_run) if found is None else []
     weak = _weakness(adapter, totals) if found is None else None
-    if weak:
-        warnings.append(Diagnostic("W0871", weak[0], adapter.place_of(adapter.view_method), weak[1], "warning"))
-    if found is None:
-        warnings += _warn_of_inferred(adapter, totals)
-        warnings += _warn_of_idle_test(adapter, totals, unrun)
-    warnings += _warn_of_unreached_files(adapter, totals)
-    for name, why in totals.reach.missed_patches.items():
-        message = f"the runs do not see a fixture's change of {name}: {why}"
-        warnings.append(Diagnostic("W0885", message, adapter.place, severity="warning"))
-    if found is None and totals.reach.contested:
-        message = f"several nodes changed {name_files(sorted(totals.reach.contested))}, which processes would not share"
-        hint = "import the program only in `start`, with me.load"
-        warnings.append(Diagnostic("W0880", message, adapter.place, hint, "warning"))
-    if found is None and totals.reach.collecting_variables:
-        message = (
-            f"a run ends by changing {name_files(sorted(totals.reach.collecting_variables))}, which no later run sees"
-        )
-        hint = "to collect results across runs, use a file, or pass isolate=False to `implements`"
-        warnings.append(Diagnostic("W0884", message, adapter.place, hint, "warning"))
-    if found is None and totals.reach.real_times:
-        message = f"{name_files(sorted(totals.reach.real_times))} came from the real clock, which is years ahead"
-        warnings.append(Diagnostic("W0882", message, adapter.place, "read the clock in `start`", "warning"))
-    if found is None and checker is not None and (names := ", ".join(checker.unmarked_restarts)):
-        hint = "write `restart action` for one that stands for a crash"
-        warnings.append(Diagnostic("W0879", f"{names} may explain any step", adapter.place, hint, "warning"))
+    of_runs = list(_list_troubled_runs(adapter, totals, has_failed=found is not None))
+    warnings = [warning for warning, _ in of_runs]
+    if found is None and adapter.checker is None and not (adapter.has("check") or adapter.has("finish")):
+        message, hint = "only the program's own exceptions are checked", "give a specification, or add a method `check`"
+        warnings.append(Diagnostic("W0871", message, adapter.place, hint, "warning"))
+    elif weak and not is_replay:  # a replay is asked to run one schedule, however little that shows
+        warnings.append(doubt("U0871", weak[0], adapter.place_of(adapter.view_method), weak[1]))
+    if found is None and not is_replay:
+        warnings += list_doubts(adapter, totals, unrun)
     scope = find_scope(adapter, totals, is_replay=is_replay, weakness=weak[0] if weak else None)
     checked = {claim.claim for claim in scope.checked} - {claim.claim for claim in scope.skipped}
     counts = {fault: totals.reach.effects[fault] for fault in sorted(adapter.faults & checked)}
     if found is None:
-        verdict: CodeVerdict = "passed" if scope.is_complete else "unknown"
+        has_doubts = any(warning.severity == "unknown" for warning in warnings)
+        verdict: CodeVerdict = "passed" if scope.is_complete and not has_doubts else "unknown"
     else:
         verdict = "unknown" if found.kind == "unknown" else "failed"
     result = Findings(
@@ -250,14 +208,15 @@ def findings(
         hidden=tuple(checker.hidden) if checker else (),
         not_evaluated=tuple(list_unchecked_properties(adapter, totals)),
         warnings=tuple(warnings),
-        warning_schedules=tuple(schedules),
+        warning_schedules=tuple(schedule for _, schedule in of_runs),
+        remedies=tuple(list_remedies(adapter, totals)) if found is None and not is_replay else (),
         counterexample=found,
         scope=scope,
         fault_counts=counts,
         compares_messages=bool(totals.reach.messages),
         infers_messages=bool(checker and checker.spec.messages and not totals.reach.messages),
         never_ran=tuple(line for line in unrun if adapter.has_lines or line.is_assertion),
-        calls_never_returned=waits.unreturned,
+        calls_never_returned=totals.reach.waits.unreturned,
         longest_pause=totals.reach.longest_pause,
     )
     if verdict != "passed" or is_replay:
@@ -272,50 +231,31 @@ def findings(
     )
 
 
-def _choose_code(warning: str) -> str:
-    if warning == LATE:
-        return "W0881"
-    if warning.endswith(UNARRIVED):
-        return "W0891"
-    if warning.endswith(LOGGED):
-        return "W0877"
-    return "W0878" if warning.startswith(STUCK) else "W0872"
-
-
-def _warn_of_idle_test(adapter: Adapter, totals: Totals, unrun: list[UnrunLine]) -> Iterator[Diagnostic]:
-    for line in [line for line in unrun if line.is_assertion][:MOST_ASSERTIONS]:
-        yield Diagnostic("W0888", "this assertion never ran", Span(line.file, line.line, 1), severity="warning")
-    for package in sorted(totals.reach.bypassed_packages):
-        message = f"the test imports {package} itself, and so uses another copy of it than the nodes do"
-        yield Diagnostic("W0890", message, adapter.place, "reach it through a node, or use a mock", "warning")
-
-
-def _warn_of_inferred(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
-    if adapter.checker is None:
+def _list_troubled_runs(adapter: Adapter, totals: Totals, *, has_failed: bool) -> Iterator[tuple[Diagnostic, Schedule]]:
+    """The warnings and doubts that a single run shows, each with such a run."""
+    stuck_first = sorted(totals.tolerated.most_common(), key=lambda item: not item[0][0].startswith(STUCK))
+    for (what, place), times in stuck_first[:MOST_TOLERATED]:
+        message = f"{what} ({times:,} times)" if times > 1 else what
+        code = "W0881" if what == LATE else "W0877" if what.endswith(LOGGED) else "W0872"
+        warning = Diagnostic(code, message, place, severity="warning")
+        yield doubt("U0878", message, place) if what.startswith(STUCK) else warning, totals.tolerated_in[what, place]
+    if has_failed:
         return
-    for message in warn_of_leaps(adapter.checker, totals.reach.leaps):
-        yield Diagnostic("W0886", message, adapter.place, "pass then=[], so that one event is one step", "warning")
-    if missing := describe_missing_keys(totals.reach.gaps):
-        hint = "show every key, with ... for a value that is not known"
-        if adapter.checker.then is None:
-            hint += "; with then=[], a missing key of a map to an option is none"
-        yield Diagnostic("W0887", missing, adapter.place_of(adapter.view_method), hint, "warning")
-
-
-def _warn_of_unreached_files(adapter: Adapter, totals: Totals) -> Iterator[Diagnostic]:
-    faults = " and ".join(fault for fault in DISK_FAULTS if fault in adapter.faults)
-    files = totals.reach.out_of_reach
-    if not faults:
-        return
-    for reason in sorted(set(files.values())):
-        names = name_files(sorted(name for name in files if files[name] == reason))
-        yield Diagnostic("W0876", f"{faults} cannot reach {names}: {reason}", adapter.place, severity="warning")
+    if totals.demoted is not None:
+        reason = totals.demoted.failure.reason[0] if totals.demoted.failure else "`finish` did not hold"
+        message = f"the program does not survive the demotion of a Redis master: {reason}"
+        hint = 'if old connections stay open in your failovers, pass faults={"demotion": True}'
+        yield doubt("U0883", message, adapter.place, hint), totals.demoted.schedule
+    waits = totals.reach.waits
+    if waits.is_suspicious and waits.schedule is not None:
+        calls = plural(waits.unreturned, "call")
+        message = f"{calls} never returned; one waited {waits.longest_wait:.3g} s without a fault"
+        hint = "if it may wait for ever, as a long poll does, give the wait a timeout in `client`"
+        yield doubt("U0889", message, waits.place or adapter.place_of("client"), hint), waits.schedule
 
 
 def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
     """Why a pass says little, and what to do about it."""
-    if adapter.checker is None and not (adapter.has("check") or adapter.has("finish")):
-        return "only the program's own exceptions are checked", "give a specification, or add a method `check`"
     if adapter.has(adapter.view_method) and not totals.changes and not totals.reach.messages:
         return "no view ever changed", "does `start` start the node's tasks, and does it need a `client`?"
     if unplayed := describe_unplayed_roles(adapter):
@@ -335,8 +275,6 @@ def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:
         return f"the view shows too little: {evidence}", "show more variables"
     if adapter.checker.gaps:
         return f"the view shows too little: {evidence}", "show each variable whole"
-    if adapter.checker.then is None:
-        return f"some steps lead from any view to any other: {evidence}", "pass then=[], so that one event is one step"
     return None
 
 

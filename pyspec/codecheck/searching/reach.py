@@ -36,6 +36,7 @@ class Reach:
     out_of_reach: dict[str, str] = field(default_factory=dict)  # file -> why
     default_commits: set[str] = field(default_factory=set)  # SQLite's databases with its default settings
     has_threads: bool = False
+    has_own_transport: bool = False  # whether a node used `me.send`
     uncompared: int = 0  # steps that followed a late stall
     has_processes: bool = False  # whether any node is a process
     messages: Counter[str] = field(default_factory=Counter)  # how many of each type were compared
@@ -126,6 +127,7 @@ class Reach:
             default_commits=sim.default_commits,
             real_sqlite_uses=sim.real_sqlite_uses,
             has_threads=sim.has_threads,
+            has_own_transport=sim.has_own_transport,
             uncompared=uncompared,
             has_processes=bool(run.transcript.languages),
             work=_measure_work(run),
@@ -143,6 +145,7 @@ class Reach:
         self.default_commits |= other.default_commits
         self.real_sqlite_uses |= other.real_sqlite_uses
         self.has_threads |= other.has_threads
+        self.has_own_transport |= other.has_own_transport
         self.uncompared += other.uncompared
         self.has_processes |= other.has_processes
         self.messages += other.messages

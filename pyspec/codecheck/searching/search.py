@@ -46,7 +46,6 @@ REPEATED = 50  # the first runs and one in so many are run twice, to detect nond
 CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
-UNARRIVED = "counted a message that had not reached its node"  # ends the text of a warning
 
 
 @dataclass(frozen=True)
@@ -90,12 +89,10 @@ class Trial:
     @classmethod
     def of(cls, run: FinishedRun) -> Trial:
         """Summarizes a checked run."""
-        reach, tolerated = run.reach, run.tolerated
+        reach = run.reach
         if (outcome := run.outcome) is not None:
             reach = replace(reach, leniencies=outcome.leniencies, guesses=outcome.guesses, leaps=dict(outcome.leaps))
             reach.causes = ActionCauses.of(run)
-            unarrived = sorted(outcome.leniencies.unarrived, key=str)
-            tolerated = tolerated + Counter((f"{action} {UNARRIVED}", place) for action, place in unarrived)
         return cls(
             schedule=run.schedule,
             failure=run.failure,
@@ -105,7 +102,7 @@ class Trial:
             lines=covered_lines(run),
             actions=frozenset(action for _, action in actions_taken(run)),
             goals=frozenset(run.outcome.goals if run.outcome else ()),
-            tolerated=tolerated,
+            tolerated=run.tolerated,
             reach=reach,
             crashes=run.crashes,
         )
@@ -234,7 +231,7 @@ def _choose_watch(adapter: Adapter, plan: Plan, is_traced: bool) -> LineWatch | 
 
 
 def _judge_without_demotions(run: Run, trial: Trial) -> Trial:
-    """Repeats a run without the demotions that the test has not asked for. A failure that needs one only warns."""
+    """Repeats a run without the demotions that the test has not asked for. A failure that needs one is a doubt."""
     # Staying with the old master stops a program's progress. It is no excuse for doing what the test forbids.
     if trial.failure and trial.failure.kind in ("assertion", "rejected", "violated") and not trial.failure.in_finish:
         return trial

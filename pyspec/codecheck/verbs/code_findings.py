@@ -66,7 +66,10 @@ class AdapterCheck:
             place = "in `finish`" if found.in_finish else f"{found.node} at {found.time:.3f} s"
             return f"{place}: {found.reason[0]}"
         missing = ", ".join(claim.claim for claim in self.findings.scope.unexcused)
-        return f"no run failed, but this was not checked: {missing}" if missing else ""
+        doubts = [warning.message for warning in self.findings.warnings if warning.severity == "unknown"]
+        if missing:
+            return f"no run failed, but this was not checked: {missing}"
+        return f"no run failed, but the test is in doubt: {doubts[0]}" if doubts else ""
 
     def outcome(self) -> Outcome:
         """Returns the check as one row of a run's result."""
@@ -101,6 +104,9 @@ class AdapterCheck:
                 _, style = line.parts[0]
                 yield from (Line(text, style) for text in line.splitlines())
         yield from diagnostics.rendered(result.warnings)
+        if result.remedies:
+            yield Line("To settle this, if the program is as you meant it, give `implements`:", "bold")
+            yield from (Line(f"    {remedy},") for remedy in result.remedies)
         if found is None and self.problem:
             yield Line(plain(f"unknown: {self.problem}"), "bold yellow")
             return

@@ -23,7 +23,8 @@ from pyspec.conform.verdict.result import TraceResult, TraceVerdict
 from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
-from pyspec.inference.caveats import describe_then, list_unproven, skip_durations, warn_of_leaps
+from pyspec.inference.caveats import describe_then, skip_durations
+from pyspec.inference.followers import list_usual_followers
 from pyspec.inference.gaps import describe_missing_keys, list_open_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -80,10 +81,13 @@ def validate_states(
     text, spec = form or (typed.text, declared)
     kept = tuple(prop for prop in spec.properties if prop.name not in typed.skipped)
     spec = dataclasses.replace(spec, properties=kept)
+    then: tuple[str, ...] | None = list_usual_followers(spec) if text.log.then is None else text.log.then
+    if form is not None:  # the mapping itself allows any number of steps for a line
+        then = None
     start = time.monotonic()
     try:
         with limited(seconds):
-            log = _StateLog(text, spec, files, *setting)
+            log = _StateLog(text, spec, files, then, *setting)
             assumptions = check_assumptions(declared, log.checker.instances.constants(log.guessed))
             judged = recheck or not spec.messages or len(log.lines) <= MOST_JUDGED
             events, rejection, outcome = log.check(judged)
@@ -98,18 +102,17 @@ def validate_states(
         if form is None and (names := ", ".join(checker.unmarked_restarts)):
             notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
         evaluated, unevaluated = checker.evaluated, checker.unevaluated | typed.skipped
-        warnings = (*warn_of_leaps(checker, outcome.leaps), describe_missing_keys(checker.gaps))
-        notes += tuple(f"warning: {warning}" for warning in warnings if warning)
-        if form is not None:  # the mapping allows any number of steps for a line
-            outcome.leniencies.extra_steps.clear()
-        for name, reason in (list_open_properties(spec, checker.gaps) | list_unproven(checker, outcome.leaps)).items():
+        for name, reason in list_open_properties(spec, checker.gaps).items():
             if evaluated.pop(name, None):
                 unevaluated[name] = reason
         shown = events - log.tally.blank.total()
         scope = extent.of_states(declared, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
         assumed = (*scope.assumed, *describe_then(checker, outcome.leaps), *outcome.leniencies.describe())
-        scope = dataclasses.replace(scope, assumed=assumed, skipped=(*scope.skipped, *skip_durations(checker)))
+        omitted = [*scope.skipped, *skip_durations(checker)]
+        if missing := describe_missing_keys(checker.gaps):
+            omitted.append(SkippedClaim("some entries", missing, excused=True))
+        scope = dataclasses.replace(scope, assumed=assumed, skipped=tuple(omitted))
         scope = outcome.guesses.amend(scope, "[model]")
         if not judged:
             reason = f"more than {MOST_JUDGED:,} lines: use --recheck"
@@ -139,6 +142,7 @@ class _StateLog:
         text: MappingText,
         spec: core.Spec,
         files: list[str],
+        then: tuple[str, ...] | None,
         sizes: Mapping[str, Any],
         model: str | None,
         flaws: tuple[str, ...],
@@ -162,7 +166,7 @@ class _StateLog:
         self.guessed = frozenset(sort for sort in unsized if not self._values.is_closed(sort, None))
         self.nodes = self._values.choose_elements(own, settings.pop(own, None), map(self._word_of, self.lines))
         self.checker = Checker(
-            spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws, then=text.log.then
+            spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws, then=then
         )
 
     def _word_of(self, line: Line) -> str:

@@ -90,7 +90,7 @@ def test_stateful_makes_the_same_calls(tmp_path: Path, network: str) -> None:
     handled = [picks for _, action, picks, _ in list_steps(tmp_path / "runs") if action == "on_Ping"]
     calls = set()
 
-    @pyspec.stateful(tmp_path / "subject.pspec", silent="ask")
+    @pyspec.stateful(tmp_path / "subject.pspec", silent="ask", try_disabled=[])
     class Ping:
         def on_Ping(self, node: Any, msg: Any, sender: Any = None) -> None:
             calls.add((str(node), msg.n))

@@ -221,7 +221,7 @@ def test_a_missing_or_late_sync_is_found(mode: str) -> None:
 def test_files_past_the_package_are_out_of_reach() -> None:
     findings = check(command("own file"), 2, faults=["power_loss"])
     assert findings.verdict == "unknown"
-    assert [warning.message for warning in findings.warnings if warning.code == "W0876"] == [
+    assert [warning.message for warning in findings.warnings if warning.code == "U0876"] == [
         "power_loss cannot reach own.db: written past the package's storage"
     ]
 

@@ -41,7 +41,7 @@ class ThreadedReplica(Replica):
             super().append(value)
 
 
-@pyspec.implements(str(EXAMPLE / "primary_backup.pspec"), role="Node", nodes=3, Value=["x", "y"])
+@pyspec.implements(str(EXAMPLE / "primary_backup.pspec"), role="Node", nodes=3, Value=["x", "y"], client_only=[])
 class TestThreads(TestReplica):
     def start(self, me):
         node = ThreadedReplica(me.name, me.addresses, me.folder)

@@ -306,11 +306,11 @@ def attempt_demotion(cls, moment=2):
 
 
 @pytest.mark.parametrize("caught", [redis.ConnectionError, redis.RedisError])
-def test_a_failure_that_needs_a_demotion_only_warns(caught):
+def test_a_failure_that_needs_a_demotion_is_a_doubt(caught):
     cls = make_worker(caught)
     # At the earlier moment it has connected, and is not yet blocked.
     found = attempt_demotion(cls, 2 if caught is redis.ConnectionError else 0.03)
-    assert found.verdict == "passed" and found.warnings[0].code == "W0883"
+    assert found.verdict == "unknown" and found.warnings[0].code == "U0883"
     assert "a run failed" in {one.claim: one.reason for one in found.scope.skipped}["demotion"]
     assert campaign.replay(prepared(cls), found.warning_schedules[0]).verdict == "failed"
 

@@ -1,0 +1,104 @@
+"""A test that was blind is no pass, and the arguments at the end of its report settle that."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+import pyspec
+from pyspec.codecheck.verbs.code_findings import AdapterCheck
+from pyspec.inference.followers import _USUAL, list_usual_followers
+from pyspec.run.reports import exits
+from tests.codecheck.conftest import checked, plain
+from tests.codecheck.planted import SYSTEMS
+from tests.library import library_path, library_spec
+
+SALES = """protocol sales
+bound MOST: int = 3
+message Sold from Node to Node
+role Node:
+    sold: 0..MOST = 0
+    counted, filed: bool = false
+    action sell:
+        when sold < MOST
+        sold += 1
+        send Sold to others
+    action count_sales: counted = true
+    action file_report: filed = true
+model ci: Node = 2
+"""
+
+
+class Till:
+    """A retry timer that nobody cancels counts each sale twice."""
+
+    def start(self, me):
+        return SimpleNamespace(me=me, sold=0, counted=False, filed=False)
+
+    def view(self, till):
+        return {"sold": till.sold, "counted": till.counted, "filed": till.filed}
+
+    def sell(self, till):
+        till.sold += 1
+        till.me.send(till.me.peers[0], "sold")
+
+    def client(self, till, random):
+        self.sell(till)
+        asyncio.get_running_loop().call_later(1, self.sell, till)
+
+
+@pytest.fixture
+def adapt(tmp_path):
+    (tmp_path / "sales.pspec").write_text(SALES)
+
+    def make(members=(), **options):
+        options = {"nodes": 2, "timescale": 1, "steps": 30, **options}
+        return pyspec.implements(tmp_path / "sales.pspec", **options)(type("Sales", (Till,), dict(members)))
+
+    return make
+
+
+def test_one_report_has_all_the_arguments_that_settle_its_doubts(adapt):
+    result = checked(adapt(faults={"pause": False}), 2)
+    assert [warning.code for warning in result.warnings] == ["U0892", "U0893"]
+    check = AdapterCheck("Sales", "test_sales.py", 0, result)
+    assert check.outcome().severity == exits.BUDGET
+    pasted = [line for line in check.lines() if line.startswith("    ") and line.endswith(",")][-2:]
+    assert pasted == ['    faults={"pause": False, "unreliable_send": False},', "    client_only=[],"]
+    assert checked(adapt(faults=[], then=["sell"]), 2).verdict == "passed"
+    assert checked(adapt(faults=[], client_only=["file_report"]), 2).remedies == ('then=["sell"]',)
+    assert checked(adapt(**eval(f"dict({''.join(pasted)})")), 2).verdict == "passed"
+
+
+def test_a_rejection_names_all_the_actions_that_its_run_needs(adapt):
+    def client(self, till, random):
+        till.counted |= till.sold == 0
+        till.filed |= till.sold == 1
+        till.sold += 1
+
+    found = checked(adapt({"client": client}, faults=[]), 1).counterexample
+    assert found.kind == "rejected"
+    then = eval(found.reason[-1].partition("the whole run needs then=")[2])
+    assert checked(adapt({"client": client}, faults=[], then=then), 1).verdict == "passed"
+
+
+@pytest.mark.parametrize(("is_awaited", "verdict"), [(True, "passed"), (False, "failed")])
+def test_a_coroutine_must_be_awaited(is_awaited, verdict):
+    async def save():
+        pass
+
+    async def client(self, node, random):
+        await save() if is_awaited else save()
+
+    result = checked(plain({"client": client}), 1)
+    assert result.verdict == verdict
+    assert is_awaited or "was never awaited" in result.counterexample.reason[0]
+
+
+@pytest.mark.library
+@pytest.mark.parametrize("name", _USUAL)
+def test_the_usual_followers_are_those_of_a_page(name):
+    then = list_usual_followers(library_spec(library_path(name)))
+    pages = "".join(page.read_text(encoding="utf-8") for page in (SYSTEMS.parents[1] / "systems").glob("*.md"))
+    assert f"`then={list(then)}`".replace("'", '"') in pages
+    assert {action.name for action in library_spec(library_path(name)).actions} >= set(then)
