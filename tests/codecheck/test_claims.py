@@ -22,6 +22,7 @@ from pyspec.codecheck.reporting.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.schedule import Event, Schedule, read_schedule
 from pyspec.codecheck.searching.search import prepared
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
+from pyspec.inference.copies import copied
 from tests.codecheck.conftest import LATCH, checked, error_of, plain
 from tests.codecheck.latch import adapter
 
@@ -77,11 +78,11 @@ def test_a_named_fault_without_effect_is_no_pass(faults):
 
 
 @pytest.mark.parametrize("client", [write_through_memory, write_in_c])
-@pytest.mark.parametrize(("faults", "code"), [(None, 0), (["power_loss"], 3)])
-def test_files_out_of_reach_are_named(client, faults, code):
+@pytest.mark.parametrize("faults", [None, ["power_loss"]])
+def test_files_out_of_reach_are_named(client, faults):
     result = checked(plain({"client": client}, faults=faults))
-    assert exit_code(result) == code and not {"power_loss", "crash_in_write"} & set(result.faults)
-    assert [warning.code for warning in result.warnings if "reach state" in warning.message] == ["W0876"]
+    assert exit_code(result) == 3 and not {"power_loss", "crash_in_write"} & set(result.faults)
+    assert [warning.code for warning in result.warnings if "reach state" in warning.message] == ["U0876"]
 
 
 def test_state_outside_the_folder_is_named_and_a_log_is_not(tmp_path):
@@ -337,7 +338,7 @@ LONG = list(range(40))
     ],
 )
 def test_a_chart_shows_the_part_of_a_value_that_changed(old, new, parts):
-    assert describe_change("v", old, new) == parts
+    assert describe_change("v", copied(old), copied(new)) == parts
 
 
 def test_a_chart_shows_the_part_of_a_long_text_that_matters():

@@ -23,7 +23,8 @@ from pyspec.conform.verdict.result import TraceResult, TraceVerdict
 from pyspec.conform.verdict.state_values import StateValues
 from pyspec.inference import Checker, Observation, Outcome
 from pyspec.inference.assumptions import check_assumptions
-from pyspec.inference.caveats import describe_then, list_unproven, skip_durations, warn_of_leaps
+from pyspec.inference.caveats import describe_then, skip_durations
+from pyspec.inference.followers import list_usual_followers
 from pyspec.inference.gaps import describe_missing_keys, list_open_properties
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -57,27 +58,37 @@ def as_states(typed: TypedMapping) -> tuple[MappingText, core.Spec] | None:
     actions = tuple(dataclasses.replace(action, restarts=False) for action in spec.actions if action.name in listed)
     if any(action.kind == "fault" and action.role is not None for action in actions):
         return None  # inference takes a crash only at a restart line, and would reject what the mapping allows
-    return dataclasses.replace(text, state=text.after), dataclasses.replace(spec, actions=actions, properties=())
+    names = {invariant.text for invariant in typed.invariants}
+    properties = tuple(prop for prop in spec.properties if prop.name in names)
+    return dataclasses.replace(text, state=text.after), dataclasses.replace(
+        spec, actions=actions, properties=properties
+    )
 
 
 def validate_states(
-    text: MappingText,
-    spec: core.Spec,
+    typed: TypedMapping,
     files: list[str],
     setting: Setting,
     seconds: float | None,
-    declared: core.Spec | None = None,
+    form: tuple[MappingText, core.Spec] | None = None,
     recheck: bool = False,
 ) -> TraceResult:
     """Validate the files of one trace with the `[state]` of a mapping. Raises SpecError.
 
-    `declared` is the whole specification, if `spec` is only a part of it. With `recheck`, long logs are judged too.
+    `form` is from `as_states`, for a mapping with events. With `recheck`, long logs are judged too.
     """
+    declared = typed.known.spec
+    text, spec = form or (typed.text, declared)
+    kept = tuple(prop for prop in spec.properties if prop.name not in typed.skipped)
+    spec = dataclasses.replace(spec, properties=kept)
+    then: tuple[str, ...] | None = list_usual_followers(spec) if text.log.then is None else text.log.then
+    if form is not None:  # the mapping itself allows any number of steps for a line
+        then = None
     start = time.monotonic()
     try:
         with limited(seconds):
-            log = _StateLog(text, spec, files, *setting)
-            assumptions = check_assumptions(declared or spec, log.checker.instances.constants(log.guessed))
+            log = _StateLog(text, spec, files, then, *setting)
+            assumptions = check_assumptions(declared, log.checker.instances.constants(log.guessed))
             judged = recheck or not spec.messages or len(log.lines) <= MOST_JUDGED
             events, rejection, outcome = log.check(judged)
     except OutOfTime:
@@ -87,22 +98,21 @@ def validate_states(
     notes = (f"nodes: {', '.join(log.nodes)}", *skipped)
     if rejection is None:
         checker = log.checker
-        # Without `declared` the actions are the specification's own, and not a list that the mapping chose.
-        if declared is None and (names := ", ".join(checker.unmarked_restarts)):
+        # Without `form` the actions are the specification's own, and not a list that the mapping chose.
+        if form is None and (names := ", ".join(checker.unmarked_restarts)):
             notes += (f"{names} may explain any line: write `restart action` for one that stands for a crash",)
-        evaluated, unevaluated = checker.evaluated, checker.unevaluated
-        warnings = (*warn_of_leaps(checker, outcome.leaps), describe_missing_keys(checker.gaps))
-        notes += tuple(f"warning: {warning}" for warning in warnings if warning)
-        if declared is not None:  # the mapping allows any number of steps for a line
-            outcome.leniencies.extra_steps.clear()
-        for name, reason in (list_open_properties(spec, checker.gaps) | list_unproven(checker, outcome.leaps)).items():
+        evaluated, unevaluated = checker.evaluated, checker.unevaluated | typed.skipped
+        for name, reason in list_open_properties(spec, checker.gaps).items():
             if evaluated.pop(name, None):
                 unevaluated[name] = reason
         shown = events - log.tally.blank.total()
-        scope = extent.of_states(declared or spec, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
+        scope = extent.of_states(declared, evaluated, unevaluated, checker.hidden, shown, log.tally, text.log)
         scope = extent.extend(scope, assumptions, log.lacking - log.unseen)
         assumed = (*scope.assumed, *describe_then(checker, outcome.leaps), *outcome.leniencies.describe())
-        scope = dataclasses.replace(scope, assumed=assumed, skipped=(*scope.skipped, *skip_durations(checker)))
+        omitted = [*scope.skipped, *skip_durations(checker)]
+        if missing := describe_missing_keys(checker.gaps):
+            omitted.append(SkippedClaim("some entries", missing, excused=True))
+        scope = dataclasses.replace(scope, assumed=assumed, skipped=tuple(omitted))
         scope = outcome.guesses.amend(scope, "[model]")
         if not judged:
             reason = f"more than {MOST_JUDGED:,} lines: use --recheck"
@@ -132,6 +142,7 @@ class _StateLog:
         text: MappingText,
         spec: core.Spec,
         files: list[str],
+        then: tuple[str, ...] | None,
         sizes: Mapping[str, Any],
         model: str | None,
         flaws: tuple[str, ...],
@@ -155,7 +166,7 @@ class _StateLog:
         self.guessed = frozenset(sort for sort in unsized if not self._values.is_closed(sort, None))
         self.nodes = self._values.choose_elements(own, settings.pop(own, None), map(self._word_of, self.lines))
         self.checker = Checker(
-            spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws, then=text.log.then
+            spec, {self._role.name: self.nodes}, settings | sorts, model or named_model, flaws, then=then
         )
 
     def _word_of(self, line: Line) -> str:
