@@ -59,7 +59,7 @@ def parsed(text: bytes) -> Clock | None:
     """Decode a client's context. Return None if it is malformed."""
     try:
         clock = unpack(binascii.a2b_base64(text, strict_mode=True))
-    except (binascii.Error, Unreadable):
+    except binascii.Error, Unreadable:
         return None
     # A write counts on from the context, and peers must still accept the result.
     return clock if is_clock(clock) and all(count < 1 << 61 for _, count in clock) else None

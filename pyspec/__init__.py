@@ -176,7 +176,7 @@ def asks_for(action: str, /, *arguments: Any, key: Any = None, at: Any = None) -
     note(action, arguments, key, at, Span(caller.f_code.co_filename, caller.f_lineno, 1))
 
 
-def _make_test(cls: Class, declared: object) -> Class:
+def _make_test[Class: type](cls: Class, declared: object) -> Class:
     members = {"__pyspec_implements__": declared, "__test__": True, "test_implements": _test_implements}
     for name, value in members.items():
         setattr(cls, name, value)

@@ -26,10 +26,6 @@ def main() -> None:
         run()
     except KeyboardInterrupt:
         leave(interrupted("--json" in sys.argv))
-    except RuntimeError as wrong:  # Python 3.11 wraps an interrupt that arrives while a class is created
-        if isinstance(wrong.__cause__, KeyboardInterrupt):
-            leave(interrupted("--json" in sys.argv))
-        raise
     except SystemExit as end:
         if end.code == BUDGET:
             leave(BUDGET)
@@ -39,7 +35,7 @@ def main() -> None:
         gc.freeze()  # skip garbage collection at exit
 
 
-def repeat_interrupt(ignored: "sys.UnraisableHookArgs") -> None:
+def repeat_interrupt(ignored: sys.UnraisableHookArgs) -> None:
     """Repeats a Ctrl-C that arrived in a finalizer or a callback, where Python would print it and go on."""
     if isinstance(ignored.exc_value, KeyboardInterrupt):
         _thread.start_new_thread(_thread.interrupt_main, ())  # from a thread, so that it arrives after this hook
@@ -47,7 +43,7 @@ def repeat_interrupt(ignored: "sys.UnraisableHookArgs") -> None:
         sys.__unraisablehook__(ignored)
 
 
-def leave(code: int) -> "NoReturn":
+def leave(code: int) -> NoReturn:
     """Exits at once with this code. After Ctrl-C, a normal shutdown may end with SIGINT instead."""
     try:
         sys.stdout.flush()
@@ -66,7 +62,7 @@ def interrupted(as_json: bool) -> int:
         else:
             sys.stderr.write(f"pyspec: {INTERRUPTED}\n")
         sys.stdout.flush()
-    except (KeyboardInterrupt, OSError):
+    except KeyboardInterrupt, OSError:
         pass
     return BUDGET
 

@@ -21,6 +21,7 @@ import json
 import keyword
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +29,6 @@ from hypothesis import note
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
-from pyspec.base.lazy import cached_property
 from pyspec.check.statemodel import Choice, StateModel
 from pyspec.check.testgen.calls import MESSAGE, Calls, has_message_parameter, has_node_parameter
 from pyspec.lang import core

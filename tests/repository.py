@@ -18,7 +18,7 @@ def tracked() -> tuple[Path, ...]:
     try:
         out = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
         paths = [ROOT / name for name in out.split("\0") if name]
-    except (OSError, subprocess.CalledProcessError):  # an unpacked archive
+    except OSError, subprocess.CalledProcessError:  # an unpacked archive
         skip = {".git", ".venv", "__pycache__"}
         paths = [p for p in ROOT.rglob("*") if not skip & set(p.relative_to(ROOT).parts)]
     return tuple(sorted(p for p in paths if p.is_file()))

@@ -7,7 +7,6 @@ import os
 import subprocess
 import sys
 import tomllib
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -21,9 +20,6 @@ NEEDED = [*SETTINGS["build-system"]["requires"], *SETTINGS["project"]["dependenc
 #: The extras that users install, except `mpi`, which needs an MPI library.
 TRIED_EXTRAS = sorted(EXTRAS.keys() - {"dev", "docs", "mpi"})
 TRIED = [requirement for name in TRIED_EXTRAS for requirement in EXTRAS[name]]
-#: An application that pinned its dependencies on this day keeps them all, but for these.
-PINNED_ON = "2025-12-31"
-MUST_BE_NEWER = ("fakeredis", "graphviz-pure", "mcp")
 #: The tests of the code that depends most on the version of a package, by that package.
 SENSITIVE = {
     "click": "tests/cli/test_main.py",
@@ -82,37 +78,22 @@ def run_uv(*words: str, text: str = "") -> str:
     return done.stdout
 
 
-def pin_lower_bounds() -> str:
-    return "\n".join(map(lowest, (*NEEDED, *TRIED)))
-
-
-def pin_like_an_application() -> str:
-    names = {Requirement(requirement).name for requirement in (*NEEDED, *TRIED)}.difference(MUST_BE_NEWER)
-    return run_uv("pip", "compile", "-", "--exclude-newer", PINNED_ON, text="\n".join(sorted(names)))
-
-
 @pytest.mark.slow
-@pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14", "3.15"])
 @pytest.mark.parametrize(
     "platform",
     ["x86_64-manylinux_2_28", "aarch64-manylinux_2_28", "x86_64-apple-darwin", "aarch64-apple-darwin", "windows"],
 )
-def test_wheels_suffice(platform: str, python: str) -> None:
-    extras = set(TRIED_EXTRAS)
-    if python == "3.15":
-        extras.remove("services")  # lupa
-    target = ("--python-platform", platform, "--python-version", python, *(f"--extra={name}" for name in extras))
+def test_wheels_suffice(platform: str) -> None:
+    target = ("--python-platform", platform, *(f"--extra={name}" for name in TRIED_EXTRAS))
     assert "z3-solver==" in run_uv("pip", "compile", "pyproject.toml", "--only-binary", ":all:", *target)
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.version_info[:2] != (3, 11), reason="the oldest versions have wheels for the oldest Python")
-@pytest.mark.parametrize("pin", [pin_lower_bounds, pin_like_an_application])
-def test_old_versions_work(pin: Callable[[], str], tmp_path: Path) -> None:
+def test_old_versions_work(tmp_path: Path) -> None:
     """One test, so that the environment is made once however the tests are spread over workers."""
     venv = tmp_path / "venv"
     pins = tmp_path / "pins.txt"
-    pins.write_text(pin())
+    pins.write_text("\n".join(map(lowest, (*NEEDED, *TRIED))))
     run_uv("venv", "--python", sys.executable, str(venv))
     install = ("pip", "install", "--python", str(venv), "--constraints", str(pins), "--build-constraints", str(pins))
     run_uv(*install, str(ROOT))

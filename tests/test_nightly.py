@@ -20,13 +20,13 @@ from tests.nightly import DOES_NOT_APPLY
 pytestmark = pytest.mark.processes
 
 ROOT = Path(__file__).resolve().parent.parent
-IMAGE = "python:3.11-bookworm"
+IMAGE = "python:3.15-bookworm"
 SERVERS = "redis-server etcd-server postgresql mariadb-server galera-4 zookeeper mongodb mysql-server"
 #: Each reason to skip, or module to skip without, and the words of the workflow that provide what is missing.
 PROVIDED_BY = {
     # programs
     "no answer is recorded: needs Java, and TLC's jar in TLA2TOOLS": (
-        "default-jdk-headless extension/tools/tla2tools.jar TLA2TOOLS"
+        "actions/setup-java extension/tools/tla2tools.jar TLA2TOOLS"
     ),
     "needs the jar of the community modules in TLA2TOOLS": "extension/tools/CommunityModules-deps.jar",
     "code-server is not installed": "code-server",
@@ -36,12 +36,12 @@ PROVIDED_BY = {
     "TikZ is not on this machine": "texlive-pictures",
     "there is no Chromium on this machine": "chromium",
     "needs Node.js and npm": "actions/setup-node",
-    "{tool} is not installed": "actions/setup-node actions/setup-go rustc-web",
+    "{tool} is not installed": "actions/setup-node actions/setup-go dtolnay/rust-toolchain",
     "needs node, and redlock 5 and ioredis in $NODE_PATH": "redlock ioredis NODE_PATH",
     "node is not installed": "actions/setup-node",
     "go is not installed": "actions/setup-go",
-    "cargo is not installed": "cargo-web rustfmt-web rust-web-clippy",
-    "javac is not installed": "default-jdk-headless",
+    "cargo is not installed": "dtolnay/rust-toolchain clippy rustfmt",
+    "javac is not installed": "actions/setup-java",
     "Pyodide is not installed": "pyodide",
     "no ps here": "procps",
     "needs SPIN and gcc": "spin",
@@ -60,8 +60,7 @@ PROVIDED_BY = {
     "the dump tool of {vendor} is not installed": "mariadb-client mysql-client",
     "needs java, and the jars of {name} in $PYSPEC_SERVERS/{name}-VERSION/lib": "maven PYSPEC_SERVERS",
     # Python packages; `make setup` installs the dependencies and the extra `dev`
-    "backports.zstd": "setup",
-    "immutables": "setup",
+    "immutables": "immutables",
     "kazoo.client": "setup",
     "mcp": "setup",
     "cvc5": "cvc5",
@@ -78,7 +77,6 @@ PROVIDED_BY = {
     "needs git": IMAGE,
     "no /dev/full here": IMAGE,
     "this Python hides SQLite's functions": IMAGE,
-    "the oldest versions have wheels for the oldest Python": IMAGE,
     "the stored addresses {', '.join(taken)} are in use": "container",
     "the search was saved on another architecture": "ubuntu-latest",
     "the simulator follows Linux": "ubuntu-latest",

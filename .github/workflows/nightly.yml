@@ -11,8 +11,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
-      # `pyspec observe` drives the servers of Debian 12, and the test of the oldest dependencies needs Python 3.11.
-      image: python:3.11-bookworm
+      # `pyspec observe` drives the servers of Debian 12.
+      image: python:3.15-bookworm
       # Tests kill process trees, and an init process has to reap them.
       options: --init --shm-size 2g
     strategy:
@@ -24,16 +24,20 @@ jobs:
         with: {fetch-depth: 0} # the compatibility tests read earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v6
-        with: {node-version: "22"}
+        with: {node-version: "26"}
       - uses: actions/setup-go@v6
         with: {go-version: stable, cache: false}
-      - name: browser, Graphviz, LaTeX, Rust and servers
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: dtolnay/rust-toolchain@stable
+        with: {components: "clippy, rustfmt"}
+      - name: browser, Graphviz, LaTeX and servers
         env: {DEBIAN_FRONTEND: noninteractive}
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends chromium graphviz procps spin rustc-web texlive-latex-base texlive-pictures \
-            cargo-web rustfmt-web rust-web-clippy redis-server redis-tools etcd-server etcd-client postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
-            zookeeper default-jdk-headless maven libslf4j-java liblog4j1.2-java
+          apt-get install -y -q --no-install-recommends chromium graphviz procps spin texlive-latex-base texlive-pictures \
+            redis-server redis-tools etcd-server etcd-client postgresql postgresql-client mariadb-server mariadb-client galera-4 rsync \
+            zookeeper maven libslf4j-java liblog4j1.2-java
       - name: code-server, MongoDB, MySQL and Redis 8.8, which Debian does not have
         uses: mamba-org/setup-micromamba@v3
         with:
@@ -58,7 +62,7 @@ jobs:
       - name: optional Python packages and the editor extension
         run: |
           make setup
-          .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang playwright ipython pymysql
+          .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang playwright ipython pymysql immutables
           .venv/bin/python -m uv pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
           npm --prefix docs/editors/vscode run vsix
           npm --prefix /opt/node install redlock@5.0.0-beta.2 ioredis
@@ -71,7 +75,7 @@ jobs:
   emulated:
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    container: {image: "python:3.11-bookworm", options: --init}
+    container: {image: "python:3.15-bookworm", options: --init}
     strategy:
       fail-fast: false
       matrix:

@@ -9,7 +9,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: sh .ci/release "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v7
         with: {name: wheel, path: dist/*.whl, if-no-files-found: error}

@@ -12,7 +12,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
-        with: { python-version: "3.12" }
+        with: { python-version: "3.15" }
       - run: pip install git+https://github.com/OWNER/pyspec
       - run: pyspec check specs -m 'ci*' --flaws --shard ${{ matrix.shard }}/4 --json > shard-${{ matrix.shard }}.json
       - uses: actions/upload-artifact@v7
@@ -25,7 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
-        with: { python-version: "3.12" }
+        with: { python-version: "3.15" }
       - run: pip install git+https://github.com/OWNER/pyspec
       - uses: actions/download-artifact@v8
         with: { pattern: "shard-*", merge-multiple: true }

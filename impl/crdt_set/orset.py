@@ -36,11 +36,11 @@ class Context:
         """Return an actor's next dot. Only that actor may create its dots, or two additions could share one."""
         return (actor, self.upto.get(actor, 0) + 1)
 
-    def add(self, dots: frozenset[Dot]) -> "Context":
+    def add(self, dots: frozenset[Dot]) -> Context:
         """Return this context with more dots."""
         return compact(self.upto, self.beyond | dots)
 
-    def join(self, other: "Context") -> "Context":
+    def join(self, other: Context) -> Context:
         """Everything that either side has seen."""
         upto = self.upto
         for actor, number in other.upto.items():
@@ -77,7 +77,7 @@ class Shard:
         members = self.keys.get(element[0])
         return NO_DOTS if members is None else members.get(element[1], NO_DOTS)
 
-    def put(self, element: Element, dots: frozenset[Dot]) -> "Shard":
+    def put(self, element: Element, dots: frozenset[Dot]) -> Shard:
         """Return this shard with an element's dots replaced. Without dots the element is removed."""
         key, member = element
         members = self.keys.get(key, EMPTY)

@@ -101,7 +101,7 @@ class Admission:
         """Return why a peer's messages must be ignored, or None. Stops this node if it has lost data."""
         try:
             theirs = identity.parse(json.loads(greeting))
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except ValueError, LookupError, TypeError, AttributeError:
             return "its greeting cannot be read"
         if difference := self._known.compare_setup(theirs):
             return f"it has {difference}"

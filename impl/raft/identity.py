@@ -37,7 +37,7 @@ class Identity:
     witnesses: list[str] = field(default_factory=list)
     form: int = FORM
 
-    def compare_setup(self, other: "Identity") -> str | None:
+    def compare_setup(self, other: Identity) -> str | None:
         """Say which members or initial state `other` has instead of these, if any."""
         differences = []
         if other.members != self.members:
@@ -46,11 +46,11 @@ class Identity:
             differences.append("another initial state")
         return ", and ".join(differences) or None
 
-    def compare_folders(self, other: "Identity") -> list[str]:
+    def compare_folders(self, other: Identity) -> list[str]:
         """Return the nodes that the two know by different folders."""
         return [node for node, folder in self.folders.items() if other.folders.get(node, folder) != folder]
 
-    def learn(self, me: str, other: "Identity") -> "Identity":
+    def learn(self, me: str, other: Identity) -> Identity:
         """Return what the node `me` knows after it has heard from another."""
         folders = other.folders | self.folders
         stored = {node: max(self.stored.get(node, 0), other.stored.get(node, 0)) for node in self.members}
@@ -115,7 +115,7 @@ def _read_last_voters(journal: Path) -> list[str]:
             for line in lines:
                 try:
                     voters = json.loads(line)["voters"] if b'"voters"' in line else voters
-                except (ValueError, LookupError):  # a crash has torn the line
+                except ValueError, LookupError:  # a crash has torn the line
                     continue
     return voters
 

@@ -21,7 +21,7 @@ class Log:
         self.base_time = base_time
         self.last = base + len(self._shared)
 
-    def _with(self, shared: list[Entry], last: int) -> "Log":
+    def _with(self, shared: list[Entry], last: int) -> Log:
         log = Log.__new__(Log)
         log._shared, log.last = shared, last
         log.base, log.base_term, log.base_time = self.base, self.base_term, self.base_time
@@ -67,18 +67,18 @@ class Log:
             taken.append(entry)
         return tuple(taken)
 
-    def append(self, entries: tuple[Entry, ...]) -> "Log":
+    def append(self, entries: tuple[Entry, ...]) -> Log:
         """This log with entries at its end."""
         length = self.last - self.base
         shared = self._shared if len(self._shared) == length else self._shared[:length]
         shared.extend(entries)
         return self._with(shared, self.last + len(entries))
 
-    def cut(self, last: int) -> "Log":
+    def cut(self, last: int) -> Log:
         """This log without what follows `last`."""
         return self if last >= self.last else self._with(self._shared, last)
 
-    def compact(self, index: int) -> "Log":
+    def compact(self, index: int) -> Log:
         """Return this log without its prefix up to `index`."""
         if index <= self.base:
             return self

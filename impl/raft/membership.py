@@ -28,7 +28,7 @@ def changed(members: Members, words: tuple[bytes, ...]) -> Members | str:
     """Return the configuration after `ADD n4 host:port` or `REMOVE n4`, or an error text."""
     try:
         verb, *rest = [word.decode() for word in words]
-    except (UnicodeDecodeError, ValueError):
+    except UnicodeDecodeError, ValueError:
         return "ERR MEMBER ADD node [address] | MEMBER REMOVE node"
     if verb.upper() == "ADD" and len(rest) in (1, 2) and rest[0]:
         return added(members, rest[0], rest[1] if len(rest) == 2 else "")

@@ -71,7 +71,7 @@ class Served:
     def __contains__(self, number: int) -> bool:
         return number < self.low or number in self.above
 
-    def add(self, number: int, most: int) -> "Served":
+    def add(self, number: int, most: int) -> Served:
         """Add an id. Beyond `most` ids, the older half is folded into `low`."""
         above = self.above | {number}
         if len(above) <= most:

@@ -5,14 +5,9 @@ compresses the others, with the old blocks in their places as its dictionary. It
 then each node would decompress the whole string for each small change.
 """
 
-import sys
+from compression import zstd
 
 from pyspec.runtime.core.packing import pack, unpack
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 BLOCK = 1 << 14
 """A part of the stored format, as are the three kinds of block."""

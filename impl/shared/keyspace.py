@@ -47,7 +47,7 @@ class Keyspace:
     least: int = 0
     offset: int = 0
 
-    def at(self, now: int) -> "Keyspace":
+    def at(self, now: int) -> Keyspace:
         """The same keys at a later time."""
         return Draft(self, now).freeze()
 

@@ -33,7 +33,7 @@ def encode_in_place(box: list[Any]) -> bytes | None:
     """Pack the value in a list of one item, faster. Return None unless it is as `decode` would make it."""
     try:
         return msgspec.msgpack.encode(box[0]) if is_as_decoded(box) else None
-    except (ValueError, OverflowError):  # a lone surrogate, or a huge integer
+    except ValueError, OverflowError:  # a lone surrogate, or a huge integer
         return None
 
 

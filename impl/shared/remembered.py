@@ -59,7 +59,7 @@ class Remembered:
             since = int(dated[1])
         return FORGOTTEN if since is not None and self.count - since > LATEST else None
 
-    def add(self, rows: Iterable[tuple[str, Result, bytes]]) -> "Remembered":
+    def add(self, rows: Iterable[tuple[str, Result, bytes]]) -> Remembered:
         """Remember the writes that have a key, and forget what is then too old or too large."""
         count, writes, keys, marks, size = self.count, self.writes, self.keys, self.marks, self.size
         for key, result, call in rows:

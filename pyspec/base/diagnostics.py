@@ -57,11 +57,11 @@ class Diagnostic:
 class SpecError(Exception):
     """An invalid specification, or an invalid request about one. Carries every diagnostic found in one run."""
 
-    def __init__(self, diagnostics: "list[Diagnostic] | tuple[Diagnostic, ...]") -> None:
+    def __init__(self, diagnostics: list[Diagnostic] | tuple[Diagnostic, ...]) -> None:
         self.diagnostics = tuple(diagnostics)
         super().__init__("; ".join(map(_in_words, self.diagnostics)))
 
-    def __reduce__(self) -> "tuple[type[SpecError], tuple[tuple[Diagnostic, ...]]]":
+    def __reduce__(self) -> tuple[type[SpecError], tuple[tuple[Diagnostic, ...]]]:
         return SpecError, (self.diagnostics,)
 
 

@@ -12,9 +12,8 @@ import traceback
 from collections.abc import Callable
 from multiprocessing import Pipe
 from multiprocessing.connection import Connection
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 Progress = Callable[[str], object]
 #: The caller's import path comes first, since pyspec itself may be found only there.
 _START = (
@@ -27,7 +26,7 @@ class ProcessDied(Exception):
     """The process ended without a result."""
 
 
-def with_fixed_hash(work: Callable[[Progress], T], progress: Progress, *, temporary: str, interactive: bool) -> T:
+def with_fixed_hash[T](work: Callable[[Progress], T], progress: Progress, *, temporary: str, interactive: bool) -> T:
     """Returns or raises what `work` does; it must be picklable, and is called with a function that reports progress.
 
     `temporary` is the process's folder for temporary files.
@@ -51,7 +50,7 @@ def with_fixed_hash(work: Callable[[Progress], T], progress: Progress, *, tempor
             here.send(work)
             while (message := here.recv())[0] == "progress":
                 progress(message[1])
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             raise ProcessDied(f"exit code {child.wait()}") from None
         finally:
             child.kill()  # its own workers end with it

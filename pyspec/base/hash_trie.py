@@ -11,12 +11,8 @@ from __future__ import annotations
 
 from collections.abc import ItemsView, Iterable, Iterator, Mapping, MutableMapping, ValuesView
 from itertools import chain
-from typing import Any, Self, TypeAlias, TypeVar, overload
+from typing import Any, Self, TypeAlias, overload
 
-K = TypeVar("K")
-V = TypeVar("V")
-V_co = TypeVar("V_co", covariant=True)
-T = TypeVar("T")
 _Node: TypeAlias = "dict[Any, Any] | list[_Node]"
 
 #: A larger leaf becomes a branch. Copying this many entries costs less than one more level of Python calls.
@@ -89,13 +85,13 @@ def _flatten(node: _Node) -> dict[Any, Any]:
     return entries
 
 
-class Map(Mapping[K, V_co]):
+class Map[K, V](Mapping[K, V]):
     """An immutable, hashable mapping. `set`, `delete` and `update` return a new one."""
 
     __slots__ = ("_hash", "_root", "_size")
 
-    def __init__(self, items: Mapping[K, V_co] | Iterable[tuple[K, V_co]] = (), /, **named: V_co) -> None:
-        entries: dict[Any, V_co] = dict(items)
+    def __init__(self, items: Mapping[K, V] | Iterable[tuple[K, V]] = (), /, **named: V) -> None:
+        entries: dict[Any, V] = dict(items)
         entries.update(named)
         self._root = _split(entries, 0)
         self._size = len(entries)
@@ -107,27 +103,27 @@ class Map(Mapping[K, V_co]):
     def __contains__(self, key: object) -> bool:
         return key in _find_leaf(self._root, key)
 
-    def __getitem__(self, key: K) -> V_co:
-        value: V_co = _find_leaf(self._root, key)[key]
+    def __getitem__(self, key: K) -> V:
+        value: V = _find_leaf(self._root, key)[key]
         return value
 
     @overload
-    def get(self, key: K, /) -> V_co | None: ...
+    def get(self, key: K, /) -> V | None: ...
     @overload
-    def get(self, key: K, default: V_co | T, /) -> V_co | T: ...
+    def get[T](self, key: K, default: V | T, /) -> V | T: ...
     def get(self, key: K, default: object = None, /) -> object:
         return _find_leaf(self._root, key).get(key, default)
 
     def __iter__(self) -> Iterator[K]:
         return (key for key, _ in _iterate(self._root))
 
-    def items(self) -> ItemsView[K, V_co]:
+    def items(self) -> ItemsView[K, V]:
         return _TrieItems(self)
 
-    def values(self) -> ValuesView[V_co]:
+    def values(self) -> ValuesView[V]:
         return _TrieValues(self)
 
-    def set(self, key: K, value: V_co) -> Map[K, V_co]:  # type: ignore[misc]  # the value goes into a new map
+    def set(self, key: K, value: V) -> Map[K, V]:
         """With this entry. If it has that very value already, the result is the map itself."""
         old_leaf = _find_leaf(self._root, key)
         is_new = key not in old_leaf
@@ -137,14 +133,14 @@ class Map(Mapping[K, V_co]):
         leaf[key] = value
         return self._derive(key, leaf, self._size + is_new)
 
-    def delete(self, key: K) -> Map[K, V_co]:
+    def delete(self, key: K) -> Map[K, V]:
         """Without this key. Raises KeyError if it is absent."""
         leaf = _find_leaf(self._root, key).copy()
         del leaf[key]
         return self._derive(key, leaf, self._size - 1)
 
-    def _derive(self, key: K, leaf: dict[K, V_co], size: int) -> Map[K, V_co]:
-        derived: Map[K, V_co] = object.__new__(Map)
+    def _derive(self, key: K, leaf: dict[K, V], size: int) -> Map[K, V]:
+        derived: Map[K, V] = object.__new__(Map)
         if isinstance(self._root, dict):
             derived._root = _split(leaf, 0)
         else:
@@ -153,14 +149,14 @@ class Map(Mapping[K, V_co]):
         derived._hash = None
         return derived
 
-    def update(self, items: Mapping[K, V_co] | Iterable[tuple[K, V_co]] = (), /, **named: Any) -> Map[K, V_co]:
+    def update(self, items: Mapping[K, V] | Iterable[tuple[K, V]] = (), /, **named: Any) -> Map[K, V]:
         """With these entries."""
-        updated: Map[Any, V_co] = self
+        updated: Map[Any, V] = self
         for key, value in chain(dict(items).items(), named.items()):
             updated = updated.set(key, value)
         return updated
 
-    def mutate(self) -> MapMutation[K, V_co]:
+    def mutate(self) -> MapMutation[K, V]:
         """A mutable copy, made in constant time."""
         return MapMutation(self)
 
@@ -184,7 +180,7 @@ class Map(Mapping[K, V_co]):
         return f"Map({dict(self.items())!r})"
 
 
-class _TrieItems(ItemsView[K, V]):
+class _TrieItems[K, V](ItemsView[K, V]):
     __slots__ = ()
     _mapping: Map[K, V]
 
@@ -192,7 +188,7 @@ class _TrieItems(ItemsView[K, V]):
         return _iterate(self._mapping._root)
 
 
-class _TrieValues(ValuesView[V]):
+class _TrieValues[V](ValuesView[V]):
     __slots__ = ()
     _mapping: Map[Any, V]
 
@@ -200,7 +196,7 @@ class _TrieValues(ValuesView[V]):
         return (value for _, value in _iterate(self._mapping._root))
 
 
-class MapMutation(MutableMapping[K, V]):
+class MapMutation[K, V](MutableMapping[K, V]):
     """A series of changes to a map. `finish` returns the result."""
 
     def __init__(self, start: Map[K, V]) -> None:

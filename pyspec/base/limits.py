@@ -55,7 +55,7 @@ def load_json(text: str, parse_float: Callable[[str], Any] | None = None) -> Any
         value = json.loads(text, parse_float=parse_float)
     except json.JSONDecodeError:
         raise
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         check_json(text)
         raise
     check_json(text)

@@ -1,6 +1,6 @@
 """The persistent map: that of `immutables` where it is installed, else a slower one in Python.
 
-`immutables` has no wheels after Python 3.13, so pyspec does not require it there. Because it is always preferred, a
+`immutables` has no wheels after Python 3.13, so pyspec does not require it. Because it is always preferred, a
 user's core that imports it holds the same class as the runtime.
 """
 

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, fields
 from operator import attrgetter
-from typing import Any, TypeVar, dataclass_transform
-
-T = TypeVar("T")
+from typing import Any, dataclass_transform
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def tree_node(cls: type[T]) -> type[T]:
+def tree_node[T](cls: type[T]) -> type[T]:
     """A dataclass with slots that is compared and hashed by its fields."""
     # otherwise `dataclass` spends time computing a signature as the docstring
     cls.__doc__ = cls.__doc__ or cls.__name__

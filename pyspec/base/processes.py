@@ -26,11 +26,10 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.context import DefaultContext
 from multiprocessing.process import BaseProcess
 from types import ModuleType
-from typing import Any, Generic, Literal, TypeVar, cast
+from typing import Any, Literal, cast
 
 from pyspec.base import system
 
-T = TypeVar("T")
 #: The exceptions of a child that are raised again in its parent. Any other prints its traceback and is a death.
 Reraised = tuple[type[BaseException], ...]
 #: On Windows Ctrl-C does not interrupt the wait for a lock, so such a wait is cut into pieces of these seconds.
@@ -42,7 +41,7 @@ class ChildDied(Exception):
     """A child process ended without a result. The message is the name of the signal, or the exit code."""
 
 
-def call_in_child(work: Callable[[], T], *, reraise: Reraised = (), max_seconds: float | None = None) -> T:
+def call_in_child[T](work: Callable[[], T], *, reraise: Reraised = (), max_seconds: float | None = None) -> T:
     """Returns what `work` returns in a process of its own. Raises ChildDied, or TimeoutError after `max_seconds`."""
     with _Child[T](partial(_without_progress, work), reraise) as child:
         if not wait(child.handles, max_seconds):
@@ -50,7 +49,7 @@ def call_in_child(work: Callable[[], T], *, reraise: Reraised = (), max_seconds:
         return child.result()
 
 
-def call_with_progress(
+def call_with_progress[T](
     work: Callable[[Callable[..., None]], T], on_progress: Callable[..., object] | None, *, reraise: Reraised = ()
 ) -> T:
     """Like `call_in_child`. `work` is given a function whose calls are passed on to `on_progress` in this process."""
@@ -58,9 +57,9 @@ def call_with_progress(
         return child.result(on_progress)
 
 
-def as_they_finish(
+def as_they_finish[T](
     works: Sequence[Callable[[], T]], *, reraise: Reraised = ()
-) -> Generator[tuple[int, T | ChildDied], None, None]:
+) -> Generator[tuple[int, T | ChildDied]]:
     """Runs all works at once, each in a process of its own. Yields the index and the result of each as it ends.
 
     Use it with `contextlib.closing`: closing the generator kills the processes that still run.
@@ -79,7 +78,7 @@ def as_they_finish(
             yield index, result
 
 
-class _Child(Generic[T]):
+class _Child[T]:
     """A worker that runs one function, and the pipe on which it answers. Leaving the `with` block kills it."""
 
     def __init__(self, work: Callable[[Callable[..., None]], T], reraise: Reraised) -> None:
@@ -104,7 +103,7 @@ class _Child(Generic[T]):
                 if not self.receiver.poll():
                     raise EOFError
                 kind, value = self.receiver.recv()
-            except (EOFError, OSError):  # OSError: it died in the middle of a message
+            except EOFError, OSError:  # OSError: it died in the middle of a message
                 self._kill()
                 raise ChildDied(describe_exit(self._process.exitcode or 0)) from None
             if kind == "raised":
@@ -135,7 +134,7 @@ def _answer(work: Callable[[Callable[..., None]], object], reraise: Reraised, se
         send("returned", result)
 
 
-def _without_progress(work: Callable[[], T], _: Callable[..., None]) -> T:
+def _without_progress[T](work: Callable[[], T], _: Callable[..., None]) -> T:
     return work()
 
 
@@ -157,7 +156,7 @@ class _WorkerProcess(_PLAIN_CONTEXT.Process):  # type: ignore[misc]  # the base 
 def forking() -> Iterator[None]:
     """Allows a fork in the block."""
     # Python warns of a fork beside another thread, and every worker has one: see `end_with_parent`. Where warnings
-    # are errors, as in many test suites, Python 3.15 raises it after the child has started.
+    # are errors, as in many test suites, Python raises it after the child has started.
     with warnings.catch_warnings():
         warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
         yield
@@ -210,7 +209,9 @@ def worker_pool(size: int) -> Iterator[ProcessPoolExecutor]:
     pool.shutdown()
 
 
-def as_completed(tasks: Iterable[futures.Future[T]], max_seconds: float | None = None) -> Iterator[futures.Future[T]]:
+def as_completed[T](
+    tasks: Iterable[futures.Future[T]], max_seconds: float | None = None
+) -> Iterator[futures.Future[T]]:
     """Like `concurrent.futures.as_completed`, but Ctrl-C ends the wait on every system."""
     began = time.monotonic()
     pending = set(tasks)

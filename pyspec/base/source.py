@@ -16,12 +16,12 @@ class Span:
     end_line: int = 0
     end_column: int = 0
 
-    def to(self, other: "Span") -> "Span":
+    def to(self, other: Span) -> Span:
         """The region from the start of this one to the end of the other."""
         return Span(self.file, self.line, self.column, other.end_line, other.end_column)
 
     @property
-    def start(self) -> "Span":
+    def start(self) -> Span:
         """The empty region at which this one begins."""
         return Span(self.file, self.line, self.column, self.line, self.column)
 

@@ -88,14 +88,6 @@ def peak_memory() -> int:
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit
 
 
-def fit_frames(frames: int) -> int:
-    """Scales a recursion limit that suits a stack of 8 MB to the stack of this Python."""
-    # python.exe has 2 MB. Python 3.11 crashes when they run out, where later versions raise RecursionError.
-    if sys.platform == "win32" and sys.version_info < (3, 12):
-        return frames // 5
-    return frames
-
-
 class ChildClock:
     """The CPU seconds of the finished children of this process."""
 

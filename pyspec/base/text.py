@@ -100,7 +100,7 @@ def lines_in(path: str | Path, encoding: str | None = None, *, gunzip: bool = Fa
                     number += 1
         except UnicodeError:
             raise Undecodable(number, f"it is not text in {name.upper()}") from None
-        except (EOFError, zlib.error, gzip.BadGzipFile):
+        except EOFError, zlib.error, gzip.BadGzipFile:
             raise Undecodable(number, "its gzip data is damaged or cut off") from None
 
 

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.check.widening import find_room
 from pyspec.model.data.errors import EVALUATION_ERRORS, EvaluationError
 from pyspec.model.instances.instance import Instance
-
-T = TypeVar("T")
 
 
 def diagnostic_of(problem: EvaluationError) -> Diagnostic:
@@ -25,7 +22,7 @@ def diagnostic_of(problem: EvaluationError) -> Diagnostic:
     )
 
 
-def explore(instance: Instance, traverse: Callable[[Instance], T]) -> T:
+def explore[T](instance: Instance, traverse: Callable[[Instance], T]) -> T:
     """Repeats a traversal while more room avoids its EvaluationError. Any other is passed on."""
     room = find_room(instance)
     instance = room.update(instance)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.options import SearchOptions
@@ -16,12 +16,12 @@ from pyspec.check.options import SearchOptions
 if TYPE_CHECKING:
     from pyspec.lang.core import Spec
 
-Options = TypeVar("Options", bound=SearchOptions)
-Result = TypeVar("Result")
 CANNOT_RESUME = "E0908"
 
 
-def search_in_saved_form(spec: Spec, options: Options, search: Callable[[Spec, Options], Result]) -> Result:
+def search_in_saved_form[Options: SearchOptions, Result](
+    spec: Spec, options: Options, search: Callable[[Spec, Options], Result]
+) -> Result:
     """Searches the form of the specification whose search is resumed; if there is none, the specification itself."""
     if options.resume and spec.forge_as_released is not None:
         forms: list[Callable[[], Spec]] = [lambda: spec, spec.forge_as_released]

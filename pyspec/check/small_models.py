@@ -62,7 +62,7 @@ def check_if_small(instance: Instance, options: SearchOptions) -> CheckResult | 
         return None
     try:
         result = check_with(_MeteredSearch, instance, options)
-    except (_TooMuchWork, SpecError):  # C allows deeper nesting than Python does
+    except _TooMuchWork, SpecError:  # C allows deeper nesting than Python does
         return None
     if result.stopped_by == "states" and not options.may_be_short:  # the engines stop at different counts
         return None

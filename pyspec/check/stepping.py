@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeVar
 
 from pyspec.check.search import diagnostic_of
 from pyspec.check.widening import find_room, widen_like
@@ -15,8 +14,6 @@ from pyspec.model.data.values import Value
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Args, Machine, Runner
 from pyspec.model.traces.trace import Trace
-
-T = TypeVar("T")
 
 
 class GrowingMachine(Machine):
@@ -58,7 +55,7 @@ class GrowingMachine(Machine):
     def view(self, state: State) -> Value:
         return self._with_room(lambda: Machine.view(self, state))
 
-    def _with_room(self, evaluate: Callable[[], T]) -> T:
+    def _with_room[T](self, evaluate: Callable[[], T]) -> T:
         while True:
             try:
                 return evaluate()

@@ -156,17 +156,15 @@ def guarded(arguments: list[str]) -> int:
         return report_errors(list(wrong.diagnostics), as_json)
     except click.ClickException as wrong:
         return report_usage(wrong, as_json)
-    except (KeyboardInterrupt, click.Abort):
+    except KeyboardInterrupt, click.Abort:
         return report_problem("interrupted before there was an answer", exits.BUDGET, as_json)
-    except (OutputLost, BrokenPipeError):
+    except OutputLost, BrokenPipeError:
         return exits.FAULT
     except MemoryError:
         return report_problem("out of memory before there was an answer", exits.BUDGET, as_json)
     except OSError as wrong:
         return report_system(wrong, as_json)
     except Exception as fault:
-        if isinstance(fault.__cause__, KeyboardInterrupt):  # Python 3.11 wraps it while a class is created
-            return report_problem("interrupted before there was an answer", exits.BUDGET, as_json)
         if os.environ.get("PYSPEC_DEBUG"):
             raise
         return report_fault(fault, as_json)

@@ -86,7 +86,7 @@ def _preload(adapter: Adapter, log: ImportLog) -> None:
     try:
         while log.has_libraries and (importable := call_in_fork(partial(try_preloading, log))) != log:
             log = importable
-    except (SimulationError, ChildDied):  # a library needs a service for its import, say
+    except SimulationError, ChildDied:  # a library needs a service for its import, say
         return
     restarts = READY_RESTARTS if "crash" in adapter.faults else 0
     adapter.isolation.ready_copies = preload(log, 1 + restarts)

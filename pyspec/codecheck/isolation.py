@@ -19,7 +19,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from tempfile import TemporaryFile
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 from pyspec.base.processes import ChildDied, describe_exit, forking
 from pyspec.codecheck.aborts import RunJournal
@@ -28,8 +28,6 @@ from pyspec.codecheck.unrun import LinesRun
 from pyspec.sim.concurrency.preemption import SPINNING
 from pyspec.sim.hooks.replacing import prepare_patches
 from pyspec.sim.preloading import ReadyCopies
-
-T = TypeVar("T")
 
 
 @dataclass
@@ -50,7 +48,7 @@ class RunIsolation:
         """Whether all of the user's modules that are imported belong to a program in Python or to its test."""
         return self.forks or self.has_real_threads
 
-    def call(self, work: Callable[[], T]) -> T:
+    def call[T](self, work: Callable[[], T]) -> T:
         """Returns or raises what `work` does, which may run the program once. Raises AbortedRun or ChildDied."""
         if not self.forks:
             return work()
@@ -74,7 +72,7 @@ class RunIsolation:
         return None
 
 
-def call_in_fork(work: Callable[[], T]) -> T:
+def call_in_fork[T](work: Callable[[], T]) -> T:
     """Returns or raises what `work` does in a child. Raises ChildDied.
 
     A worker of `multiprocessing` would lose standard input, which a debugger needs in a replay.

@@ -171,7 +171,7 @@ def read_form(path: str) -> int:
     """Returns the version of a saved schedule; the present one for an invalid file, which `read_schedule` reports."""
     try:
         return int(json.loads(read_text(path))["form"])
-    except (OSError, ValueError, Undecodable, RecursionError, OverflowError, KeyError, TypeError):
+    except OSError, ValueError, Undecodable, RecursionError, OverflowError, KeyError, TypeError:
         return FORM
 
 

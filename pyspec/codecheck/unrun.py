@@ -118,7 +118,7 @@ def _list_functions(source: str) -> list[tuple[_Function, ast.AST]]:
     """Each function with the module, class or function in which it is defined."""
     try:
         tree = ast.parse(source)
-    except (SyntaxError, ValueError):  # it was edited meanwhile, or is a template
+    except SyntaxError, ValueError:  # it was edited meanwhile, or is a template
         return []
 
     def visit(node: ast.AST, scope: ast.AST) -> Iterator[tuple[_Function, ast.AST]]:

@@ -82,7 +82,7 @@ def go_through(linked: Linked, names: Names, watch: Watch) -> list[Diagnostic]:
         for a in linked.abstracts:
             out.attempt(lambda a=a: refined(a, linked, out))  # type: ignore[misc]
         lower_machines(linked.decls, out, models_of(linked, out)[0])
-    except (KeyError, SpecError, RecursionError):  # a dropped declaration can leave names undefined
+    except KeyError, SpecError, RecursionError:  # a dropped declaration can leave names undefined
         pass
     finally:
         names.watch = None

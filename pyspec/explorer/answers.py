@@ -53,7 +53,7 @@ class Answers:
                 more = self.verbs[verb](self.session, asked) or {}
             except (WalkError, SpecError, EvaluationError, NoClasses, NoGraphviz, OSError) as wrong:
                 return {"wrong": views.wrong(wrong, str(asked.get("text", ""))), "say": join(_plain(wrong))}
-            except (KeyError, TypeError, ValueError):
+            except KeyError, TypeError, ValueError:
                 return {"wrong": tag("p", "the page sent an invalid request"), "say": "invalid request"}
             return {**self.look(asked), **more}
 

@@ -129,7 +129,7 @@ class Handler(BaseHTTPRequestHandler):
             )
         try:
             asked = json.loads(self.rfile.read(int(size)) or b"{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return self._refuse(HTTPStatus.BAD_REQUEST, "the request is not JSON")
         if not isinstance(asked, dict) or not isinstance(asked.get("tab"), str) or not self.path.startswith("/do/"):
             return self._refuse(HTTPStatus.BAD_REQUEST, "the request is malformed")

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.inference.assumptions import TraceConstants
 from pyspec.inference.guesses import OwnValue, select

@@ -8,12 +8,12 @@ import re
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.lazy import cached_property
 from pyspec.base.library import find
 from pyspec.base.source import Span
 from pyspec.inference.bounds import Instances

@@ -14,9 +14,9 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
+from functools import cached_property
 from typing import Any, NamedTuple
 
-from pyspec.base.lazy import cached_property
 from pyspec.inference.checker import Checker
 from pyspec.inference.guesses import GuessReport
 from pyspec.inference.observations import Observation, clocks

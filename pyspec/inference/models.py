@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cached_property
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.lazy import cached_property
 from pyspec.inference.bounds import LEAST_ENUMERATED, MOST_ENUMERATED, Instances, guess_bounds
 from pyspec.inference.diagnosis import unguarded
 from pyspec.inference.properties import Monitor, Replay, TooSmall, with_properties

@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, NamedTuple, TypeVar
+from functools import cached_property
+from typing import Any, NamedTuple
 
-from pyspec.base.lazy import cached_property
 from pyspec.inference.access import Access, Analysis, only_awaited
 from pyspec.inference.arguments import NO_HINTS, Hints, arguments
 from pyspec.inference.flat import flat_model
@@ -28,7 +28,6 @@ from pyspec.model.data.values import Atom, Rec
 from pyspec.model.instances.instance import Instance
 from pyspec.model.persistent.values import Pool
 
-T = TypeVar("T")
 #: The actor of actions that belong to no node of the program: those outside roles, and of roles that it lacks.
 ENVIRONMENT = ""
 #: The caches are emptied between runs when they have had this many misses.
@@ -98,7 +97,7 @@ class Move(NamedTuple):
     received: Rec | None = None
 
 
-class Lazy(Generic[T]):
+class Lazy[T]:
     """The items of an iterator, computed on demand and kept."""
 
     def __init__(self, source: Iterator[T]) -> None:

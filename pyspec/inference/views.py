@@ -232,7 +232,7 @@ def _keys_named(node: str, instance: Instance) -> dict[str, Any]:
 def _copy_value(value: object, earlier: object) -> object:
     try:
         return copied(value, earlier)
-    except (TypeError, RecursionError, copy.Error):
+    except TypeError, RecursionError, copy.Error:
         return object()  # equal to nothing, so the value is decoded each time
 
 

@@ -7,21 +7,20 @@ from __future__ import annotations
 
 import bz2
 import gzip
-import importlib
 import lzma
 import os
 import shutil
 import stat
-import sys
 import tarfile
 import time
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
+from compression import zstd
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import IO, Any, Literal, NamedTuple, Self
+from typing import IO, Any, Literal, NamedTuple, Self, cast
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
@@ -148,7 +147,7 @@ def _readable(archive: Path) -> Iterator[None]:
     damage = (OSError, EOFError, ValueError, RuntimeError, tarfile.TarError, zipfile.BadZipFile)
     try:
         yield
-    except (*damage, zlib.error, lzma.LZMAError, _zstd().ZstdError) as wrong:
+    except (*damage, zlib.error, lzma.LZMAError, zstd.ZstdError) as wrong:
         why = getattr(wrong, "strerror", None) or str(wrong).partition("<")[0].strip() or "it is damaged"
         if "password" in str(wrong):
             why = "it is encrypted"
@@ -157,17 +156,13 @@ def _readable(archive: Path) -> Iterator[None]:
         ) from None
 
 
-def _zstd() -> Any:
-    return importlib.import_module("compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd")
-
-
 def _decompressed(path: Path) -> IO[bytes]:
     with path.open("rb") as file:
         start = file.read(6)
     stream: IO[bytes]
     modules: dict[bytes, Any] = {b"\x1f\x8b": gzip, b"BZh": bz2, b"\xfd7zXZ": lzma}
     if start.startswith(b"\x28\xb5\x2f\xfd") or start[1:4] == b"\x2a\x4d\x18":  # pzstd begins with a skippable frame
-        stream = _zstd().open(path, "rb")
+        stream = cast("IO[bytes]", zstd.open(path, "rb"))
     else:
         module = next((module for magic, module in modules.items() if start.startswith(magic)), None)
         stream = path.open("rb") if module is None else module.open(path, "rb")

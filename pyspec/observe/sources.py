@@ -122,6 +122,6 @@ def utc(seconds: float) -> str:
     """Formats seconds since 1970 as `2026-03-01 05:11:47 UTC`, with milliseconds if there are any."""
     try:
         moment = datetime.fromtimestamp(seconds, UTC).replace(tzinfo=None)
-    except (OverflowError, OSError, ValueError):
+    except OverflowError, OSError, ValueError:
         return f"time {seconds}"
     return f"{moment.isoformat(' ', 'milliseconds' if moment.microsecond else 'seconds')} UTC"

@@ -12,12 +12,12 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Protocol
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.lazy import cached_property
 from pyspec.base.library import find_in_library, manual_page
 from pyspec.base.user_modules import describe
 from pyspec.observe.cluster import Cluster, DemoError
@@ -173,7 +173,7 @@ class System:
         """Turns an exception in a user's file into a SpecError. In a bundled system it stays an internal error."""
         try:
             yield
-        except (SpecError, DemoError, OutOfTime, MemoryError):
+        except SpecError, DemoError, OutOfTime, MemoryError:
             raise
         except (Exception, SystemExit) as problem:
             if self._is_bundled:

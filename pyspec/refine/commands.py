@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 import click
 
@@ -17,7 +17,6 @@ from pyspec.cli.running import shards
 from pyspec.cli.running.calling import run_verb
 from pyspec.cli.running.reporting import ReportingCommand, Reports
 
-F = TypeVar("F", bound=Callable[..., Any])
 PROTOCOL = click.argument("protocol", metavar="PROTOCOL")
 SEED = click.option("--seed", type=int, default=0, show_default=True, help="Seed for all random choices.")
 JSON = click.option("--json", "as_json", is_flag=True, help="Print one JSON object instead of text.")
@@ -34,7 +33,7 @@ PROTOCOL_HELP = (
 print_progress = partial(click.echo, err=True)
 
 
-def lasting(default: float, what: str = "Time limit.") -> Callable[[F], F]:
+def lasting[F: Callable[..., Any]](default: float, what: str = "Time limit.") -> Callable[[F], F]:
     """The option for the time limit."""
     seconds = click.FloatRange(0.1)
     return click.option(

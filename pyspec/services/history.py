@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
-State = TypeVar("State")
 #: No system bounds how far an asynchronous replica is behind. So many seconds are not unusual.
 LONGEST_LAG = 5.0
 
 
-class Revision(NamedTuple, Generic[State]):
+class Revision[State](NamedTuple):
     """The data after a write."""
 
     position: int  #: grows with each write, also after some were undone
@@ -19,7 +18,7 @@ class Revision(NamedTuple, Generic[State]):
     write: str
 
 
-class WriteHistory(Generic[State]):
+class WriteHistory[State]:
     """The last revision that is safe, and all later ones. Only a suffix is ever lost, as in a log."""
 
     def __init__(self, empty: State, unsafe_seconds: float) -> None:

@@ -82,9 +82,9 @@ def trace_nothing(frame: FrameType, event: str, argument: object) -> None:
 
 
 def trace_current_stack() -> None:
-    """From Python 3.12 on, tracing misses the functions of a greenlet that was suspended when it began.
+    """Tracing misses the functions of a greenlet that was suspended when it began.
 
-    Python 3.15 even crashes if an exception passes through one of them. So the greenlet itself must begin tracing.
+    Python even crashes if an exception passes through one of them. So the greenlet itself must begin tracing.
     """
     tracer = sys.gettrace()
     sys.settrace(trace_nothing if tracer is None else None)  # only a change has an effect
@@ -99,9 +99,6 @@ def _allow_tracing_caller() -> None:
 
 def switch_to(other: greenlet) -> None:
     """Run another greenlet. If tracing begins meanwhile, it applies to this stack too when that goes on."""
-    if sys.version_info < (3, 12):
-        other.switch()
-        return
     _allow_tracing_caller()
     was_watched = sys.gettrace() or sys.getprofile()
     try:

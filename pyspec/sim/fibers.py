@@ -18,6 +18,7 @@ from asyncio import _enter_task, _get_running_loop, _leave_task, _set_running_lo
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import cached_property
 from itertools import count
 from operator import attrgetter
 from random import Random
@@ -26,7 +27,6 @@ from weakref import WeakKeyDictionary
 
 from greenlet import getcurrent, greenlet
 
-from pyspec.base.lazy import cached_property
 from pyspec.sim.cleanup import switch_to, trace_current_stack, unwind
 from pyspec.sim.network import Network
 from pyspec.sim.process import CURRENT, Halt, Process
@@ -372,7 +372,7 @@ class Threads:
         self.process.step("timer")
 
     def _switch(self) -> None:
-        # asyncio keeps the running loop, and from Python 3.14 on the running task, for each real thread.
+        # asyncio keeps the running loop and the running task for each real thread.
         loop: Any = _get_running_loop()
         task = None if loop is None else current_task(loop)
         if task is not None:

@@ -97,7 +97,7 @@ def _freeze(message: object) -> tuple[Callable[[], object], bytes]:
         return message.__str__, message.encode(errors="replace")
     try:
         content = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
-    except (pickle.PicklingError, TypeError, AttributeError):
+    except pickle.PicklingError, TypeError, AttributeError:
         return partial(copy.deepcopy, copy.deepcopy(message)), b""
     return partial(pickle.loads, content), content
 

@@ -9,6 +9,7 @@ from asyncio import Task
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import cached_property
 from itertools import count
 from random import Random
 from types import FrameType
@@ -16,7 +17,6 @@ from typing import Any, NoReturn
 from weakref import WeakSet
 
 from pyspec.base.code_owners import find_owner
-from pyspec.base.lazy import cached_property
 from pyspec.sim.disk import Disk
 from pyspec.sim.records import (
     MODEL_VERSION,

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 from functools import cache
 
 from pyspec.base.code_owners import find_owner
-from pyspec.sim.process import awaiting_frames, locate, outside, stack
+from pyspec.sim.process import locate, outside, stack
 
 #: The stock clients of services, and the engine of one. A single command runs hundreds of their lines.
 SERVICE_LIBRARIES = frozenset({"bson", "fakeredis", "kazoo", "motor", "pymongo", "redis"})
@@ -45,14 +44,7 @@ def calling_line(most: int = 1) -> list[tuple[str, int]]:
 
 def find_responsible_line() -> tuple[str, int] | None:
     """Return the innermost line of the user's on the stack, or else one of a library that is no framework."""
-    frames = list(stack(sys._getframe(1)))
-    # Up to Python 3.11, `wait_for` runs its coroutine in a task of its own, so the caller is not on the stack.
-    if (loop := asyncio._get_running_loop()) is not None and (current := asyncio.current_task(loop)) is not None:
-        for task in asyncio.all_tasks(loop):
-            waiting = list(awaiting_frames(task.get_coro()))
-            if any(frame.f_code is asyncio.wait_for.__code__ and frame.f_locals["fut"] is current for frame in waiting):
-                frames += reversed(waiting)
-    places = [(frame.f_code.co_filename, frame.f_lineno) for frame in frames]
+    places = [(frame.f_code.co_filename, frame.f_lineno) for frame in stack(sys._getframe(1))]
     with outside():
         file, line = locate([place for place in places if is_program_file(place[0])])
     return None if file is None or line is None else (file, line)

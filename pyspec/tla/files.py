@@ -183,7 +183,7 @@ def _read(file: Path) -> str:
 def _text(file: Path) -> str:
     try:
         return _read(file) if os.path.isfile(file) else ""
-    except (OSError, Undecodable):
+    except OSError, Undecodable:
         return ""
 
 

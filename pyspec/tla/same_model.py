@@ -29,7 +29,7 @@ def have_same_text(old: ModelFiles, new: ModelFiles) -> bool:
     """Whether two models are written alike. Not if a module in reach cannot be read."""
     try:
         return _describe_model(old) == _describe_model(new)
-    except (SpecError, RecursionError):
+    except SpecError, RecursionError:
         return False
 
 

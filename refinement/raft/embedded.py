@@ -84,7 +84,7 @@ class OwnResults(RaftFeature):
             try:
                 pairs = zip(decode(command[1]), abstract.runners[command[0][:-2].decode()].action.params, strict=True)
                 fits = all(member(to_value(argument, param.type), param.type) for argument, param in pairs)
-            except (KeyError, ValueError, TypeError):
+            except KeyError, ValueError, TypeError:
                 fits = False
             if not fits:
                 raise LoadError(f"{abstract.path.name} has no action that takes the call {describe_call(command)}")

@@ -84,10 +84,10 @@ class MongoClient(WireClient):
         self._send(request | {"comment": len(self.conversation) - 1}, exchange)
 
     def _send(self, command: Document, exchange: Exchange) -> None:
-        body = command | {"lsid": {"id": bson.Binary(bytes([self.number]) * 16, 4)}, "$db": "test"}
+        body: dict[str, Any] = command | {"lsid": {"id": bson.Binary(bytes([self.number]) * 16, 4)}, "$db": "test"}
         sequence = b""
         for name in body.keys() & {"documents", "updates", "deletes"}:
-            section = name.encode() + b"\0" + b"".join(map(bson.encode, body.pop(name)))
+            section = name.encode() + b"\0" + b"".join(bson.encode(document) for document in body.pop(name))
             sequence = struct.pack("<Bi", 1, 4 + len(section)) + section
         data = bson.encode(body) + sequence
         self.send(HEADER.pack(HEADER.size + len(data), 1, 0, OP_MSG, 0, 0) + data, exchange)

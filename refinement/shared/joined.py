@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cached_property
 from typing import Any, ClassVar
 
 from impl.shared.gossip import Life
 from impl.shared.joined import Change, Digest, Item, Joined, State
 from impl.shared.keyed import Keyed
-from pyspec.base.lazy import cached_property
 from pyspec.refine.checker.source import named
 from pyspec.refine.mapping import ProtocolMapping, Step
 from pyspec.refine.specification.cursor import SpecCursor

@@ -55,7 +55,8 @@ class VersionMapping(QuorumMapping):
     def clock(self, spec: SpecCursor, key: bytes, clock: Clock) -> Map:
         """A version vector, by nodes."""
         found: dict[Any, Any] = dict.fromkeys(spec.get("Replica.counter"), 0)
-        for dot in [self.dot(spec, key, *entry) for entry in clock]:
+        for entry in clock:
+            dot: Any = self.dot(spec, key, *entry)
             found[dot.site] = max(found[dot.site], dot.count)
         return Map(found)
 

@@ -85,7 +85,7 @@ runpy.run_module("pyspec", run_name="__main__", alter_sys=True)
 @pytest.mark.parametrize(
     ("file", "function", "after"),
     [
-        ("dataclasses", "__set_name__", "pyspec.cli"),  # Python 3.11 wraps the interrupt in a RuntimeError
+        ("dataclasses", "__set_name__", "pyspec.cli"),
         ("dataclasses", "__set_name__", "pyspec.lang.desugar.lower"),
         ("importlib", "cb", "pyspec.cli"),  # a weak reference's callback: Python prints the interrupt and goes on
         ("lang/text/lexer", "lex", "pyspec.cli"),

@@ -31,7 +31,7 @@ def list_names(text: str) -> set[str]:
 def resolves(name: str) -> bool:
     try:
         pkgutil.resolve_name(name)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return True
 

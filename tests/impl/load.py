@@ -55,7 +55,7 @@ class Writer:
         self._done = False
         self._thread = threading.Thread(target=self._run)
 
-    def __enter__(self) -> "Writer":
+    def __enter__(self) -> Writer:
         self._thread.start()
         return self
 

@@ -105,7 +105,7 @@ def test_the_peer_port_rejects_unauthorized_connections(live: Live, tmp_path: Pa
             with dial(live, "n1", context) as connection:
                 connection.sendall(message * 3)
                 assert hung_up(connection), name
-        except (ssl.SSLError, ConnectionError):
+        except ssl.SSLError, ConnectionError:
             continue
     assert_unharmed(live, before)
 

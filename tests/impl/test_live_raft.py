@@ -184,7 +184,7 @@ def test_acknowledged_writes_survive_kills(tmp_path: Path, protocol: str) -> Non
                             key = b"%d-%d" % (number, part)
                             client.set(key, key)
                             acknowledged.append(key)
-                except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError):
+                except redis.ConnectionError, redis.TimeoutError, redis.ResponseError:
                     stop.wait(0.01)
 
         writer = threading.Thread(target=write)

@@ -137,7 +137,7 @@ def test_what_was_acknowledged_survives_kills_of_all(live: Live, connect: Callab
             try:
                 client.create(f"/kept/{number}")
                 done.add(number)
-            except (errors.KazooException, client.handler.timeout_exception):
+            except errors.KazooException, client.handler.timeout_exception:
                 pass  # the outcome is unknown
             number += 1
 

@@ -54,7 +54,7 @@ class Shape:
     wider: str
     zero: str | None
     draw: Callable[[], str]
-    item: "Shape | None" = None
+    item: Shape | None = None
     key: str = ""
 
 

@@ -105,7 +105,7 @@ def stepped(instance):
             ]
             level, steps = set(after) - seen, steps + len(after)
             seen = seen | level
-    except (EvaluationError, SpecError):
+    except EvaluationError, SpecError:
         return "error"
     return len(seen), steps
 

@@ -7,10 +7,10 @@ import io
 import json
 import os
 import shutil
-import sys
 import tarfile
 import tempfile
 import zipfile
+from compression import zstd
 from pathlib import Path
 from random import Random
 
@@ -20,11 +20,6 @@ from pyspec import run
 from pyspec.observe import archives
 from tests.observe.tickets import make
 from tests.observe.zookeeper.files import create, creates, folder, z
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 SERVERS = ["z1", "z2", "z3"]
 FORMATS = {"tar": "tar", "tar.gz": "gztar", "tar.xz": "xztar", "zip": "zip", "tar.zst": "tar"}

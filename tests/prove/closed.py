@@ -84,7 +84,7 @@ class Closed:
                 truth = self.problem.encoder.truth(prop.body, env)
                 given = self.is_state(self.problem.before, state)
             value = evaluate(body, Scope(state.values(), None, functions))
-        except (SpecError, EvaluationError):
+        except SpecError, EvaluationError:
             return
         self.note(f"{prop.kind}", self.possible(*facts, given, same(truth, value)), f"{where}, {prop.name}")
 
@@ -97,7 +97,7 @@ class Closed:
                 runs = execute(self.problem.encoder, written, self.problem.before)
                 after = [t for a in self.machine.arguments(runner, state) for t in self.machine.runs(runner, state, a)]
                 leads = [disj(conj((*r.conds, self.is_state(r.state, t))) for r in runs) for t in dict.fromkeys(after)]
-        except (SpecError, EvaluationError):
+        except SpecError, EvaluationError:
             return
         for lead in leads[:3]:
             self.note("step", self.possible(*facts, given, lead), f"{where}, {action.name}")

@@ -154,7 +154,7 @@ def compare(instance: Instance, where: str) -> Counter[str]:
                 for what, found in here.items():
                     seen["unknown" if found is None else "agreed"] += 1
                     assert found in (None, there[what]), f"{where}, after {depth} steps: {what} is {there[what]}"
-    except (TooMuch, OutOfTime):
+    except TooMuch, OutOfTime:
         seen["too much"] += 1
     except SpecError as wrong:
         assert wrong.diagnostics[0].code == "E0882", wrong  # too large to encode

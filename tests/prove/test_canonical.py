@@ -3,11 +3,11 @@
 import random
 import re
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 import pytest
 
-from pyspec.base.lazy import cached_property
 from pyspec.lang import load_spec, load_text
 from pyspec.prove import engine
 from pyspec.prove.conditions.canonical import in_canonical_order

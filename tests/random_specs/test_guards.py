@@ -48,7 +48,7 @@ def can_fail(before: str, assignment: str, after: str, operation: str) -> bool:
     try:
         for x, y, length in itertools.product(range(4), range(-2, 3), range(5)):
             exec(program, {"x": x, "y": y, "log": Log([0] * length)})
-    except (IndexError, ZeroDivisionError):
+    except IndexError, ZeroDivisionError:
         return True
     return False
 

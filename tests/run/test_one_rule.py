@@ -252,7 +252,9 @@ def test_the_progress_of_an_import_is_checked_with_its_own_settings_too(write, t
     ]
 
 
-@pytest.mark.parametrize("claim", ["not broken", "alarms not in 1..9", "alarms == 0", "alarms <= 0", "alarms < 1", "1 > alarms"])
+@pytest.mark.parametrize(
+    "claim", ["not broken", "alarms not in 1..9", "alarms == 0", "alarms <= 0", "alarms < 1", "1 > alarms"]
+)
 def test_a_flag_may_say_that_an_action_never_fires(write, claim):
     alarm = "action alarm:\n    when x == 3\n    broken = true\n    alarms += 1\n"
     text = f"{COUNTER}var broken: bool = false\nvar alarms: int = 0\n{alarm}invariant sound: {claim}"

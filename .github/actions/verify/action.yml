@@ -13,13 +13,17 @@ inputs:
 runs:
   using: composite
   steps:
+    - id: python
+      uses: actions/setup-python@v6
+      with: {python-version: "3.15", update-environment: false} # later steps keep the job's own Python
     - name: install pyspec
       shell: bash
       # The runner has fetched this repository at the version that the workflow names, so pip needs no credentials.
       run: |
-        python3 -m venv "$RUNNER_TEMP/pyspec"
+        "$PYTHON" -m venv "$RUNNER_TEMP/pyspec"
         "$RUNNER_TEMP/pyspec/bin/pip" install --quiet "$ACTION/../../..[diagrams,tla]" ${REQUIREMENTS:+"--requirement=$REQUIREMENTS"}
       env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
         ACTION: ${{ github.action_path }}
         REQUIREMENTS: ${{ inputs.requirements }}
     - name: verdicts of earlier runs

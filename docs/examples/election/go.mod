@@ -1,6 +1,6 @@
 module election
 
-go 1.23
+go 1.27
 
 require pyspec v0.0.0
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from impl.pbft.signed import replica
 from impl.pbft.signed.messages import Checkpoint, Committed, Stable
-from impl.pbft.signed.state import S
+from impl.pbft.signed.state import State
 from impl.pbft.signed.votes import Votes
 from impl.shared.machine import StateMachine
 from impl.shared.sessions import NONE
@@ -15,7 +15,7 @@ from pyspec.runtime.core.signing import digest
 from pyspec.runtime.core.turn import Turn
 
 
-class Checkpoints(Votes[S]):
+class Checkpoints[S: State](Votes[S]):
     """Executes committed operations and truncates the log at stable checkpoints."""
 
     def __init__(self, machine: StateMachine) -> None:

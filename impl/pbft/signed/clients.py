@@ -13,7 +13,7 @@ from impl.pbft.signed import replica
 from impl.pbft.signed.checkpoints import Checkpoints
 from impl.pbft.signed.messages import Operation
 from impl.pbft.signed.replica import LARGEST
-from impl.pbft.signed.state import Call, S, State
+from impl.pbft.signed.state import Call, State
 from pyspec.runtime.core.effects import BUSY, UNKNOWN, Command, Failure, Request
 from pyspec.runtime.core.packing import pack
 from pyspec.runtime.core.signing import PrivateKey, name_of, signature_of
@@ -49,7 +49,7 @@ def operation_of(command: Command) -> Operation | None:
         return None
 
 
-class Clients(Checkpoints[S]):
+class Clients[S: State](Checkpoints[S]):
     """Admits client requests and replies to them after execution."""
 
     def request(self, turn: Turn[S], event: Request) -> None:

@@ -7,7 +7,7 @@ from impl.pbft.signed.clients import SIGNED, operation_of
 from impl.pbft.signed.members import Roster
 from impl.pbft.signed.messages import Checkpoint, Committed, Evidence, Handover, Operation, Stable, Status
 from impl.pbft.signed.replacement import Replacement
-from impl.pbft.signed.state import VIEWS, Call, Options, S, State
+from impl.pbft.signed.state import VIEWS, Call, Options, State
 from pyspec.runtime.core.codec import Codec
 from pyspec.runtime.core.effects import Command, Peers, Request, Tick
 from pyspec.runtime.core.protocol import Protocol, Setup, Stepped
@@ -15,7 +15,7 @@ from pyspec.runtime.core.turn import Turn, untimed
 from pyspec.runtime.core.versions import ANY, DataVersions, stated
 
 
-class SignedOrder(Replacement[S]):
+class SignedOrder[S: State](Replacement[S]):
     """The base class of the core, which implements the core hooks and calls `decide` with each commit certificate.
 
     `state` is the core's state class.

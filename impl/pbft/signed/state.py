@@ -1,7 +1,7 @@
 """The options and the state of a PBFT node."""
 
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 from impl.pbft.signed.members import Roster
 from impl.pbft.signed.messages import (
@@ -145,7 +145,3 @@ class State:
     def weak_quorum(self) -> int:
         """f + 1, the smallest number of replicas that must include a correct one."""
         return (len(self.members) - 1) // 3 + 1
-
-
-S = TypeVar("S", bound=State)
-"""The state of a protocol on this service."""

@@ -1,20 +1,19 @@
 """Signed votes, certificates of 2f + 1 of them, and evidence against a replica that contradicts itself."""
 
 from collections.abc import Sequence
-from typing import Generic, TypeVar
 
 from impl.pbft.signed.members import contradict, convicts
 from impl.pbft.signed.messages import Checkpoint, Commit, Evidence, Prepare, Vote
-from impl.pbft.signed.state import S, State
+from impl.pbft.signed.state import State
 from pyspec.runtime.core.turn import Core, Turn
 
-V = TypeVar("V", Prepare, Commit, Checkpoint)
 
-
-class Votes(Core, Generic[S]):
+class Votes[S: State](Core):
     """Stores and counts signed votes."""
 
-    def vote(self, turn: Turn[S], kind: type[V], view: int, number: int, mark: bytes) -> V:
+    def vote[V: (Prepare, Commit, Checkpoint)](
+        self, turn: Turn[S], kind: type[V], view: int, number: int, mark: bytes
+    ) -> V:
         """Sign a vote, store it, and return it."""
         vote = turn.s.keys.sign(kind(turn.s.me, b"", view, number, mark))
         turn.s.votes = turn.s.votes.set((kind.__name__, number, vote.by), vote)
@@ -35,7 +34,7 @@ class Votes(Core, Generic[S]):
         elif contradict(old, vote):
             self.accuse(turn, Evidence(old, vote))
 
-    def quorum(self, s: State, vote: V) -> tuple[V, ...]:
+    def quorum[V: (Prepare, Commit, Checkpoint)](self, s: State, vote: V) -> tuple[V, ...]:
         """Return the stored votes that match `vote` if they form a quorum, or else an empty tuple."""
         found = [s.votes.get((type(vote).__name__, vote.number, node)) for node in s.members]
         same = [one for one in found if one is not None and (one.view, one.digest) == (vote.view, vote.digest)]

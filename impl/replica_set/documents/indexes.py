@@ -42,7 +42,7 @@ class Index:
             raise not_offered("a unique index on several arrays")
         return set(product(*ranks))
 
-    def moved(self, old: Document | None, new: Document | None) -> "Index":
+    def moved(self, old: Document | None, new: Document | None) -> Index:
         """Return the index after a document is inserted, updated or deleted. Raises Problem on a duplicate key."""
         taken = self.taken
         for key in self.keys(old):
@@ -69,7 +69,7 @@ class Index:
         owner = index_key(document["_id"])
         return {((name, index_key(item)), owner) for name, _ in self.fields for item in _indexed(document, name)}
 
-    def filled(self, documents: list[Document]) -> "Index":
+    def filled(self, documents: list[Document]) -> Index:
         """Return the index with these documents added."""
         index = self
         for document in documents:

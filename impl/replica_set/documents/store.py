@@ -226,7 +226,7 @@ class Edit:
             self.written[str(index)] = result
         return result
 
-    def each(self, statements: str, reply: Document, run: Callable[["Edit", int, Document], Document]) -> Document:
+    def each(self, statements: str, reply: Document, run: Callable[[Edit, int, Document], Document]) -> Document:
         """Run the statements of a write and combine their replies. An ordered write stops at its first error."""
         for index, statement in enumerate(self.command[statements]):
             try:
@@ -581,7 +581,7 @@ def _loads_in_version_1(store: Store) -> bool:
                     unique_key(document["_id"])
                     for index in store.indexes.get(name, ()):
                         index.keys(document)
-    except (Problem, TypeError):
+    except Problem, TypeError:
         return False
     return True
 

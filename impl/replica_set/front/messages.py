@@ -81,7 +81,7 @@ def _document(raw: bytes) -> Document:
             checks.check_depth(document, checks.DEEPEST_COMMAND)
             # As a field, because `encode` moves the `_id` of the outermost document to the front.
             again = bson.encode({"": document})[6:-1]
-    except (BSONError, ValueError, OverflowError):
+    except BSONError, ValueError, OverflowError:
         raise Problem(f"invalid BSON, or nested deeper than {checks.DEEPEST_COMMAND} levels", 22) from None
     if again != raw:
         raise not_offered("BSON with a repeated field name, a deprecated type or an unusual encoding")

@@ -2,11 +2,8 @@
 
 from collections.abc import Iterator
 from enum import IntEnum
-from typing import Generic, TypeVar
 
 from impl.zab.tree import CHILD, DELETED, Code, Refused, split
-
-Client = TypeVar("Client")
 
 MOST_BYTES = 64 << 20
 """The memory that one connection's watches may take, counting each as its path and `OVERHEAD` bytes."""
@@ -27,7 +24,7 @@ ANY = 3
 Watch = tuple[Mode, str]
 
 
-class Watches(Generic[Client]):
+class Watches[Client]:
     """Watches, indexed both by path and by client."""
 
     def __init__(self) -> None:

@@ -242,7 +242,7 @@ class Connection(asyncio.Protocol):
     def _execute(self, number: int, frame: bytes) -> None:
         try:
             decoded: Any = jute.request(frame) if self.session else jute.greeting(frame)
-        except (struct.error, ValueError):
+        except struct.error, ValueError:
             if self.session and self._trusted:
                 self.write(jute.frame(number, 0, Code.MARSHALLING_ERROR))
             else:

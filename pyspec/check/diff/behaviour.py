@@ -108,7 +108,7 @@ def compare(
         try:
             with time_limit(max_seconds):
                 return replace(behaviour, fair_steps=(before.list_fair_steps(), after.list_fair_steps()))
-        except (OutOfTime, EvaluationError):
+        except OutOfTime, EvaluationError:
             pass  # the conditions count as changed, since they are written differently
     return behaviour
 

@@ -7,8 +7,8 @@ can be weakened without changing a run or a verdict.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Set
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.check.diff.action_forms import ActionReader
 from pyspec.check.diff.normal_forms import NormalForms
 from pyspec.lang import core

@@ -100,7 +100,7 @@ def _order_sorts(instance: Instance, other: Instance) -> Instance:
     them. The other version is not symmetric in such a sort, so the joint instance is not either.
     """
     ordered = {of for of in other.spec.types.values() if isinstance(of, ty.Sort) and of.ordered}
-    unordered = {replace(sort, ordered=False): sort for sort in ordered}
+    unordered: dict[ty.Type, ty.Sort] = {replace(sort, ordered=False): sort for sort in ordered}
     if unordered.keys().isdisjoint(instance.spec.types.values()):
         return instance
 

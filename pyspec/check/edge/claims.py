@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.check.edge.wider import CountingMachine, Move
 from pyspec.check.temporal.fair import Fair
 from pyspec.check.temporal.lasso import name_unfairness

@@ -197,7 +197,7 @@ class _Trials:
         try:
             states = machine.follow(run.steps)
             return len(states) == len(run.steps) and self._violates(machine, run, states)
-        except (EvaluationError, SpecError):
+        except EvaluationError, SpecError:
             return False
         except OutOfEffort:
             raise _Undecided from None

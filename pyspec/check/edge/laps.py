@@ -22,10 +22,9 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cache, cached_property, partial
 
 from pyspec.base.diagnostics import SpecError
-from pyspec.base.lazy import cached_property
 from pyspec.check.edge.claims import LivenessClaim, name_fair_actions, with_fair_processes
 from pyspec.check.edge.outlines import Outliner, list_numbers
 from pyspec.check.edge.wider import (

@@ -53,7 +53,7 @@ class WayOutFinder:
         machine = self._widen(())
         try:
             return None if machine is None else self._may_reach(machine, machine.state(state.values()), goal, 0)
-        except (OutOfEffort, EvaluationError, SpecError):
+        except OutOfEffort, EvaluationError, SpecError:
             return None
 
     def blame(self, run: Trace, goal: ProgressGoal) -> tuple[str, ...]:
@@ -72,7 +72,7 @@ class WayOutFinder:
                 states = machine.follow(run.steps)
                 if len(states) == len(run.steps) and self._may_reach(machine, states[-1], goal, highest):
                     return names
-            except (OutOfEffort, EvaluationError):  # or some type has not grown with the bound
+            except OutOfEffort, EvaluationError:  # or some type has not grown with the bound
                 return names
         return ()
 

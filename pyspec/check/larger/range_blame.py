@@ -218,5 +218,5 @@ class _Evidence:
         try:
             machine = Machine(limited.instantiate([prop.name for prop in self._finding.instance.spec.properties]))
             return not all(machine.within_limits(machine.state(state.values())) for state in self._run.states())
-        except (SpecError, EvaluationError):  # the limit does not fit these sizes
+        except SpecError, EvaluationError:  # the limit does not fit these sizes
             return True

@@ -8,14 +8,11 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 
 #: Between the seeds of two ranks. It is above any date or count of seconds that a user might take for a seed.
 SEED_STRIDE = 10**10
 #: Its multiples spread evenly over the ladder, however many ranks there are.
 _GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
-
-Rung = TypeVar("Rung")
 
 
 class Overtaken(BaseException):
@@ -35,7 +32,7 @@ class Rivals:
             raise Overtaken
 
 
-def rotate_ladder(ladder: Mapping[Rung, int], seed: int) -> dict[Rung, int]:
+def rotate_ladder[Rung](ladder: Mapping[Rung, int], seed: int) -> dict[Rung, int]:
     """The ladder from the rung at which this seed begins: the first, except for the seeds of further ranks."""
     rungs = list(ladder.items())
     rank = abs(seed) // SEED_STRIDE % 2**32  # a float could not hold every seed

@@ -65,7 +65,8 @@ def _make_fair(steps: tuple[StarvedStep, ...], instance: Instance) -> Instance:
     fair = {member.action for condition in conditions for member in condition.members}
     actions = tuple(replace(a, fair=a.fair or "weak") if a.name in fair else a for a in spec.actions)
     fields = {field: getattr(spec, field) for field, about in spec.__dataclass_fields__.items() if about.init}
-    return replace(instance, spec=FairSpec(**fields | {"actions": actions, "fairness": tuple(conditions)}))
+    fields.update(actions=actions, fairness=tuple(conditions))
+    return replace(instance, spec=FairSpec(**fields))
 
 
 def _is_declared_with(action: core.Action, other: core.Action) -> bool:

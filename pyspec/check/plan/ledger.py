@@ -15,7 +15,7 @@ import operator
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.base.scope import SkippedClaim
 from pyspec.check.options import SearchOptions
@@ -24,18 +24,17 @@ from pyspec.check.room import SearchedInstance
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, Verdict, overall
 
-T = TypeVar("T")
 #: The value of a field, from the one so far and that of a further search.
 MergeRule = Callable[[Any, Any], Any]
 InstanceSearch = Callable[[Instance, SearchOptions], SearchedInstance]
 
 
-def keep_main(known: T, further: T) -> T:
+def keep_main[T](known: T, further: T) -> T:
     """The rule for what describes the main search."""
     return known
 
 
-def take_either(known: T, further: T) -> T:
+def take_either[T](known: T, further: T) -> T:
     """The rule for what is true of the check if it is true of one search."""
     return known or further
 
@@ -45,7 +44,7 @@ def unite(known: Any, further: Any) -> Any:
     return known + type(known)(entry for entry in further if entry not in known)
 
 
-def _take_first_known(known: T | None, further: T | None) -> T | None:
+def _take_first_known[T](known: T | None, further: T | None) -> T | None:
     return further if known is None else known
 
 

@@ -138,7 +138,7 @@ class _StandstillFinder:
                 )
         except OutOfTime:
             return NO_ROOM_FOR_GRAPH
-        except (EvaluationError, SpecError):
+        except EvaluationError, SpecError:
             return _UNDEFINED
         if search.stopped_by == "interrupt":
             ledger.interrupt()

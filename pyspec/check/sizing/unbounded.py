@@ -81,7 +81,7 @@ def _walk_randomly(instance: Instance, gauges: Sequence[Gauge]) -> dict[Gauge, C
     try:
         machine = Machine(instance, only=())
         state = next(filter(machine.within_limits, itertools.islice(machine.each_initial(), TRIES)), None)
-    except (EvaluationError, SpecError):
+    except EvaluationError, SpecError:
         return {}
     if state is None or not machine.runners:
         return {}

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.check.stuck.calm import STOP
 from pyspec.check.stuck.rounds import RoundFlow, list_next, list_steps
 from pyspec.check.stuck.waits import list_first_waits

@@ -112,7 +112,7 @@ def interpret(machine: Machine, props: Sequence[core.Property], size: int) -> li
     try:
         explored = Explored(machine, size)
         return [explored.verdict(prop, "") for prop in props]
-    except (Undefined, EvaluationError):
+    except Undefined, EvaluationError:
         return None
 
 

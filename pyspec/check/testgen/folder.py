@@ -38,7 +38,7 @@ def list_saved_runs(folder: Path, protocol: str) -> list[Path]:
 def _read_meta(path: Path) -> dict[str, object]:
     try:
         meta = json.loads(path.read_bytes())["#meta"] if path.is_file() else None
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return {}
     return meta if isinstance(meta, dict) else {}
 

@@ -52,7 +52,7 @@ def is_impossible(predicate: core.Expr) -> bool:
     """Whether a predicate of an instance is certainly false in all states, or on all pairs of them."""
     try:
         return next(_CellSearch().satisfy(renew_binders(predicate), True, {}), None) is None
-    except (_GaveUp, RecursionError):
+    except _GaveUp, RecursionError:
         return False
 
 

@@ -71,7 +71,7 @@ class ChangeFinder:
                 following = dict.fromkeys(move.after for move in machine.list_moves(state) if move.after not in seen)
                 seen.update(following)
                 pending += following
-        except (OutOfEffort, EvaluationError):
+        except OutOfEffort, EvaluationError:
             yield self._assigned
 
 

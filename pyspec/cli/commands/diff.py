@@ -44,4 +44,5 @@ def command(spec: str, new: str | None, as_markdown: bool, **given: Any) -> int:
 
 
 def _silent_diff(*arguments: Any, **given: Any) -> run.DiffRun:
-    return run.diff(*arguments, **given | {"on_line": None})
+    given["on_line"] = None
+    return run.diff(*arguments, **given)

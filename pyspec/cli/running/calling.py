@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from pyspec.cli.running.reporting import Reports
-
-R = TypeVar("R", bound=Result)
 
 
 def terminal() -> OnLine:
@@ -67,7 +65,7 @@ def usage_errors() -> Iterator[None]:
         raise click.UsageError(str(wrong)) from None
 
 
-def run_verb(verb: Callable[..., R], /, *arguments: Any, ci: Reports | None, **options: Any) -> R:
+def run_verb[R: Result](verb: Callable[..., R], /, *arguments: Any, ci: Reports | None, **options: Any) -> R:
     """Runs a verb and writes the reports for CI. `no_X=True` is passed as `X=False`."""
     given = {
         name.removeprefix("no_"): not value if name.startswith("no_") else value for name, value in options.items()
@@ -81,7 +79,9 @@ def run_verb(verb: Callable[..., R], /, *arguments: Any, ci: Reports | None, **o
     return result
 
 
-def call(verb: Callable[..., R], /, *arguments: Any, as_json: bool, ci: Reports | None = None, **options: Any) -> R:
+def call[R: Result](
+    verb: Callable[..., R], /, *arguments: Any, as_json: bool, ci: Reports | None = None, **options: Any
+) -> R:
     """Like `run_verb`, and prints the text or the JSON."""
     result = run_verb(verb, *arguments, ci=ci, on_line=None if as_json else terminal(), **options)
     if as_json:

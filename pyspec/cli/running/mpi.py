@@ -49,7 +49,7 @@ def _world() -> Any:
         raise click.UsageError("--mpi needs a launcher: mpiexec -n 8 pyspec check SPEC --mpi")
     try:
         world = importlib.import_module("mpi4py.MPI").COMM_WORLD
-    except (ImportError, RuntimeError):
+    except ImportError, RuntimeError:
         raise error("E0910", "--mpi needs mpi4py and an MPI library", hint="pip install mpi4py mpich") from None
     if world.size == 1 < started:
         hint = "the launcher does not match the MPI library of mpi4py; with srun, see `srun --mpi=list`"

@@ -41,7 +41,7 @@ def read_answer(line: bytes) -> Answer:
 def _parse(line: bytes) -> Answer:
     try:
         answer = _decode(line.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InvalidAnswer(f"printed a line that is not JSON: {show_line(line)} ({_LOGS})") from None
     # A log line in JSON must not pass for an answer, or all later answers would be one step late.
     if type(answer) is not dict or not _FIELDS.issuperset(answer):

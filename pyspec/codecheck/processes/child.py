@@ -155,7 +155,7 @@ class Child:
         """Return the value on a line that the process printed."""
         try:
             return json.loads(line)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             hint = "standard output is for messages, one per line; print logs to standard error"
             raise ProtocolError(self.name, f"printed a line that is not JSON: {show_line(line)} ({hint})") from None
 

@@ -43,7 +43,7 @@ class Storage:
         """Write at an offset, or append."""
         try:
             data = b64decode(effect.get("data") or "", validate=True)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise InvalidEffect('"data" must be base64 with padding') from None
         descriptor = self._open(effect.get("file"), os.O_CREAT)
         offset = posix.fstat(descriptor).st_size if effect.get("offset") is None else _read_size(effect, "offset")

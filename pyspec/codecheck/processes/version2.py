@@ -107,7 +107,7 @@ class Version2Node(ProcessNode):
     def _carry_out(self, effect: Body) -> None:
         try:
             operation = self._operations[effect["op"]]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             self._refuse(effect, f'"op" must be one of {", ".join(self._operations)}')
         try:
             operation(effect)

@@ -13,10 +13,10 @@ import functools
 import linecache
 import sys
 from collections.abc import Collection, Iterator
+from functools import cached_property
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-from pyspec.base.lazy import cached_property
 from pyspec.codecheck.fixtures.places import SCALARS, Absence, read_members, write_member
 from pyspec.codecheck.unrun import list_methods
 from pyspec.sim.process import outside

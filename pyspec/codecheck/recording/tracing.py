@@ -67,8 +67,8 @@ class Tracer:
     def pause(self, meanwhile: Callable[..., Any] | None = None) -> list[SourceLine]:
         """Returns the lines since the last call, and leaves calls to the trace function `meanwhile` until `resume`."""
         self._paused = sys.gettrace()
-        # From Python 3.12 on, a function that runs without tracing stops reporting its lines in suspended threads too.
-        sys.settrace(meanwhile or (trace_nothing if sys.version_info >= (3, 12) else None))
+        # A function that runs without tracing stops reporting its lines in suspended threads too.
+        sys.settrace(meanwhile or trace_nothing)
         lines, self._lines = self._lines, []
         return lines
 

@@ -160,7 +160,7 @@ class _FileWatch:
         try:
             with outside():
                 return self._was_changed(path) and not self._has_only_gained_byte_code(path)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return False
 
     def _was_changed(self, path: Any) -> bool:

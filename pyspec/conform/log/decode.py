@@ -110,7 +110,7 @@ def _names(of: ty.Sort | ty.Enum, naming: Naming) -> Decode:
     def decode(value: Any) -> Value:
         try:
             return words[value]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             pass
         text = str(value)
         if text in words:
@@ -175,7 +175,7 @@ def _map(of: ty.Map, naming: Naming) -> Decode:
         pairs = value.items() if isinstance(value, dict) else value
         try:
             given = {key(one): item(two) for one, two in pairs}
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise Undecodable(value, of) from None
         if isinstance(of.value, ty.Option):
             given = {**dict.fromkeys(keys), **given}  # a key that is left out is missing

@@ -87,7 +87,7 @@ def _at(path: str) -> Get:
             here = record[first][second]
             for part in deeper:
                 here = here[part]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return record.get(path, ABSENT)
         return here
 

@@ -93,7 +93,7 @@ class Copies:
     def _pass_on_answer(self, number: int, pipe: Connection) -> None:
         try:
             answer = pipe.recv_bytes().decode()
-        except (EOFError, OSError):  # the child died
+        except EOFError, OSError:  # the child died
             answer = "null"
         self._end(number)
         sys.stdout.write(f'{{"id": {number}, "answer": {answer}}}\n')

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
@@ -14,8 +14,6 @@ from pyspec.base.source import Span
 from pyspec.editor import rename
 from pyspec.editor.complete import Item, complete
 from pyspec.editor.lsp.state import Server
-
-T = TypeVar("T")
 
 _REFUSED: Final = -32803  # RequestFailed
 _KINDS: Final = {
@@ -128,7 +126,7 @@ def register(server: Server) -> None:
         return await _or_why(ls, partial(_renamed, ls, params))
 
 
-async def _or_why(ls: Server, question: Callable[[], T]) -> T:
+async def _or_why[T](ls: Server, question: Callable[[], T]) -> T:
     """Run a query. If it is refused, raise a JSON-RPC error with the reason."""
 
     def asked() -> T | rename.Refused:

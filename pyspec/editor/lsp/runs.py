@@ -21,7 +21,7 @@ def actions(session: Session, path: Path) -> dict[str, Span]:
     """The span of each action of a specification."""
     try:
         return {action.name: action.span for action in session.spec(path).actions}
-    except (SpecError, RecursionError):
+    except SpecError, RecursionError:
         return {}
 
 

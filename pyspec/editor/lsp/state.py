@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from lsprotocol import types as lsp
 from pygls.lsp.server import LanguageServer
@@ -32,8 +32,6 @@ from pyspec.editor.lsp.runs import SUFFIX, Scratch
 from pyspec.editor.lsp.verdicts import Verdicts, default_model
 from pyspec.editor.session import Session, Superseded
 from pyspec.run.reports.diagnostics import from_json
-
-T = TypeVar("T")
 
 PAUSE: Final = 0.3  # seconds without a keystroke before the slower analysis starts
 SECONDS: Final = 5.0  # the time limit of a background check
@@ -76,7 +74,9 @@ class Server(LanguageServer):
 
     # -------------------------------------------------------------------------------------------- the query thread
 
-    async def ask(self, question: Callable[..., T], *given: Any, still: Callable[[], bool] | None = None) -> T | None:
+    async def ask[T](
+        self, question: Callable[..., T], *given: Any, still: Callable[[], bool] | None = None
+    ) -> T | None:
         """Run a query on the current texts. Returns None if it fails or is cancelled."""
         work = partial(self._answer, dict(self.texts), partial(question, *given), still)
         try:
@@ -85,7 +85,9 @@ class Server(LanguageServer):
             self.window_log_message(lsp.LogMessageParams(lsp.MessageType.Error, traceback.format_exc()))
             return None
 
-    def _answer(self, texts: dict[Path, str], question: Callable[[], T], still: Callable[[], bool] | None) -> T | None:
+    def _answer[T](
+        self, texts: dict[Path, str], question: Callable[[], T], still: Callable[[], bool] | None
+    ) -> T | None:
         for path in self.session.opened.keys() - texts.keys():
             self.session.close(path)
         for path, text in texts.items():
@@ -93,7 +95,7 @@ class Server(LanguageServer):
         self.session.still = still
         try:
             return question()
-        except (SpecError, RecursionError, Superseded, OSError):
+        except SpecError, RecursionError, Superseded, OSError:
             return None  # the file is missing or invalid, or the query was cancelled
         finally:
             self.session.still = None

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, Final, TypeVar
+from typing import Annotated, Any, Final
 
 from mcp.server.mcpserver import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
@@ -31,8 +31,6 @@ from pyspec.run.reference import explain_code
 from pyspec.run.reports import exits
 from pyspec.run.reports.diagnostics import from_json
 from pyspec.run.verbs.arguments import UsageError
-
-T = TypeVar("T")
 
 QUESTION: Final = 20.0  # seconds for an answer that needs no search
 MORE: Final = 60.0  # extra seconds beyond the search limit, for compiling and for shortening a counterexample
@@ -190,7 +188,7 @@ class Tools:
     def _shown(self, text: str, folder: Path) -> str:
         return self.places.shown(text.replace(f"{folder}/", ""))
 
-    async def _ask(self, question: Callable[..., T], *given: Any) -> T:
+    async def _ask[T](self, question: Callable[..., T], *given: Any) -> T:
         """Run a query on the session. Queries run one at a time on a single thread."""
         try:
             return await asyncio.get_running_loop().run_in_executor(
@@ -203,7 +201,7 @@ class Tools:
         except Superseded:
             raise ToolError(f"there was no answer within {QUESTION:.0f} seconds") from None
 
-    def _answer(self, question: Callable[..., T], *given: Any) -> T:
+    def _answer[T](self, question: Callable[..., T], *given: Any) -> T:
         end = time.monotonic() + QUESTION
         self.session.still = lambda: time.monotonic() < end
         try:

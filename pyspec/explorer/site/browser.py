@@ -90,7 +90,7 @@ class BrowserAnswers(Answers):
     def _reload(self) -> None:
         try:
             self.session.reload()
-        except (SpecError, WalkError):  # the edit may have removed the model or a flaw that was chosen
+        except SpecError, WalkError:  # the edit may have removed the model or a flaw that was chosen
             self.session = Session(read(self._files.main), None, self.session.searcher)
 
     def _check(self, session: Session, asked: Asked) -> Answer:

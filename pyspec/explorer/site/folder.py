@@ -64,7 +64,7 @@ def _read_list(path: Path) -> dict[str, list[str]]:
         content = json.loads(path.read_bytes())
         listed = {name: list(checksums) for name, checksums in content["files"].items()}
         is_valid = content["form"] == FORM
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except ValueError, TypeError, KeyError, AttributeError:
         is_valid = False
     if not is_valid or any(Path(name).is_absolute() or ".." in Path(name).parts for name in listed):
         raise SpecError([_refuse(path)])

@@ -87,10 +87,7 @@ def read_in_order(rows: Iterable[Record]) -> tuple[list[Operation], list[Fault]]
         elif kind == "invoke":
             if not (f := name_operation(f)) or (not operations and _may_hold_key(line, row)):
                 raise UnusualHistory
-            args = {}
-            for name in row:  # in Python 3.11, a comprehension is a call
-                if name in _ARGUMENTS:
-                    args[name] = row[name]
+            args = {name: row[name] for name in row if name in _ARGUMENTS}
             if type(key := args.get("key")) is str:
                 args["key"] = keys.setdefault(key, key)  # one copy of each
             running[process] = Operation(len(operations), process, f, args, moment, line)

@@ -85,7 +85,7 @@ def _read_amount(op: Operation) -> int | None:
         return amount
     try:
         decimal = float(op.value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     if not decimal.is_integer():
         raise ValueError(f"{op.value} is not a whole number")

@@ -122,7 +122,7 @@ def number(state: Any) -> int | None:
     """Returns a state as an integer, with 0 for an absent value; None if it is not a number."""
     try:
         return int(state) if state is not None else 0
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
 
 

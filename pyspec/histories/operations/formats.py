@@ -87,7 +87,7 @@ def _is_json(start: str, first: str) -> bool:
 def _whole_json(line: str) -> bool:
     try:
         return isinstance(json.loads(line), list)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
 
 
@@ -117,7 +117,7 @@ def _json(text: str, name: str) -> Iterator[Record]:
             value, end = decoder.raw_decode(text, at)
         except json.JSONDecodeError as wrong:
             raise _no_json(text, name, line, wrong) from None
-        except (RecursionError, ValueError):
+        except RecursionError, ValueError:
             check_json(text[at : at + MOST_CHARACTERS], line)
             raise too_long(line) from None
         if end - at > MOST_CHARACTERS:

@@ -6,9 +6,9 @@ import time
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any, Literal
 
-from pyspec.base.lazy import cached_property
 from pyspec.histories.transactions.clients import real_time, session_order
 from pyspec.histories.transactions.cycles import as_information_flow, named_cycles
 from pyspec.histories.transactions.dependencies import Anomaly, Dependency, Findings, Observed

@@ -9,13 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import TypeVar
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core as c
-
-Candidate = TypeVar("Candidate")
-Typed = TypeVar("Typed")
 
 
 def declared_name(action: c.Action) -> str:
@@ -54,7 +50,9 @@ def find_role_actions(actions: Iterable[c.Action], role: str, name: str) -> tupl
     return tuple(action for action in own if name in _list_names(action)) or find_actions(own, name)
 
 
-def apply_where_typed(candidates: Iterable[Candidate], type_use: Callable[[Candidate], Typed]) -> list[Typed]:
+def apply_where_typed[Candidate, Typed](
+    candidates: Iterable[Candidate], type_use: Callable[[Candidate], Typed]
+) -> list[Typed]:
     """Type the use of a shared name for each thing that it may mean, and keep those that fit.
 
     If it fits none, the first error is raised.

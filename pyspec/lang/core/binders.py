@@ -11,14 +11,13 @@ import functools
 import itertools
 from collections.abc import Callable, Container, Mapping
 from dataclasses import fields, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core.identity import replace_binders
 from pyspec.lang.core.scenarios import StepArgument
 from pyspec.lang.core.walk import children, descendants
 
-Node = TypeVar("Node")
 #: For each construct that binds names: the fields that have them, and the fields in which they are visible.
 BINDERS: dict[type, tuple[tuple[str, ...], tuple[str, ...]]] = {
     core.LetExpr: (("name",), ("body",)),
@@ -55,12 +54,12 @@ def name_apart(name: str, taken: Container[str]) -> str:
     return next(candidate for candidate in itertools.chain([name], numbered) if candidate not in taken)
 
 
-def spell_binders(node: Node, scope: _Scope | None = None) -> Node:
+def spell_binders[Node](node: Node, scope: _Scope | None = None) -> Node:
     """The node with plain names, of which none hides another. `scope` has the names of the binders around it."""
     return BinderSpeller(node).rename(node, scope or {})
 
 
-def renew_binders(node: Node, scope: _Scope | None = None, spell: Callable[[str], str] = str) -> Node:
+def renew_binders[Node](node: Node, scope: _Scope | None = None, spell: Callable[[str], str] = str) -> Node:
     """A copy of a node with binders of its own. `scope` replaces free names, and `spell` changes the spellings."""
     return _BinderRenewer(spell).rename(node, scope or {})
 
@@ -114,7 +113,7 @@ class _BinderRenamer:
         #: The new names of all parameters and of what statements bind.
         self.declared: dict[str, str] = {}
 
-    def rename(self, node: Node, scope: _Scope) -> Node:
+    def rename[Node](self, node: Node, scope: _Scope) -> Node:
         """The node with new names."""
         renamed: Node = self._visit(node, scope)[0]
         return renamed

@@ -9,11 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang.core.types import Type
-
-Node = TypeVar("Node")
 
 
 class Binder(str):
@@ -30,7 +28,7 @@ class Binder(str):
     __hash__ = str.__hash__  # `compare_up_to_binders` needs equal hashes for equal spellings
 
 
-def replace_binders(node: Node, new: Mapping[str, str]) -> Node:
+def replace_binders[Node](node: Node, new: Mapping[str, str]) -> Node:
     """A node in which some binders are replaced, with all their uses."""
     replaced: Any = node
     if isinstance(node, Binder):
@@ -44,7 +42,7 @@ def replace_binders(node: Node, new: Mapping[str, str]) -> Node:
     return result
 
 
-def compare_up_to_binders(list_bound: Callable[[Any], Sequence[str]]) -> Callable[[type[Node]], type[Node]]:
+def compare_up_to_binders[Node](list_bound: Callable[[Any], Sequence[str]]) -> Callable[[type[Node]], type[Node]]:
     """Makes an expression that is written twice equal to itself, although each copy has its own binders.
 
     Narrowing and the analyses of guards recognize an expression by equality.

@@ -14,7 +14,7 @@ from typing import Any
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
-from pyspec.lang.core.binders import Node, renew_binders
+from pyspec.lang.core.binders import renew_binders
 from pyspec.lang.core.calls import recursive
 from pyspec.lang.core.walk import tabulate_reads
 
@@ -49,7 +49,7 @@ class Unfolder:
         """Like `expr`, but the result has binders of its own."""
         return self.expr(self._renew(e), values)
 
-    def _renew(self, node: Node) -> Node:
+    def _renew[Node](self, node: Node) -> Node:
         self._count += 1
         return renew_binders(node, spell=lambda name: f"{name}..{self._count}")
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic, SpecError, error
 from pyspec.lang import core as c
@@ -64,8 +64,6 @@ from pyspec.lang.typing.names import Message, Names
 
 if TYPE_CHECKING:
     from pyspec.lang.desugar.forging_choice import StateObserver
-
-T = TypeVar("T")
 
 
 def elaborate(linked: Linked) -> c.Spec:
@@ -132,7 +130,7 @@ def _resolve_members(linked: Linked) -> tuple[c.Spec, Names]:
     return _retry_ambiguous(linked, _run_phases)
 
 
-def _retry_ambiguous(linked: Linked, run: Callable[[Linked], T]) -> T:
+def _retry_ambiguous[T](linked: Linked, run: Callable[[Linked], T]) -> T:
     """Run some phases, and again whenever an ambiguous member of an enum can mean that of its own file."""
     means_own = linked.imports.means_own_member
     while True:

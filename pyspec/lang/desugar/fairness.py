@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import TypeVar
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import NOWHERE, Span
@@ -22,8 +21,6 @@ from pyspec.lang.core.typeops import article
 from pyspec.lang.desugar.lower import Lowered
 from pyspec.lang.text.messages import closest
 from pyspec.lang.typing.names import Names, Role, short
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +111,7 @@ def together(decls: tuple[s.Decl, ...], out: Lowered) -> tuple[Fairness, ...]:
     return tuple(conditions)
 
 
-def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -> list[T]:
+def apply_by_role[T](actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -> list[T]:
     """Lower a use of a shared name for each of its actions.
 
     The arguments select the roles: in `time_out(c)` with a client c, no server is meant. Within a role
@@ -127,7 +124,7 @@ def apply_by_role(actions: Iterable[c.Action], lower: Callable[[c.Action], T]) -
     return [lowered for group in groups for lowered in group]
 
 
-def apply_to_meant(actions: Iterable[c.Action], lower: Callable[[c.Action], T], use: Span, names: Names) -> list[T]:
+def apply_to_meant[T](actions: Iterable[c.Action], lower: Callable[[c.Action], T], use: Span, names: Names) -> list[T]:
     """Like `apply_by_role`, without the actions that are shadowed in the file of `use`, or that shadow its own.
 
     A file means its importers' actions only if it has none of that name. Handlers and faults are named after what they

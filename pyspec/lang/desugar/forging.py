@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
@@ -24,7 +24,6 @@ from pyspec.lang.typing.forgeries import byzantine_nodes, forged
 from pyspec.lang.typing.messaging import channel_at, placeholder, store
 from pyspec.lang.typing.names import Env, Message
 
-Node = TypeVar("Node")
 #: Kinds of properties that claim progress.
 PROGRESS = ("terminal", *c.LIVENESS)
 _NODES = (c.Expr, c.Stmt, c.Gen, c.IndexStep, c.Param, c.Action, c.Function, c.Property)
@@ -127,7 +126,7 @@ def resolve(out: Lowered, by_steps: list[Message]) -> None:
     out.init_where = [filled(cond, values) for cond in out.init_where]
 
 
-def filled(node: Node, values: Mapping[str, c.Expr]) -> Node:
+def filled[Node](node: Node, values: Mapping[str, c.Expr]) -> Node:
     """Substitute the placeholders in a node, and drop reads of forged messages whose set of senders is empty."""
     rebuilt: Any = node
     if isinstance(node, tuple):

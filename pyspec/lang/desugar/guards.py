@@ -12,9 +12,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 
-from pyspec.base.lazy import cached_property
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
 from pyspec.lang.core.calls import recursive

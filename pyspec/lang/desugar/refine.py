@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Mapping
-from typing import TypeVar
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import NOWHERE, Span
@@ -42,13 +41,11 @@ from pyspec.lang.typing.infer import check
 from pyspec.lang.typing.messaging import messages_in_network
 from pyspec.lang.typing.names import Env, Names, Role
 
-T = TypeVar("T")
-
 
 def _visible_names(a: Abstract, below: Names, own: Names) -> Names:
     """The names visible in a mapping: all of this protocol's, and the abstract protocol's under its alias."""
 
-    def more(table: dict[str, T], other: dict[str, T]) -> dict[str, T]:
+    def more[T](table: dict[str, T], other: dict[str, T]) -> dict[str, T]:
         # A role may be called like the abstract protocol. Its fields keep their meaning.
         return {name: of for name, of in other.items() if name.startswith(f"{a.alias}.")} | table
 

@@ -9,16 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang.modules.edits import Blame
 from pyspec.lang.modules.link import Linked
 
-Typed = TypeVar("Typed")
 
-
-def type_with_fitting_edits(linked: Linked, type_all: Callable[[Linked], Typed]) -> Typed:
+def type_with_fitting_edits[Typed](linked: Linked, type_all: Callable[[Linked], Typed]) -> Typed:
     """Type a protocol, leaving out the edits that are ill-typed. Raises SpecError with its own errors."""
     undeclared: list[Diagnostic] = []
     while True:

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, cast
 
 from pyspec.base.diagnostics import error
 from pyspec.lang import syntax as s
@@ -277,7 +277,7 @@ class Renaming:
         """`m[k]`, or a type: `map[K, V]`, `seq[T, 3]`."""
         holder = e.item.name if isinstance(e.item, s.Name) else ""
         if holder not in _CONTAINERS:
-            e = self._parts(e, here)
+            e = cast("s.Index", self._parts(e, here))
             if isinstance(e.item, Pool):  # `network.M[a, b]` is one queue, and no entry of a pool
                 network = s.Name("network", span=e.item.span)
                 return dataclasses.replace(e, item=s.Attr(network, e.item.message, span=e.item.span))

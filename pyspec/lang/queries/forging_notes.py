@@ -68,7 +68,7 @@ def quote_source(spec: c.Spec, span: Span) -> str:
         where += f" of {Path(span.file).name}"
     try:
         line = next(islice(lines_in(span.file), span.line - 1, None), "")
-    except (OSError, ValueError):  # the specification was given as text
+    except OSError, ValueError:  # the specification was given as text
         return where
     end = span.end_column - 1 if span.end_line == span.line else None
     return f"`{line[span.column - 1 : end].strip()}` ({where})"

@@ -11,15 +11,13 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Source, Span
 from pyspec.lang import syntax as s
 from pyspec.lang.text.lalr import chunks, declaration, role_item
 from pyspec.lang.text.lexer import SOFT, Line, lex
-
-T = TypeVar("T")
 
 #: Finds the starts of declarations: unindented lines outside strings and brackets.
 _MARKS: Final = re.compile(
@@ -176,7 +174,7 @@ def split(text: str) -> list[tuple[int, str]]:
 # -------------------------------------------------------------------------------------------------- shifting spans
 
 
-def moved(x: T, by: int) -> T:
+def moved[T](x: T, by: int) -> T:
     """A copy of a syntax tree, piece or tuple of them with all spans shifted down by `by` lines."""
     if isinstance(x, tuple):
         return tuple(moved(one, by) for one in x)  # type: ignore[return-value]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.nodes import tree_node
@@ -25,7 +25,6 @@ from pyspec.lang.typing.names import Env
 RULES: dict[type, Callable[..., c.Expr]] = {}
 
 Want = t.Type | None
-T = TypeVar("T")
 
 
 @tree_node
@@ -75,7 +74,7 @@ def infer(e: s.Expr, env: Env, want: Want = None) -> c.Expr:
     return found
 
 
-def with_narrowing(attempt: Callable[[Env], T], env: Env, wrong: SpecError) -> T:
+def with_narrowing[T](attempt: Callable[[Env], T], env: Env, wrong: SpecError) -> T:
     """Repeat an attempt that failed with `wrong`, now with narrowing. If it fails again, raise the later error."""
     if env.narrowing or isinstance(wrong, NeedsContext):
         raise wrong

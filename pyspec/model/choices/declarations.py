@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import fields, replace
-from typing import Any, TypeVar
+from functools import cached_property
+from typing import Any
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
 from pyspec.lang import core as c
 from pyspec.lang.core import types as t
@@ -21,8 +21,6 @@ from pyspec.model.choices.sparing import SPARED, SparingGuards
 from pyspec.model.choices.types import is_costly_type, is_many, is_written_out
 from pyspec.model.choices.unread import list_evaluated
 from pyspec.model.data.domains import cardinality
-
-Declaration = TypeVar("Declaration", c.Action, c.Function, c.Property)
 
 
 class ChoiceNarrower:
@@ -48,7 +46,7 @@ class ChoiceNarrower:
         pairs = (pair for name, new in parts.items() for pair in zip(new, getattr(spec, name), strict=True))
         return spec if all(new is old for new, old in pairs) else replace(spec, **parts)  # type: ignore[arg-type]
 
-    def narrow(self, declaration: Declaration) -> Declaration:
+    def narrow[Declaration: (c.Action, c.Function, c.Property)](self, declaration: Declaration) -> Declaration:
         """A declaration with the same meaning, whose binders try fewer candidates."""
         if id(declaration) not in self._narrowed:
             self._narrowed[id(declaration)] = declaration, self._rewrite(declaration)
@@ -66,7 +64,7 @@ class ChoiceNarrower:
             return []
         return [SPARED] if self._domains.has_spared else []
 
-    def _rewrite(self, declaration: Declaration) -> Declaration:
+    def _rewrite[Declaration: (c.Action, c.Function, c.Property)](self, declaration: Declaration) -> Declaration:
         nodes = descendants_through_calls(declaration, self._functions)
         if not any(isinstance(node, c.Op | c.Domain) and self._lists_many(node) for node in nodes):
             return declaration

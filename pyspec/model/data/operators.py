@@ -9,7 +9,6 @@ import itertools
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from types import SimpleNamespace
-from typing import TypeVar
 
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import LISTABLE, describe, values_of
@@ -20,7 +19,6 @@ from pyspec.model.data.recursion import recursive as recursive
 from pyspec.model.data.state import State as State
 from pyspec.model.data.values import Atom, Map, Rec, Value, ordered, show
 
-T = TypeVar("T")
 Set = frozenset[Value]
 Items = tuple[Value, ...]
 
@@ -220,7 +218,7 @@ def choose(items: Iterable[Value], test: Callable[..., bool] | None = None) -> V
     raise EvaluationError("empty", f"no element of {show(frozenset(items))} satisfies the condition")
 
 
-def fold(start: T, items: Iterable[Value], step: Callable[[T, Value], T]) -> T:
+def fold[T](start: T, items: Iterable[Value], step: Callable[[T, Value], T]) -> T:
     """The step applied to each item in turn."""
     for item in elements(items):
         start = step(start, item)
@@ -323,7 +321,7 @@ def with_field(item: Rec, name: str, value: Value) -> Rec:
     return item._with(name, value)
 
 
-def unwrap(item: T | None) -> T:
+def unwrap[T](item: T | None) -> T:
     """The value of an option that is not none."""
     if item is None:
         raise EvaluationError("none", "`!` applied to none")
@@ -342,7 +340,7 @@ def field_of_case(item: Rec, case: str, name: str) -> Value:
     return item[name]
 
 
-def let(value: T, body: Callable[[T], Value]) -> Value:
+def let[T](value: T, body: Callable[[T], Value]) -> Value:
     """Evaluate `let` in an expression."""
     return body(value)
 

@@ -5,21 +5,18 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
-from pyspec.base.system import fit_frames
 from pyspec.lang.core.calls import declared_name
 from pyspec.model.data.errors import EvaluationError
-
-T = TypeVar("T")
 
 DEFAULT_DEPTH = 100
 MOST_DEPTH = 1000
 FRAMES_PER_CALL = 200  # the evaluator needs about four Python frames for each level of an expression
-MOST_FRAMES = fit_frames(30_000)  # more could overflow the C stack of Python 3.11
+MOST_FRAMES = 30_000  # more could overflow the C stack
 
 
-def at_depth(name: str, depth: int, bound: int, body: Callable[[], T]) -> T:
+def at_depth[T](name: str, depth: int, bound: int, body: Callable[[], T]) -> T:
     """Evaluate the body of a recursive function. `depth` counts the open calls of its cycle, this one included."""
     if depth > bound:
         message = f"recursion is deeper than {bound} calls at `{declared_name(name)}`"
@@ -34,7 +31,7 @@ def at_depth(name: str, depth: int, bound: int, body: Callable[[], T]) -> T:
         sys.setrecursionlimit(sys.getrecursionlimit() - frames)
 
 
-def recursive(name: str, bound: int) -> Callable[[Callable[..., T]], Callable[..., T]]:
+def recursive[T](name: str, bound: int) -> Callable[[Callable[..., T]], Callable[..., T]]:
     """Decorate a generated function whose last parameter is its depth. Callers outside its cycle pass no depth."""
 
     def decorate(function: Callable[..., T]) -> Callable[..., T]:

@@ -10,13 +10,12 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Collection, ItemsView, Iterable, Iterator, Mapping, ValuesView
 from operator import attrgetter
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang.core import types as ty
 
 Value = object
 Key = tuple[object, ...]
-T = TypeVar("T")
 
 
 class Persistent:
@@ -29,7 +28,7 @@ class Persistent:
         raise NotImplementedError
 
 
-class _ByClass(dict[type, Callable[..., T]]):
+class _ByClass[T](dict[type, Callable[..., T]]):
     """A table of functions by the class of a value, which also accepts persistent values."""
 
     def __missing__(self, of: type) -> Callable[..., T]:

@@ -6,12 +6,11 @@ import dataclasses
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from pyspec.base.deadline import phase
 from pyspec.base.diagnostics import NO_MODEL, Diagnostic, SpecError, error
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Source, Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty

@@ -5,14 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from pyspec.lang import core
 
-AnySpec = TypeVar("AnySpec", bound=core.Spec)
 
-
-def leave_out_refined(spec: AnySpec, names: Collection[str]) -> AnySpec:
+def leave_out_refined[AnySpec: core.Spec](spec: AnySpec, names: Collection[str]) -> AnySpec:
     """The specification whose refinements, also further up a chain, demand none of these claims."""
     if not spec.refines or not names:
         return spec

@@ -11,7 +11,6 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Sequence
 from graphlib import TopologicalSorter
-from typing import TypeVar
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -24,8 +23,7 @@ VARIANT = "(variant)"
 #: Expressions that cannot fail to evaluate.
 _PLAIN = (core.Domain, core.Lit, core.StateVar)
 
-Body = TypeVar("Body")
-Branch = Callable[[core.Expr, Body, Body], Body]
+type Branch[Body] = Callable[[core.Expr, Body, Body], Body]
 
 
 def combine(instances: Sequence[Instance]) -> Instance | None:
@@ -115,7 +113,7 @@ def _strip_bodies(instance: Instance) -> Instance:
     return dataclasses.replace(instance, spec=dataclasses.replace(spec, actions=actions, functions=functions))
 
 
-def _merge_bodies(bodies: Sequence[Body], branch: Branch[Body]) -> Body:
+def _merge_bodies[Body](bodies: Sequence[Body], branch: Branch[Body]) -> Body:
     """A body that branches on the variant number. Each distinct body occurs once."""
     groups: dict[int, list[int]] = {}
     for number, body in enumerate(bodies):

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
-from functools import cache, partial
-from typing import Any, TypeVar
+from functools import cache, cached_property, partial
+from typing import Any
 
 from pyspec.base.diagnostics import error
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL
@@ -21,7 +20,6 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.generate import PREDICATES, Generated, generate
 from pyspec.model.interpreter.on_demand import OnDemandModule
 
-T = TypeVar("T")
 Args = tuple[Value, ...]
 
 
@@ -132,7 +130,7 @@ class Machine:
         """The successors of the runs of an action, one by one."""
         return self._each(lambda: runner.run(state, *args))
 
-    def _each(self, work: Callable[[], Iterable[T]]) -> Iterator[T]:
+    def _each[T](self, work: Callable[[], Iterable[T]]) -> Iterator[T]:
         try:
             yield from work()
         except (EvaluationError, RecursionError) as problem:
@@ -194,7 +192,7 @@ class Machine:
 
     # ---------------------------------------------------------------------------------------------- errors
 
-    def located(self, work: Callable[[], T]) -> T:
+    def located[T](self, work: Callable[[], T]) -> T:
         """Call generated code, and add the span in the specification to any evaluation error."""
         try:
             return work()

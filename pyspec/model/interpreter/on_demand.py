@@ -80,7 +80,7 @@ class OnDemandModule(ModuleWriter):
             file = f"<model: {kind} {name}>"
             try:
                 code = _compile(self._write_into(FlatModule(), write).source(), file)
-            except (SyntaxError, RecursionError, MemoryError):
+            except SyntaxError, RecursionError, MemoryError:
                 raise error("E0712", f"{self.spec.name} nests expressions or statements too deeply") from None
             # User text appears only as names from Naming, or escaped in strings.
             for line in self.types.lines[self._defined_types :]:

@@ -14,9 +14,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Literal
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
 from pyspec.lang import core
 from pyspec.lang.core import types as ty

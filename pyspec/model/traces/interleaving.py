@@ -136,7 +136,7 @@ def _show_read(var: core.Var, keys: list[core.Expr], entry: core.Expr, scope: Sc
     try:
         shown = [show(evaluate(key, scope)) for key in keys]
         value = evaluate(entry, scope)
-    except (KeyError, EvaluationError):  # a quantifier binds the key, or a test before it skips this
+    except KeyError, EvaluationError:  # a quantifier binds the key, or a test before it skips this
         return f"{var.name} = {show(scope.state[var.name])}"
     name = f"{shown.pop(0)}.{var.name.rpartition('.')[2]}" if var.kind == "field" and shown else var.name
     return f"{name}{''.join(f'[{key}]' for key in shown)} = {show(value)}"

@@ -65,7 +65,7 @@ def reads_of(
         for end in islice(_block(action.body, run, witnesses), MOST):
             if all(end.env.scope.state[name] == value for name, value in after.items()):
                 return joined((end.chosen, *(witnesses.support(expr, env).reads for expr, env in end.asked)))
-    except (EvaluationError, RecursionError):  # finding witnesses nests deeper than evaluating
+    except EvaluationError, RecursionError:  # finding witnesses nests deeper than evaluating
         pass
     return ()
 

@@ -5,11 +5,9 @@ from __future__ import annotations
 import random
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from pyspec.model.data.values import Value
 
-T = TypeVar("T")
 SAMPLE_SIZE = 1000
 LEVELS = 64  # as in runtime/cx.h
 
@@ -23,6 +21,6 @@ class StateSample:
     others: tuple[Mapping[str, Value], ...]
 
 
-def spread(items: Sequence[T], most: int) -> list[T]:
+def spread[T](items: Sequence[T], most: int) -> list[T]:
     """At most so many items, the same on every call. A fixed stride could fall in step with the actions."""
     return random.Random(0).sample(items, min(most, len(items)))

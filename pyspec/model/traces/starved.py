@@ -53,7 +53,7 @@ def find_starved(trace: TraceData) -> StarvedStep | None:
             goal = explanation.goal
         reached = _goal_test(machine, trace, prop, goal)
         return reached and _starved(machine, _around(machine, trace), reached)
-    except (EvaluationError, SpecError):
+    except EvaluationError, SpecError:
         return None
 
 
@@ -75,7 +75,7 @@ def advice(
         lines += _list_idling(machine, around)
         reached = _goal_test(machine, trace, prop, goal)
         found = reached and _starved(machine, around, reached)
-    except (EvaluationError, SpecError):
+    except EvaluationError, SpecError:
         return lines
     if found is None:
         return lines

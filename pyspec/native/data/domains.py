@@ -12,10 +12,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from functools import reduce
+from functools import cached_property, reduce
 from typing import Any, cast
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.check.options import NativeUnavailable
 from pyspec.lang.core import types as t

@@ -113,7 +113,7 @@ class Accesses:
         known = {name: facts[()] for name, facts in names.items() if () in facts}
         try:
             return facts_of(evaluate(expr, Scope(functions=self.functions, locals=known)))
-        except (KeyError, EvaluationError):  # it reads the state, or a name that is not known
+        except KeyError, EvaluationError:  # it reads the state, or a name that is not known
             return self._facts_of_parts(expr, names)
 
     def _facts_of_parts(self, expr: core.Expr, names: Names) -> Facts:

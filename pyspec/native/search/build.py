@@ -50,9 +50,10 @@ SAME_SEARCHES = {
 }
 #: The model-independent code. A guided search runs drafts for long, so it always optimizes the last two.
 COMMON, HELPERS, GUIDE = (f'#include "common/{name}.c"\n' for name in ("all", "helpers", "guide"))
+#: `gnu2x` is C23, by the name that Debian's cross-compilers know too.
 #: `-fno-sanitize=all` turns off Zig's default checks for undefined behaviour, and `-g0` its debug information.
 FLAGS = (
-    *("-std=gnu11", "-fPIC", "-fvisibility=hidden", "-w", "-g0", "-pthread"),
+    *("-std=gnu2x", "-fPIC", "-fvisibility=hidden", "-w", "-g0", "-pthread"),
     *("-fno-strict-aliasing", "-fno-sanitize=all", "-fno-asynchronous-unwind-tables"),
 )
 #: With gcc this compiles faster than -O2 and runs about as fast. clang inlines too little below -O2.
@@ -167,7 +168,7 @@ def build(source: str, draft: bool = False, standalone: bool = False, *, guided:
         folder = cache_dir() / "native"
         folder.mkdir(parents=True, exist_ok=True)
         return _build(source, draft, folder, shared=True, parts=parts)
-    except (OSError, CannotBuild):
+    except OSError, CannotBuild:
         with tempfile.TemporaryDirectory(prefix="pyspec-") as temporary:
             return _build(source, draft, Path(temporary), shared=False, parts=parts)
 
@@ -282,7 +283,7 @@ def _is_intact(path: Path) -> bool:
     """Whether a file is there and matches its checksum; if so, it counts as used."""
     try:
         whole = _sum_file(path).read_text() == _checksum(path.read_bytes())
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return False
     if whole:
         used(path, _sum_file(path))

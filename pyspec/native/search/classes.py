@@ -166,7 +166,7 @@ def _find_states(search: Search, end: float, progress: Callable[[int], object]) 
     while not search.wait(0.1):
         try:
             progress(search.progress().distinct)
-        except (KeyboardInterrupt, StopRequested):
+        except KeyboardInterrupt, StopRequested:
             search.stop(S_INTERRUPT, at_once=True)
         if time.monotonic() > end:
             search.stop(S_TIME, at_once=True)

@@ -62,7 +62,7 @@ class Code:
             text, self.text = self.text, None
             try:
                 self.library = build(text, guided=True) if self.guided else build(text)
-            except (CannotBuild, OSError, OutOfTime):
+            except CannotBuild, OSError, OutOfTime:
                 return
 
 

@@ -15,9 +15,8 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.resources import machine_memory, memory_limit, resident_memory
 from pyspec.check.options import TrapGraph
 from pyspec.check.stuck.traps import InterpretedTraps

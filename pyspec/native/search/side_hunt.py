@@ -115,7 +115,7 @@ class SideHunt:
         try:
             self._swarm = self._swarm or self._prepare(search)
             self._swarm.run(self._began, lambda: count_left() > 0)
-        except (NativeUnavailable, OSError, MemoryError, OutOfTime):  # the search itself may still succeed
+        except NativeUnavailable, OSError, MemoryError, OutOfTime:  # the search itself may still succeed
             self._is_on = False
             return
         finally:

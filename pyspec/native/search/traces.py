@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.base.lazy import cached_property
 from pyspec.check.renaming import UnconfirmedError, evaluated_properties, find_failures, rename
 from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError

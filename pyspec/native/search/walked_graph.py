@@ -10,8 +10,8 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.check.temporal.ltl_formulas import TooLarge
 from pyspec.check.temporal.partial_graph import Violations
 from pyspec.model.data.errors import EvaluationError

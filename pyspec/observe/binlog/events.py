@@ -5,11 +5,10 @@ The formats are those of sql/log_event.{h,cc} in MariaDB's source, and of libs/m
 
 from __future__ import annotations
 
-import importlib
 import struct
-import sys
 import zlib
 from collections.abc import Iterator
+from compression import zstd
 from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
@@ -169,10 +168,6 @@ def expanded(event: bytes, path: Path) -> Iterator[bytes]:
 
 
 def _payload(event: bytes, path: Path) -> Iterator[bytes]:
-    try:
-        zstd = importlib.import_module("compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd")
-    except ImportError:
-        raise unfit("this binary log has compressed transactions", path, "pip install backports.zstd") from None
     at = HEADER.size
     while event[at]:  # fields of type, length and value
         length, at = packed_integer(event, at + 1)

@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from functools import cached_property
 from itertools import compress, count, islice, pairwise
 from operator import gt, lt
 from typing import NamedTuple
 
-from pyspec.base.lazy import cached_property
 from pyspec.observe.binlog import events, files, gtids, ranges
 from pyspec.observe.binlog.events import AFTER_TABLE_ID, COMPRESSED, GTIDS, QUERY, ROWS, TABLE_MAP, File
 from pyspec.observe.binlog.gtids import Series

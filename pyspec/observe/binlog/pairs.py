@@ -9,10 +9,10 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from itertools import compress, groupby
 from operator import itemgetter
 
-from pyspec.base.lazy import cached_property
 from pyspec.observe.binlog.content import Difference, Transaction, decode, difference
 from pyspec.observe.binlog.gtids import Series
 from pyspec.observe.binlog.log import Index, Log

@@ -44,7 +44,7 @@ def _table(event: bytes) -> Table:
     metadata = iter(event[events.packed_integer(event, at + count)[1] :])
     try:
         columns = tuple([_column(kind, metadata) for kind in event[at : at + count]])
-    except (KeyError, StopIteration):
+    except KeyError, StopIteration:
         columns = ()
     return Table(table_name(event[events.AFTER_TABLE_ID : end]), columns)
 

@@ -216,7 +216,7 @@ def last_applied(folder: Folder) -> int | None:
     try:
         with database_of(folder).open("rb") as file:
             return _number(Bolt(file, Progress()).records(b"meta").get(b"consistent_index", b""))
-    except (Damaged, OSError):
+    except Damaged, OSError:
         return None
 
 

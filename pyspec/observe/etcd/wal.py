@@ -101,7 +101,7 @@ def survey(path: Path) -> Log:
         raise unfit("the log has no server id", path)
     try:
         _voters(log, changes)
-    except (LookupError, ValueError, TypeError):
+    except LookupError, ValueError, TypeError:
         raise unfit("its members cannot be read: a file is damaged, or from another etcd version", path) from None
     return log
 

@@ -62,7 +62,7 @@ def batches(path: Path, progress: Progress | None = None) -> Iterator[list[Raw]]
                     done = stored.tell()
                 if batch:
                     yield batch
-    except (EOFError, zlib.error, gzip.BadGzipFile):
+    except EOFError, zlib.error, gzip.BadGzipFile:
         raise Damaged("its gzip data is damaged or cut off") from None
     except UnicodeError:
         raise Damaged("its text is not valid Unicode") from None
@@ -153,7 +153,7 @@ def _json_values(file: IO[str], text: str) -> Iterator[list[Raw]]:
                 end = parse(text, at)[1]
                 batch.append(text[at:end])
                 at = end
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass  # the document may go on in the next block
         yield batch
         text = text[at:]

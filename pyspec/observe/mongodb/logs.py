@@ -119,7 +119,7 @@ def _lines(path: Path, unread: list[str], progress: Progress) -> Iterator[tuple[
             try:
                 record = json.loads(line[start.start() :])
                 place = Place(datetime.fromisoformat(record["t"]["$date"]).timestamp(), f"{path}:{number}")
-            except (ValueError, RecursionError, OverflowError):
+            except ValueError, RecursionError, OverflowError:
                 unread += [f"{path}:{number} is not valid JSON"] if line.endswith("\n") else []
                 continue
             is_checkpoint = kind == "22430"  # there is one a minute, so only its timestamp is kept
@@ -152,7 +152,7 @@ class _Reader:
     def take(self, place: Place, kind: str, attributes: Attributes) -> None:
         try:
             _HANDLERS[kind](self, place, attributes)
-        except (LookupError, TypeError, ValueError, AttributeError, OverflowError):
+        except LookupError, TypeError, ValueError, AttributeError, OverflowError:
             self.log.unread.append(f"{place.at} is damaged, or of an unknown version")
 
     def started(self, _: Place, __: Attributes) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import combinations
 
-from pyspec.base.lazy import cached_property
 from pyspec.observe.postgresql.overlap import Overlap
 from pyspec.observe.postgresql.timelines import Branch, Switch, fork
 from pyspec.observe.postgresql.transactions import Commits, Hidden, commits_from, hidden_transactions

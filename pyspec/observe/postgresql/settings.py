@@ -118,6 +118,6 @@ def _locate(name: str, beside: Path, data: Path, is_folder: bool) -> Path | None
         try:
             if place.resolve().is_relative_to(data.resolve()) and (place.is_dir() if is_folder else place.is_file()):
                 return place
-        except (OSError, RuntimeError):  # a name that is too long, or a loop of links
+        except OSError, RuntimeError:  # a name that is too long, or a loop of links
             continue
     return None

@@ -13,14 +13,13 @@ import dataclasses
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 
 #: The class of a declaration, and its name.
 Key = tuple[str, str]
-Named = TypeVar("Named", core.Var, core.ConstDecl, core.Function, core.Action, core.Property)
 
 #: Nodes that refer to a declaration: the field with the name, and the class of the declaration.
 REFERS = {
@@ -37,7 +36,9 @@ def in_canonical_order(spec: core.Spec) -> core.Spec:
     """The specification with its declarations reordered. Properties come after their premises, cycles apart."""
     ranks = _ranks(_describe(spec))
 
-    def ordered(several: Iterable[Named]) -> tuple[Named, ...]:
+    def ordered[Named: (core.Var, core.ConstDecl, core.Function, core.Action, core.Property)](
+        several: Iterable[Named],
+    ) -> tuple[Named, ...]:
         return tuple(sorted(several, key=lambda declared: ranks[_key(declared)]))
 
     depths = _depths(spec.properties)

@@ -11,12 +11,11 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 from typing import Any, Literal
 
 import z3
 
-from pyspec.base.lazy import cached_property
 from pyspec.prove.conditions.parts import STEP
 from pyspec.prove.conditions.smtlib import anonymous, split_at_symbols, split_script
 from pyspec.prove.encoding.symbols import name_of

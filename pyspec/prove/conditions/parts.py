@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Collection, Container
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Literal
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import NOWHERE, Span
 from pyspec.lang import core
 from pyspec.prove.encoding.logic import Truth

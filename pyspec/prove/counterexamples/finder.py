@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import cached_property
 
 from pyspec.base.deadline import OutOfTime
-from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.sizes import Sizes

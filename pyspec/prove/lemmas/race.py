@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import closing
-from typing import TypeVar
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.processes import ChildDied, as_they_finish
 
-T = TypeVar("T")
 
-
-def race(searches: Sequence[Callable[[], T]], succeeded: Callable[[T], bool]) -> list[T]:
+def race[T](searches: Sequence[Callable[[], T]], succeeded: Callable[[T], bool]) -> list[T]:
     """The first result that succeeded, alone; otherwise all results, in the order of the searches. A search whose
     process dies has none. Raises the SpecError of a search."""
     results: dict[int, T] = {}

@@ -15,11 +15,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import islice
 from random import Random
 from typing import NamedTuple
 
-from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.queries.unparse import expr_text
 from pyspec.model.instances.sizes import Sizes

@@ -5,9 +5,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Container
 from dataclasses import replace
+from functools import cached_property
 from typing import Any
 
-from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.walk import bodies, expressions, rewritten

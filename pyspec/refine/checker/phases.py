@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.refine.checker.features import coverage_feature
 from pyspec.refine.mapping import Step
@@ -33,7 +33,6 @@ TRIED = 16
 """How many candidate triggers are tried for one phase."""
 LONGEST, TICKS = 60, 8
 """The maximum number of choices in a phase, and of ticks in a trigger."""
-Candidate = TypeVar("Candidate", bound=Give | Deliver)
 Envelope = tuple[str, str, Any]
 """A message in the network: source, target, message."""
 
@@ -130,7 +129,7 @@ class PhasedSchedule:
         tried = [one for one in options if isinstance(one, Give | Deliver)]
         return self.rarest(tried) if tried else self.random.choice(options)
 
-    def rarest(self, options: Sequence[Candidate]) -> Candidate | None:
+    def rarest[Candidate: Give | Deliver](self, options: Sequence[Candidate]) -> Candidate | None:
         """Picks an option that has an effect, preferring effects that were seldom seen."""
         random = self.random
         outcomes = {self.outcome(one): one for one in random.sample(options, min(TRIED, len(options)))}

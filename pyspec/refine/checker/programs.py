@@ -24,7 +24,7 @@ class _Ended(BaseException):
 class Program:
     """A client located at a node: it is partitioned and paused with that node, but survives its crashes."""
 
-    def __init__(self, simulation: Simulation, node: str, code: Callable[["Program"], None]) -> None:
+    def __init__(self, simulation: Simulation, node: str, code: Callable[[Program], None]) -> None:
         self.nodes = simulation.nodes
         self._simulation = simulation
         self._node = node
@@ -92,7 +92,7 @@ class Program:
         if self._ended:
             raise _Ended
 
-    def _run(self, code: Callable[["Program"], None]) -> None:
+    def _run(self, code: Callable[[Program], None]) -> None:
         with suppress(_Ended):
             self._await_turn()
             try:

@@ -139,7 +139,7 @@ class Refiner:
             rejection = self._rejection("step", refused.title, refused.lines, cursor, step)
         except Rejection as found:
             rejection = found
-        except (OutOfBounds, LoadError):
+        except OutOfBounds, LoadError:
             raise
         except Exception as problem:
             lines = [f"{type(problem).__name__}: {problem}", *_places(problem)]

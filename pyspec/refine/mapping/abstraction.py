@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import abc
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 from pyspec.model.data.values import Atom, Rec, Value
 from pyspec.refine.specification.abstract import Abstract
@@ -14,7 +14,6 @@ from pyspec.runtime.core.effects import Effect, Event, Persist, Receive, Send
 from pyspec.runtime.core.protocol import Protocol
 from pyspec.runtime.core.signing import Keys
 
-T = TypeVar("T")
 View = dict[tuple[Any, ...], Value]
 """Part of the specification's state: (variable, keys of a cell...) -> value."""
 
@@ -43,11 +42,11 @@ class Step:
         """The message received, if any."""
         return self.event.message if isinstance(self.event, Receive) else None
 
-    def sent(self, kind: type[T]) -> list[tuple[str, T]]:
+    def sent[T](self, kind: type[T]) -> list[tuple[str, T]]:
         """The (target, message) pairs of the messages of a type that the step sends."""
         return [(one.to, one.message) for one in self.effects if type(one) is Send and isinstance(one.message, kind)]
 
-    def written(self, kind: type[T]) -> list[T]:
+    def written[T](self, kind: type[T]) -> list[T]:
         """The records of a type that the step appends to the disk."""
         persisted = (record for one in self.effects if type(one) is Persist for record in one.records)
         return [record for record in persisted if isinstance(record, kind)]

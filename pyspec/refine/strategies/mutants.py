@@ -244,7 +244,7 @@ class _Finder(importlib.abc.MetaPathFinder):
 
     def __init__(self, change: Change) -> None:
         self.file = (ROOT / change.file).resolve()
-        self.loader = _Loader(str(ROOT / change.file), change.source)
+        self.loader: Any = _Loader(str(ROOT / change.file), change.source)
 
     def find_spec(self, fullname: str, path: Any = None, target: Any = None) -> Any:
         """The import spec of the mutated module; None for any other module."""

@@ -28,7 +28,7 @@ def _decode_literal(literal: re.Match[str]) -> str:
         return literal[0]
     try:
         data = ast.literal_eval(literal[0])
-    except (SyntaxError, ValueError):  # it was cut short
+    except SyntaxError, ValueError:  # it was cut short
         return "<bytes>"
     try:
         return make_readable(repr(unpack(data)))

@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.refine.checker import scenario as runs
 from pyspec.refine.checker import walks
@@ -15,7 +15,6 @@ from pyspec.refine.checker.scenario import Outcome
 from pyspec.refine.mapping import ProtocolMapping
 from pyspec.runtime.simulator.world import Choice, Deliver
 
-T = TypeVar("T")
 STEPS = 40_000
 """The step budget for shrinking one failure: up to a minute of work, and independent of machine load."""
 SLACK = 0.02
@@ -39,7 +38,7 @@ class _Attempts:
         return self.left
 
 
-def smaller(items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iterator[int]) -> list[T]:
+def smaller[T](items: Sequence[T], still: Callable[[list[T]], bool], attempts: Iterator[int]) -> list[T]:
     """Delta debugging: the smallest sublist found, within the attempts, for which `still` is true."""
     kept = list(items)
     size = max(1, len(kept) // 2)

@@ -79,7 +79,8 @@ def campaign(
 def _describe_clean_campaign(mapping: ProtocolMapping, totals: Campaign) -> dict[str, Any]:
     # Coverage-guided walks infer no actions, so without `follow` they cannot tell that one was never reached.
     unseen = set(mapping.abstract.runners) if mapping.is_inferred else set()
-    data = report.campaign_data(totals) | {"never_tried": never_tried(mapping, totals.tried | unseen)}
+    data = report.campaign_data(totals)
+    data["never_tried"] = never_tried(mapping, totals.tried | unseen)
     if totals.replies:
         data["summary"] += f"\n    {totals.replies:,} replies were checked through the front ends"
     further = dict.fromkeys(os.path.basename(kind.spec) for kind in unevaluated.list_further(mapping))

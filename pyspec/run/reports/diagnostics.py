@@ -39,7 +39,7 @@ class SourceLines:
         if place not in self._read:
             try:
                 self._read[place] = next(islice(lines_in(span.file), span.line - 1, None), None)
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 self._read[place] = None
         found = self._read[place]
         return None if found is None else found.rstrip("\n")

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from pyspec.check.plan.ledger import RULES, MergeRule, keep_main, take_either, unite
 from pyspec.model.traces.result import overall
-
-_Report = TypeVar("_Report", bound=Mapping[str, Any])
 
 _OF_MAIN = (
     "file",
@@ -45,7 +43,7 @@ REPORT_RULES: Mapping[str, MergeRule] = {
 }
 
 
-def join_fields(report: _Report, further: Mapping[str, Any]) -> _Report:
+def join_fields[Report: Mapping[str, Any]](report: Report, further: Mapping[str, Any]) -> Report:
     """The report with some or all fields of a further one, which is about other properties."""
     joined = dict(report)
     for key, value in further.items():
@@ -54,4 +52,4 @@ def join_fields(report: _Report, further: Mapping[str, Any]) -> _Report:
             joined[key] = rule(report[key], value)
         elif rule is not keep_main:
             joined[key] = value
-    return cast("_Report", joined)
+    return cast("Report", joined)

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.words import count, plural
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import LargerModelReport, LargerReport
-
-Entry = TypeVar("Entry")
 
 
 def merge_hunts(hunts: Sequence[LargerReport], winner: int | None) -> LargerReport:
@@ -54,5 +52,5 @@ def _describe_work(hunts: Sequence[LargerReport]) -> list[str]:
     return [f"{plural(len(hunts), 'rank')} made {plural(sum(visits), 'visit')} to states of larger models, {each}"]
 
 
-def _drop_repeats(entries: Iterable[Entry]) -> list[Entry]:
+def _drop_repeats[Entry](entries: Iterable[Entry]) -> list[Entry]:
     return list({repr(entry): entry for entry in entries}.values())

@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import SpecError
 from pyspec.check.larger.rivals import SEED_STRIDE, Rivals
@@ -23,10 +23,8 @@ if TYPE_CHECKING:
 #: Seconds between two exchanges. A rank sleeps in between, whereas MPI would wait busily.
 POLL = 0.1
 
-Value = TypeVar("Value")
 
-
-def ask_first_rank(ranks: Ranks, work: Callable[[], Value]) -> Value:
+def ask_first_rank[Value](ranks: Ranks, work: Callable[[], Value]) -> Value:
     """What `work` gives on rank 0. A search with a time limit could end differently on each, and set them apart."""
     return _run_on_each(ranks, Rivals(), lambda: [] if ranks.rank else [work()])[0][0]
 
@@ -42,7 +40,7 @@ def hunt_together(ranks: Ranks, request: Request, hunt: Callable[[Request, Rival
     return merge_hunts([report for report, _ in hunts], winner)
 
 
-def _run_on_each(ranks: Ranks, rivals: Rivals, work: Callable[[], Value]) -> list[Value]:
+def _run_on_each[Value](ranks: Ranks, rivals: Rivals, work: Callable[[], Value]) -> list[Value]:
     """The results of all ranks. If one fails, the others are told to end, and all raise."""
     is_done = has_failed = False
 

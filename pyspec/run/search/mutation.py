@@ -251,7 +251,7 @@ def _together(plain: Plain, instances: list[Instance]) -> dict[int, tuple[Compil
     variants = [one for one in instances if alike(one, instances[0])]
     try:
         compiled = compile_variants(variants, plain.draft) if len(variants) > 1 else None
-    except (CannotBuild, CannotEmit):
+    except CannotBuild, CannotEmit:
         compiled = None
     return {id(one): (compiled, i) for i, one in enumerate(variants)} if compiled else {}
 

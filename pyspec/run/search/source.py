@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from pyspec.base import parts
 from pyspec.base.program import SEARCHING
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from pyspec.run.reports.schema import DiagnosticReport, Report
     from pyspec.run.search.request import Request
 
-T = TypeVar("T")
 Constants = tuple[tuple[str, str], ...]
 #: The warnings that were found, and the checks that had to be given up.
 Warnings = tuple[list["DiagnosticReport"], list["SkippedClaim"]]
@@ -128,7 +127,7 @@ class SpecSource:
         """What `pyspec.load` returns."""
         return usual()
 
-    def restate_lemmas(self, report: T, asked: Any) -> T:
+    def restate_lemmas[T](self, report: T, asked: Any) -> T:
         """The report of `prove --suggest`, with its lemmas in the language of the file."""
         return report
 

@@ -89,7 +89,7 @@ def _compiled(group: _Group) -> Compiled | None:
     if group.compiled is None and not group.failed:
         try:
             compiled = compile_variants(aligned(group.variants), None, group.symmetry)
-        except (CannotBuild, CannotEmit, OutOfTime):  # a library for one search may still compile in time
+        except CannotBuild, CannotEmit, OutOfTime:  # a library for one search may still compile in time
             compiled = None
         group.failed = compiled is None
         group.compiled = compiled and replace(compiled, seconds=0.0)

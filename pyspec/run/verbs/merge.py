@@ -62,10 +62,10 @@ def _read_shard(file: str) -> ShardJson:
     try:
         shard: ShardJson = json.loads(read_text(file))
         form = shard["shard"]["form"]
-    except (FileNotFoundError, IsADirectoryError):
+    except FileNotFoundError, IsADirectoryError:
         hint = "give the files to which the jobs wrote the output of `--shard K/N --json`, one for each shard"
         raise error("E0001", f"there is no report {file}", Span(file), hint) from None
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         raise UnusableInput(f"{file} is not a report of `--shard K/N --json`: did its job finish?") from None
     if form != FORM:
         raise UnusableInput(f"a later version of pyspec wrote {file}")

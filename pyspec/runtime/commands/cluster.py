@@ -136,7 +136,7 @@ def last_words(log: Path) -> str:
     line = (log.read_text(encoding="utf-8", errors="replace").splitlines() or [""])[-1]
     try:
         return str(json.loads(line)["problem"])
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return line or "its log is empty"
 
 

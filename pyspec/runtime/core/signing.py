@@ -7,7 +7,7 @@ key.
 import hashlib
 from dataclasses import dataclass, fields, is_dataclass, replace
 from functools import lru_cache
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
@@ -31,9 +31,6 @@ class Signed:
     signature: bytes
 
 
-T = TypeVar("T", bound=Signed)
-
-
 class Keys:
     """The nodes' signing keys. These are derived from the names and so are not secret: use them only in simulations."""
 
@@ -45,7 +42,7 @@ class Keys:
         """Return a node's public key as a name, or None for an unknown node."""
         return _derived_name(node)
 
-    def sign(self, statement: T) -> T:
+    def sign[T: Signed](self, statement: T) -> T:
         """Return the statement, signed with the key of the node in its `by` field."""
         return replace(statement, signature=signature_of(self.private(_node(statement.by)), statement))
 

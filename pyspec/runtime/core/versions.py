@@ -58,7 +58,7 @@ class DataVersions:
         if type(value) in self.of:
             try:
                 return self.of[type(value)](value)
-            except (Unreadable, AttributeError, LookupError, TypeError, ValueError):
+            except Unreadable, AttributeError, LookupError, TypeError, ValueError:
                 return self.latest  # malformed data from a peer must not stop this node, nor reach an older one
         if type(value) is tuple:
             return max(map(self.needed, value), default=ANY)

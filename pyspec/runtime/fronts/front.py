@@ -52,10 +52,10 @@ class Front:
     status: Callable[[], dict[str, Any]]
     fault: Callable[[tuple[str, ...]], str | None]
     most_connections: int = 1000
-    connections: set["Connection"] = field(default_factory=set)
+    connections: set[Connection] = field(default_factory=set)
     silent: set[asyncio.Protocol] = field(default_factory=set)
     scripts: dict[bytes, Any] = field(default_factory=dict)
-    numbers: "count[int]" = field(default_factory=lambda: count(1))
+    numbers: count[int] = field(default_factory=lambda: count(1))
     names: frozenset[bytes] = frozenset()
     plain: frozenset[bytes] = frozenset()
     addresses: Mapping[str, str] = field(default_factory=dict)

@@ -33,7 +33,7 @@ class Later:
 LATER = Later()
 
 
-def handle(connection: "Connection", command: Command) -> None:
+def handle(connection: Connection, command: Command) -> None:
     """Answer one command that is not part of a run for the core."""
     handler = HANDLERS.get(command[0])
     problem = complaint(connection, command)
@@ -50,7 +50,7 @@ def handle(connection: "Connection", command: Command) -> None:
         connection.segment(encode(reply, connection.version))
 
 
-def _refuse(connection: "Connection", command: Command, problem: str) -> Result:
+def _refuse(connection: Connection, command: Command, problem: str) -> Result:
     """Return the reply to an invalid command, and abort the transaction that it belongs to."""
     connection.aborted = True
     if command[0] == b"EXEC":
@@ -60,7 +60,7 @@ def _refuse(connection: "Connection", command: Command, problem: str) -> Result:
     return Failure(problem)
 
 
-def _core(connection: "Connection", command: Command) -> Result:
+def _core(connection: Connection, command: Command) -> Result:
     """Submit one command to the core, outside any run."""
     only_reads = command[0] in connection.front.protocol.reads
     size = sum(map(len, command))
@@ -68,7 +68,7 @@ def _core(connection: "Connection", command: Command) -> Result:
     return LATER
 
 
-def complaint(connection: "Connection", command: Command) -> str | None:
+def complaint(connection: Connection, command: Command) -> str | None:
     """Return the error for an unknown command, an unknown subcommand or wrong arguments, or None."""
     protocol, name = connection.front.protocol, command[0]
     if name not in connection.front.names:
@@ -109,7 +109,7 @@ def arity(name: bytes) -> str:
     return f"ERR wrong number of arguments for '{name.decode('utf-8', 'replace').lower()}' command"
 
 
-def _queue(connection: "Connection", command: Command) -> Result:
+def _queue(connection: Connection, command: Command) -> Result:
     """Queue a command between MULTI and EXEC."""
     assert connection.queued is not None
     resolved = resolve(connection, command)
@@ -131,30 +131,30 @@ def _queue(connection: "Connection", command: Command) -> Result:
     return Status("QUEUED")
 
 
-def _ping(connection: "Connection", command: Command) -> Result:
+def _ping(connection: Connection, command: Command) -> Result:
     if len(command) > 2:
         return Failure(arity(b"ping"))
     return Status("PONG") if len(command) == 1 else command[1]
 
 
-def _echo(connection: "Connection", command: Command) -> Result:
+def _echo(connection: Connection, command: Command) -> Result:
     return command[1]
 
 
-def _quit(connection: "Connection", command: Command) -> Result:
+def _quit(connection: Connection, command: Command) -> Result:
     connection.segment(encode(OK))
     connection.end()
     return LATER
 
 
-def _subcommand(connection: "Connection", command: Command) -> Result:
+def _subcommand(connection: Connection, command: Command) -> Result:
     """Dispatch a command that has subcommands."""
     if len(command) == 1:
         return ()
     return CONTAINERS[command[0]][command[1].upper()][0](connection, command)
 
 
-def _reply_mode(connection: "Connection", command: Command) -> Result:
+def _reply_mode(connection: Connection, command: Command) -> Result:
     """CLIENT REPLY ON | OFF | SKIP."""
     mode = command[2].upper()
     if mode not in (b"ON", b"OFF", b"SKIP"):
@@ -165,7 +165,7 @@ def _reply_mode(connection: "Connection", command: Command) -> Result:
     return OK if mode == b"ON" else LATER
 
 
-def _info(connection: "Connection", command: Command) -> Result:
+def _info(connection: Connection, command: Command) -> Result:
     status = connection.front.status()
     sections = {
         "Server": [f"redis_version:{VERSION}", "redis_mode:standalone", "arch_bits:64"],
@@ -179,24 +179,24 @@ def _info(connection: "Connection", command: Command) -> Result:
     return "\r\n".join([line for lines in chosen for line in lines])
 
 
-def _status(connection: "Connection", command: Command) -> Result:
+def _status(connection: Connection, command: Command) -> Result:
     return json.dumps(connection.front.status())
 
 
-def _fault(connection: "Connection", command: Command) -> Result:
+def _fault(connection: Connection, command: Command) -> Result:
     words = tuple(word.decode("utf-8", "replace") for word in command[1:])
     problem = connection.front.fault(words)
     return OK if problem is None else Failure(f"ERR {problem}")
 
 
-def _multi(connection: "Connection", command: Command) -> Result:
+def _multi(connection: Connection, command: Command) -> Result:
     if connection.queued is not None:
         return Failure("ERR MULTI calls can not be nested")
     connection.queued, connection.queued_bytes, connection.aborted = [], 0, False
     return OK
 
 
-def _discard(connection: "Connection", command: Command) -> Result:
+def _discard(connection: Connection, command: Command) -> Result:
     if connection.queued is None:
         return Failure("ERR DISCARD without MULTI")
     connection.queued = None
@@ -204,7 +204,7 @@ def _discard(connection: "Connection", command: Command) -> Result:
     return OK
 
 
-def _exec(connection: "Connection", command: Command) -> Result:
+def _exec(connection: Connection, command: Command) -> Result:
     if connection.queued is None:
         return Failure("ERR EXEC without MULTI")
     queued, watched, aborted = tuple(connection.queued), tuple(connection.watched.items()), connection.aborted
@@ -219,7 +219,7 @@ def _exec(connection: "Connection", command: Command) -> Result:
     return LATER
 
 
-def _executed(connection: "Connection", queued: tuple[Command, ...], found: Result) -> bytes:
+def _executed(connection: Connection, queued: tuple[Command, ...], found: Result) -> bytes:
     """Build the reply to EXEC by merging the core's results with those of locally handled commands."""
     if found is None:
         return NO_ARRAY[connection.version]
@@ -233,7 +233,7 @@ def _executed(connection: "Connection", queued: tuple[Command, ...], found: Resu
     return encode(replies, connection.version)
 
 
-def _watch(connection: "Connection", command: Command) -> Result:
+def _watch(connection: Connection, command: Command) -> Result:
     if connection.queued is not None:
         return Failure("ERR WATCH inside MULTI is not allowed")
     keys = command[1:]
@@ -249,12 +249,12 @@ def _watch(connection: "Connection", command: Command) -> Result:
     return LATER
 
 
-def _unwatch(connection: "Connection", command: Command) -> Result:
+def _unwatch(connection: Connection, command: Command) -> Result:
     connection.watched.clear()
     return OK
 
 
-def resolve(connection: "Connection", command: Command) -> Command | Failure:
+def resolve(connection: Connection, command: Command) -> Command | Failure:
     """Translate EVAL or EVALSHA into the known script that it names. Return other commands unchanged."""
     if command[0] not in (b"EVAL", b"EVALSHA"):
         return command
@@ -276,7 +276,7 @@ def resolve(connection: "Connection", command: Command) -> Command | Failure:
 NO_SCRIPT = Failure("NOSCRIPT No matching script. Please use EVAL.")
 
 
-def find_script(connection: "Connection", command: Command) -> scripts.Script | scripts.ManyKeys | None:
+def find_script(connection: Connection, command: Command) -> scripts.Script | scripts.ManyKeys | None:
     """The known script that a text or a digest stands for."""
     if command[0] == b"EVALSHA":
         digest = command[1].lower()
@@ -284,12 +284,12 @@ def find_script(connection: "Connection", command: Command) -> scripts.Script | 
     return scripts.by_text(command[1])
 
 
-def _eval(connection: "Connection", command: Command) -> Result:
+def _eval(connection: Connection, command: Command) -> Result:
     resolved = resolve(connection, command)
     return resolved if isinstance(resolved, Failure) else _core(connection, resolved)
 
 
-def _script_load(connection: "Connection", command: Command) -> Result:
+def _script_load(connection: Connection, command: Command) -> Result:
     script = scripts.by_text(command[2])
     if script is None:
         return Failure("ERR Only the scripts of lock libraries can be loaded")
@@ -299,18 +299,18 @@ def _script_load(connection: "Connection", command: Command) -> Result:
     return digest
 
 
-def _script_exists(connection: "Connection", command: Command) -> Result:
+def _script_exists(connection: Connection, command: Command) -> Result:
     return tuple([int(find_script(connection, (b"EVALSHA", digest)) is not None) for digest in command[2:]])
 
 
-def _script_flush(connection: "Connection", command: Command) -> Result:
+def _script_flush(connection: Connection, command: Command) -> Result:
     if len(command) > 3 or (len(command) == 3 and command[2].upper() not in (b"SYNC", b"ASYNC")):
         return Failure("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
     connection.front.scripts.clear()
     return OK
 
 
-def _script_kill(connection: "Connection", command: Command) -> Result:
+def _script_kill(connection: Connection, command: Command) -> Result:
     return Failure("NOTBUSY No scripts in execution right now.")
 
 

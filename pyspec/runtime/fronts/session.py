@@ -24,7 +24,7 @@ NUMBER = re.compile(rb"(0|-?[1-9][0-9]{0,8})\Z")
 SETTINGS = {b"save": b"", b"appendonly": b"yes", b"maxmemory": b"0", b"databases": b"1"}
 
 
-def admit(connection: "Connection", words: tuple[bytes, ...]) -> bool:
+def admit(connection: Connection, words: tuple[bytes, ...]) -> bool:
     """Check `password` or `user password` in constant time, and mark the client as authenticated if it is right."""
     user, password = words[0] if len(words) == 2 else b"default", connection.front.password.encode()
     right = user == b"default" and (not password or hmac.compare_digest(words[-1], password))
@@ -34,7 +34,7 @@ def admit(connection: "Connection", words: tuple[bytes, ...]) -> bool:
     return right
 
 
-def auth(connection: "Connection", command: Command) -> Result:
+def auth(connection: Connection, command: Command) -> Result:
     """AUTH [user] password."""
     if len(command) > 3:
         return SYNTAX
@@ -46,7 +46,7 @@ def auth(connection: "Connection", command: Command) -> Result:
     return OK if admit(connection, command[1:]) else WRONG_PASSWORD
 
 
-def hello(connection: "Connection", command: Command) -> Result:
+def hello(connection: Connection, command: Command) -> Result:
     """HELLO [version [AUTH user password] [SETNAME name]]."""
     words, version, name = deque(command[1:]), connection.version, connection.name
     if words:
@@ -78,7 +78,7 @@ def hello(connection: "Connection", command: Command) -> Result:
     return greeting | {"mode": "standalone", "role": "master", "modules": ()}
 
 
-def reset(connection: "Connection", command: Command) -> Result:
+def reset(connection: Connection, command: Command) -> Result:
     """RESET: restore the state of a new connection."""
     connection.queued, connection.aborted, connection.version = None, False, 2
     connection.watched.clear()
@@ -87,14 +87,14 @@ def reset(connection: "Connection", command: Command) -> Result:
     return Status("RESET")
 
 
-def select(connection: "Connection", command: Command) -> Result:
+def select(connection: Connection, command: Command) -> Result:
     """SELECT: there is one database."""
     if not NUMBER.match(command[1]):
         return NOT_AN_INTEGER
     return OK if command[1] == b"0" else Failure("ERR DB index is out of range")
 
 
-def set_name(connection: "Connection", command: Command) -> Result:
+def set_name(connection: Connection, command: Command) -> Result:
     """CLIENT SETNAME name."""
     if not NAME.match(command[2]):
         return BAD_NAME
@@ -102,34 +102,34 @@ def set_name(connection: "Connection", command: Command) -> Result:
     return OK
 
 
-def get_name(connection: "Connection", command: Command) -> Result:
+def get_name(connection: Connection, command: Command) -> Result:
     """CLIENT GETNAME."""
     return connection.name or None
 
 
-def get_id(connection: "Connection", command: Command) -> Result:
+def get_id(connection: Connection, command: Command) -> Result:
     """CLIENT ID."""
     return connection.number
 
 
-def describe(connection: "Connection", command: Command) -> Result:
+def describe(connection: Connection, command: Command) -> Result:
     """CLIENT INFO."""
     name = connection.name.decode("ascii")
     return f"id={connection.number} addr={connection.address} name={name} db=0 resp={connection.version}\n"
 
 
-def describe_all(connection: "Connection", command: Command) -> Result:
+def describe_all(connection: Connection, command: Command) -> Result:
     """CLIENT LIST."""
     clients = sorted(connection.front.connections, key=lambda client: client.number)
     return SYNTAX if len(command) > 2 else "".join([str(describe(client, command)) for client in clients])
 
 
-def never_evict(connection: "Connection", command: Command) -> Result:
+def never_evict(connection: Connection, command: Command) -> Result:
     """CLIENT NO-EVICT: accepted, but clients are never evicted anyway."""
     return OK if command[2].upper() in (b"ON", b"OFF") else SYNTAX
 
 
-def config_get(connection: "Connection", command: Command) -> Result:
+def config_get(connection: Connection, command: Command) -> Result:
     """CONFIG GET pattern...: the few settings that clients ask for."""
     if sum(map(len, command[2:])) > MOST_BYTES:
         return Failure(TOO_LONG)
@@ -137,21 +137,21 @@ def config_get(connection: "Connection", command: Command) -> Result:
     return {name: value for name, value in SETTINGS.items() if any(matches(name) for matches in wanted)}
 
 
-def command_count(connection: "Connection", command: Command) -> Result:
+def command_count(connection: Connection, command: Command) -> Result:
     """COMMAND COUNT."""
     return len(connection.front.names)
 
 
-def command_list(connection: "Connection", command: Command) -> Result:
+def command_list(connection: Connection, command: Command) -> Result:
     """COMMAND LIST."""
     return SYNTAX if len(command) > 2 else tuple(sorted(name.lower() for name in connection.front.names))
 
 
-def command_info(connection: "Connection", command: Command) -> Result:
+def command_info(connection: Connection, command: Command) -> Result:
     """COMMAND INFO: returns nil for every command."""
     return (None,) * len(command[2:])
 
 
-def command_docs(connection: "Connection", command: Command) -> Result:
+def command_docs(connection: Connection, command: Command) -> Result:
     """COMMAND DOCS: there are none."""
     return {}

@@ -2,7 +2,7 @@
 
 import datetime
 import ssl
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 
 from cryptography import x509
@@ -10,7 +10,6 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from pyspec.base.lazy import cached_property
 from pyspec.runtime.core.signing import Keys, PrivateKey, PublicKey, name_of
 from pyspec.runtime.storage.private import CERTIFICATES, keep_private
 

@@ -171,7 +171,7 @@ def pid_of(folder: Path, name: str) -> int | None:
     """Return the process id of a node, or None if it is not running."""
     try:
         pid = int((folder / name / "pid").read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     runs = _in_proc if (PROC / "self" / "stat").exists() else _in_ps
     return pid if pid > 0 and runs(pid, name, str(folder.resolve())) else None
@@ -182,7 +182,7 @@ def _in_proc(pid: int, name: str, folder: str) -> bool:
     try:
         state = (PROC / f"{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
         command = (PROC / f"{pid}/cmdline").read_bytes().split(b"\0")
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         return False
     return state != "Z" and name.encode() in command and os.fsencode(folder) in command
 
@@ -310,7 +310,7 @@ def view(folder: Path, cluster: ClusterPlan, name: str) -> dict[str, Any]:
     address = cluster.clients[name]
     try:
         said: dict[str, Any] = json.loads(call(address, cluster.password, "STATUS", seconds=1.0))
-    except (OSError, ValueError, PlanError):
+    except OSError, ValueError, PlanError:
         said = {"role": "down" if pid_of(folder, name) is None else "no answer"}
     return said | {"address": address}
 

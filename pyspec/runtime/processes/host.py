@@ -428,7 +428,7 @@ class Host:
             return "faults are not enabled on this node"
         try:
             return self._inject(words[0].upper(), words[1:])
-        except (IndexError, ValueError):
+        except IndexError, ValueError:
             return "FAULT BLOCK node... | LOSS rate | DELAY seconds | HEAL | ADMIN command"
 
     def _inject(self, verb: str, words: tuple[str, ...]) -> str | None:

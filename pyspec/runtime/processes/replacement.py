@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.runtime.core.protocol import Setup
 from pyspec.runtime.core.replacing import AfterBarrier, AfterLeases, ByMembership, FromPeers, Inconsistent, Records
@@ -23,7 +23,6 @@ from pyspec.runtime.processes.plan import PlanError
 from pyspec.runtime.storage import backup
 from pyspec.runtime.storage.store import Corrupt
 
-T = TypeVar("T")
 Views = dict[str, dict[str, Any]]
 
 BARRIER = "pyspec:replace"
@@ -161,7 +160,7 @@ class Job:
 
     # Their steps
 
-    def wait(self, need: str, attempt: Callable[[], T | None]) -> T:
+    def wait[T](self, need: str, attempt: Callable[[], T | None]) -> T:
         """Repeat an attempt until it returns something other than None or False."""
         seconds = PATIENCE * cluster.patience(self.folder)
         limit = time.monotonic() + seconds
@@ -224,7 +223,7 @@ class Job:
         """Send a node a command. Return whether it answered without an error."""
         try:
             cluster.call(view["address"], self.plan.password, *words, seconds=cluster.patience(self.folder))
-        except (OSError, PlanError):
+        except OSError, PlanError:
             return False
         return True
 

@@ -74,7 +74,7 @@ def _chosen(transport: asyncio.BaseTransport) -> tuple[int, int]:
 class Incoming(asyncio.Protocol):
     """A connection on which a peer sends us messages."""
 
-    def __init__(self, wire: "Wire") -> None:
+    def __init__(self, wire: Wire) -> None:
         self._wire = wire
         self._buffer = bytearray()
         self._transport: asyncio.Transport | None = None
@@ -150,7 +150,7 @@ class Incoming(asyncio.Protocol):
 class Outgoing:
     """The connection to one peer. It reconnects with backoff and drops messages while it is down."""
 
-    def __init__(self, wire: "Wire", peer: str, host: str, port: int) -> None:
+    def __init__(self, wire: Wire, peer: str, host: str, port: int) -> None:
         self._wire = wire
         self._peer = peer
         self._address = (host, port)
@@ -180,7 +180,7 @@ class Outgoing:
                     await self.peer_is_up.wait()
             self.peer_is_up.clear()
 
-    async def _connect(self) -> "asyncio.Future[None]":
+    async def _connect(self) -> asyncio.Future[None]:
         loop = asyncio.get_running_loop()
         closed: asyncio.Future[None] = loop.create_future()
         async with asyncio.timeout(2.0):
@@ -254,7 +254,7 @@ class Outgoing:
 class _Closing(asyncio.Protocol):
     """The side of an outgoing connection that only waits for its end."""
 
-    def __init__(self, closed: "asyncio.Future[None]") -> None:
+    def __init__(self, closed: asyncio.Future[None]) -> None:
         self._closed = closed
 
     def connection_lost(self, exc: Exception | None) -> None:

@@ -4,11 +4,9 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeVarTuple
+from typing import Any
 
 from pyspec.runtime.simulator.simulation import SECOND, Host, Simulation
-
-Args = TypeVarTuple("Args")
 
 
 class NodeLoop(asyncio.AbstractEventLoop):
@@ -34,13 +32,15 @@ class NodeLoop(asyncio.AbstractEventLoop):
         """The simulated time in seconds."""
         return self._simulation.now / SECOND
 
-    def call_soon(self, callback: Callable[[*Args], object], *args: *Args, context: Any = None) -> asyncio.Handle:
+    def call_soon[*Args](
+        self, callback: Callable[[*Args], object], *args: *Args, context: Any = None
+    ) -> asyncio.Handle:
         """Run a callback after the simulation's current action."""
         handle = asyncio.Handle(callback, args, self, context)
         self._enqueue(handle)
         return handle
 
-    def call_later(
+    def call_later[*Args](
         self, delay: float, callback: Callable[[*Args], object], *args: *Args, context: Any = None
     ) -> asyncio.TimerHandle:
         """Run a callback after simulated seconds."""
@@ -48,7 +48,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._simulation.after(max(0, round(delay * SECOND)), partial(self._enqueue, handle))
         return handle
 
-    def call_at(
+    def call_at[*Args](
         self, when: float, callback: Callable[[*Args], object], *args: *Args, context: Any = None
     ) -> asyncio.TimerHandle:
         """Run a callback at a simulated time."""

@@ -38,7 +38,9 @@ class TtlIndex(NamedTuple):
 def fill_in_dates(command: Document) -> None:
     """Replaces each `$currentDate` that asks for dates with a `$set`."""
     for update in (command.get("update"), *(statement.get("u") for statement in command.get("updates", ()))):
-        fields = update.get("$currentDate") if isinstance(update, dict) else None
+        if not isinstance(update, dict):
+            continue
+        fields = update.get("$currentDate")
         if isinstance(fields, dict) and all(kind in (True, {"$type": "date"}) for kind in fields.values()):
             update["$set"] = update.get("$set", {}) | dict.fromkeys(update.pop("$currentDate"), datetime.now(UTC))
 

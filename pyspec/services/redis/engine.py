@@ -27,7 +27,7 @@ from pyspec.runtime.core.effects import Failure, Status
 from pyspec.services.contents import DataKey
 from pyspec.services.records import format_bytes
 
-PINNED = "2.42.0"
+PINNED = "2.42.1"
 if fakeredis.__version__ != PINNED:
     raise ImportError(f"fakeredis {fakeredis.__version__} is installed, and {PINNED} is needed")
 

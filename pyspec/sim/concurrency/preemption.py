@@ -86,8 +86,8 @@ class Preemptor:
 
     def stop(self) -> None:
         """Remove the trace function."""
-        # From Python 3.12 on, turning tracing off and on rewrites every function that runs.
-        sys.settrace(trace_nothing if self._outer is None and sys.version_info >= (3, 12) else self._outer)
+        # Turning tracing off and on rewrites every function that runs.
+        sys.settrace(trace_nothing if self._outer is None else self._outer)
         self._threads.before_resuming = None
 
     def interrupt_spinning(self, frames: list[FrameType]) -> None:
@@ -144,13 +144,8 @@ class Preemptor:
         trace.outer = outer  # type: ignore[attr-defined]  # for `_trace_frames`
         return trace
 
-    def _resume_tracing(self) -> None:
-        """In Python 3.11, `call_tracing` leaves a flag off, which the next thread inherits: it would run untraced."""
-        if sys.version_info < (3, 12) and self._threads.process.machine.is_strict:
-            sys.settrace(sys.gettrace())
-
     def _count_line(self) -> None:
-        self._resume_tracing()
+        """A function of its own, since `is_in_busy_loop` looks for it on the stack."""
         self._threads.count_call()
 
     def _preempt(self, lines: dict[int, int], line: int) -> None:
@@ -159,7 +154,6 @@ class Preemptor:
             return
         is_possible = threads.is_used and not threads.process.dead
         if is_possible and threads.random() * (lines[line] + _FREE_SWITCHES) < _FREE_SWITCHES * 0.7:
-            self._resume_tracing()
             has_switched = threads.change_thread()
             lines[line] += has_switched
             threads.process.machine.effects["preemption"] += has_switched

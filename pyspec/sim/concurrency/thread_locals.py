@@ -24,7 +24,7 @@ def _simulated_attributes(local: Any) -> dict[str, Any] | None:
     known = threads.me.locals
     if id(local) not in known:
         is_strict = threads.process.machine.is_strict
-        inherited = {}
+        inherited: dict[str, Any] = {}
         if is_strict and threads.me.acts_as_main:
             inherited = threads.locals_of_start.get(id(local), _real_get(local, "__dict__"))
             if threads.process.machine.version >= 5 and any(map(_is_bound_to_main, inherited.values())):

@@ -24,7 +24,7 @@ from pyspec.sim.concurrency.preemption import synchronize
 from pyspec.sim.concurrency.thread_hooks import call_exception_hook, require_untraced
 from pyspec.sim.fibers import Fiber, Threads, running_threads
 from pyspec.sim.patching import Patch
-from pyspec.sim.process import CURRENT, Halt, outside
+from pyspec.sim.process import CURRENT, Halt
 from pyspec.sim.program_files import calling_line
 
 _FIRST_IDENT = 1 << 40
@@ -34,12 +34,10 @@ _real_submit, _real_shutdown = ThreadPoolExecutor.submit, ThreadPoolExecutor.shu
 _real_current, _real_ident, _real_native_id = threading.current_thread, _thread.get_ident, _thread.get_native_id
 real_main_thread = threading.main_thread
 _real_repr = _Thread.__repr__
-#: The private attributes that this Python gives a thread. A subclass may use those of other versions for itself.
-_ATTRIBUTES = frozenset(vars(threading.main_thread()))
 
 
 class _Ended:
-    """What Python asks about a thread from 3.13 on. After the simulation, all its threads have ended."""
+    """What Python asks about a thread. After the simulation, all its threads have ended."""
 
     def is_done(self) -> bool:
         return True
@@ -63,10 +61,7 @@ def mark_started(threads: Threads, thread: Any) -> None:
     """Give a thread object its identity, and the state that Python expects of one that was started."""
     thread._ident = thread._native_id = _FIRST_IDENT + (threads.process.machine.index << 24) + next(threads.numbers)
     thread._started._flag = True
-    for name in _ATTRIBUTES & {"_handle", "_os_thread_handle"}:
-        setattr(thread, name, _Ended())
-    if "_is_stopped" in _ATTRIBUTES:  # up to 3.12, a free lock here tells Python that the thread has ended
-        thread._tstate_lock = _thread.allocate_lock()
+    thread._os_thread_handle = _Ended()
 
 
 def _start(threads: Threads, thread: Any) -> None:
@@ -79,7 +74,7 @@ def _start(threads: Threads, thread: Any) -> None:
     if threads.process.dead:
         raise Halt
     require_untraced(threads.process)
-    if "_context" in _ATTRIBUTES and thread._context is None and getattr(sys.flags, "thread_inherit_context", False):
+    if thread._context is None and sys.flags.thread_inherit_context:
         thread._context = contextvars.copy_context()
     mark_started(threads, thread)
     # pymongo's threads only watch its servers, and that of `start_as_main` stands for the main thread.
@@ -96,7 +91,7 @@ def _start(threads: Threads, thread: Any) -> None:
 
 def _run(threads: Threads, thread: Any) -> None:
     try:
-        if "_context" in _ATTRIBUTES and thread._context is not None:
+        if thread._context is not None:
             thread._context.run(thread.run)
         else:
             thread.run()
@@ -140,26 +135,15 @@ def _join(thread: Any, timeout: float | None = None) -> None:
             threads.me.awaited = fiber
             report_deadlock(threads, None)
         threads.wait_for(fiber, timeout)
-    if fiber is not None and fiber.is_done:
-        _note_end(threads, thread)
-
-
-def _note_end(threads: Threads, thread: Any) -> None:
-    """Up to 3.12, Python calls `_stop` here, which fails if a subclass has given that name to an event."""
-    if "_is_stopped" in _ATTRIBUTES and threads.process.machine.is_strict and not callable(thread._stop):
-        thread._stop()
 
 
 def _is_alive(thread: Any) -> bool:
     fiber: Fiber | None = vars(thread).get("_sim_fiber")
     threads = running_threads()
     if fiber is None:
-        with outside():  # up to 3.12, Python tries a lock that the real thread holds
-            return bool(_real_is_alive(thread))
+        return bool(_real_is_alive(thread))
     if threads is not None:
         threads.count_call()
-        if fiber.is_done:
-            _note_end(threads, thread)
     return not fiber.is_done
 
 
@@ -286,7 +270,7 @@ def _reading(name: str) -> Patch:
 
 
 def _take_snapshot(real: Callable[[Any], object], threads: Threads, future: Any) -> object:
-    """From Python 3.15 on, this is how asyncio reads the result of a job."""
+    """This is how asyncio reads the result of a job."""
     if (job := vars(future).get("_sim_job")) is not None:
         job.mark_read()
     return real(future)

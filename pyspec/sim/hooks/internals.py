@@ -31,7 +31,7 @@ def relying_on(what: str) -> Iterator[None]:
         python = f"{platform.python_implementation()} {platform.python_version()}"
         raise Unsupported(
             f"the simulator does not recognize the internals of {python} ({what}: {problem}); "
-            "it works on CPython 3.11 to 3.15 with the GIL"
+            "it works on CPython 3.15 with the GIL"
         ) from problem
 
 
@@ -51,8 +51,7 @@ def _check_interpreter() -> None:
 
 def _check_threads() -> None:
     thread = threading.Thread(name="sample")
-    _require_attributes(thread, "_initialized _started _ident _native_id")
-    _require(any(hasattr(thread, name) for name in ("_is_stopped", "_handle", "_os_thread_handle")))
+    _require_attributes(thread, "_initialized _started _ident _native_id _context _os_thread_handle")
     _require_attributes(threading, "_newname")
 
 

@@ -444,7 +444,7 @@ def patches() -> Iterator[Patch]:
     # These make `shutil` copy inside the kernel, where the writes would not be observed.
     shortcuts = ("_USE_CP_SENDFILE", "_USE_CP_COPY_FILE_RANGE", "_HAS_FCOPYFILE")
     yield from (Patch(shutil, name, False) for name in shortcuts if hasattr(shutil, name))
-    copying = getattr(pathlib, "_os", None)  # likewise for `Path.copy`, from Python 3.14 on
+    copying = getattr(pathlib, "_os", None)  # likewise for `Path.copy`
     for name in ("_ficlone", "_fcopyfile", "_copy_file_range", "_sendfile"):
         if hasattr(copying, name):
             yield Patch(copying, name, None)

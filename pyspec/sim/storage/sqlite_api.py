@@ -59,5 +59,5 @@ def load_library() -> ctypes.CDLL | None:
         library.sqlite3_libversion.restype = ctypes.c_char_p
         is_same = library.sqlite3_libversion().decode() == _sqlite3.sqlite_version
         return library if is_same and library.sqlite3_vfs_find(None).contents.version == 3 else None
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return None

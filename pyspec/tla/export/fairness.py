@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from pyspec.base.lazy import cached_property
+from functools import cached_property
+
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.typeops import INT

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.lang import core
 from pyspec.lang.core.typeops import BOOL, INT
@@ -12,7 +12,6 @@ from pyspec.lang.core.walk import PARTS, expressions, rewritten
 from pyspec.model.instances.concrete import is_lit, simplify
 from pyspec.model.instances.instance import Instance
 
-Node = TypeVar("Node")
 FOLDED = frozenset({"and", "or", "not", "implies", "eq", "ne", "lt", "le", "gt", "ge", "max2"})
 
 
@@ -43,7 +42,7 @@ class _Budgets:
     def variable(self, var: core.Var) -> core.Var:
         return self.variables[var.name] if var.kind == "budget" else self.node(var)
 
-    def node(self, node: Node) -> Node:
+    def node[Node](self, node: Node) -> Node:
         found: Node = self._part(node)
         return found
 

@@ -65,7 +65,7 @@ def compile_model(
         try:
             with phase("compiling the TLA+ module", Span(str(files))):
                 model = Model(Path(files), config, files.search_path(), mode, seed, without)
-        except (RecursionError, SyntaxError, MemoryError):  # the last two are how Python's compiler says so
+        except RecursionError, SyntaxError, MemoryError:  # the last two are how Python's compiler says so
             raise error("E0031", "the definitions are nested too deeply", Span(str(files), 1, 1)) from None
         except SpecError as wrong:
             raise files.untranslated_algorithm() or wrong from None

@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.tla.general.values import (
     DOMAINS,
     MOST_REMEMBERED,

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator
+from functools import cached_property
 from itertools import combinations
 
-from pyspec.base.lazy import cached_property
 from pyspec.base.source import Span
 from pyspec.tla.general.levels import BOUND, EFFECT, IMPURE, STATE, Held
 from pyspec.tla.general.model import Model

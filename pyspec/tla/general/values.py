@@ -12,21 +12,18 @@ import threading
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 from pyspec.base.garbage import collector_paused
 from pyspec.base.source import Span
-from pyspec.base.system import fit_frames
 from pyspec.tla import values as printed
 from pyspec.tla.translate.values import shown
 
 #: TLA+ is untyped, so each operation checks the values that it gets.
 Value: TypeAlias = Any
-K = TypeVar("K")
-V = TypeVar("V")
 
 #: Python frames. Under a debugger each may pass through C, where a stack of 8 MB holds about 17,000.
-MOST_FRAMES = fit_frames(10_000)
+MOST_FRAMES = 10_000
 MOST_REMEMBERED = 400_000  # entries of a table that only saves time
 LONGEST_TEXT = 200  # of a value in a message
 
@@ -44,7 +41,7 @@ class Beyond(Exception):
     """An expression may have a value, but we cannot compute it."""
 
 
-class Memo(dict[K, V]):
+class Memo[K, V](dict[K, V]):
     """A function that remembers its results. A lookup that hits runs no Python code."""
 
     __slots__ = ("_compute",)
@@ -270,7 +267,7 @@ def in_any_order(elements: frozenset[Value]) -> Iterable[Value]:
     """The elements in the order of TLC, or by their text if TLC cannot compare them."""
     try:
         return sorted(elements, key=RANKS.__getitem__)
-    except (TypeError, Undefined, Beyond):
+    except TypeError, Undefined, Beyond:
         return sorted(elements, key=describe)
 
 

@@ -8,9 +8,8 @@ from contextlib import contextmanager
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
-from pyspec.base.system import fit_frames
 
-_MOST_FRAMES = fit_frames(20_000)
+_MOST_FRAMES = 20_000
 
 
 @contextmanager

@@ -135,7 +135,7 @@ class Evaluator:
         self.steps = steps
         try:
             return self.evaluate(term, {symbol: itertools.repeat(value).__next__ for symbol, value in given.items()})
-        except (_Unknown, LookupError, TypeError, ValueError, AttributeError, ZeroDivisionError, RecursionError):
+        except _Unknown, LookupError, TypeError, ValueError, AttributeError, ZeroDivisionError, RecursionError:
             return None
 
     def evaluate(self, term: Term, known: Known) -> Value:

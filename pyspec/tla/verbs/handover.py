@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base import stop
 from pyspec.base.diagnostics import SpecError
@@ -20,7 +20,6 @@ from pyspec.tla.verbs import models
 if TYPE_CHECKING:
     from pyspec.check.options import Progress
 
-T = TypeVar("T")
 #: CPU seconds after which a search counts as long: if it is widening, if it is at its widest, and in any case.
 WIDENING_SECONDS = 0.4
 WIDEST_SECONDS = 1.5
@@ -42,7 +41,7 @@ class HandOver:
     generated: int
     seconds: float
 
-    def try_translation(self, search: Callable[[Progress], T], progress: Progress | None) -> T | None:
+    def try_translation[T](self, search: Callable[[Progress], T], progress: Progress | None) -> T | None:
         """The result of the other search; None if that meets a limit of its own, or turns out to be slower."""
         from pyspec.tla.loading import is_limit
 

@@ -34,7 +34,7 @@ def in_tla(report: SuggestionReport, path: str, asked: Asked) -> SuggestionRepor
     try:
         definitions = _definitions(model, report["lemmas"])
         extended = _extended(model, definitions)
-    except (NoNotation, SpecError):
+    except NoNotation, SpecError:
         return report
     if report["status"] == "inductive":
         limits = Options(asked.seconds, threads=asked.threads, use_cache=not asked.no_cache, cti_seconds=0.0)

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Generic, TypeVar, cast
+from typing import cast
 
 from pyspec.base import stop
 from pyspec.base.deadline import OutOfTime, limited, uninterrupted
@@ -36,7 +36,6 @@ from pyspec.tla.verbs.handover import (
     requiring_keys,
 )
 
-T = TypeVar("T")
 MISMATCH = "W0720"
 #: Compiling a module usually takes under a second, but evaluates its assumptions, which a proof need not be able to.
 MISFIT_SECONDS = 5.0
@@ -126,7 +125,7 @@ def report_misfits(
 
 
 @dataclass(frozen=True)
-class TwoSearches(Generic[T]):
+class TwoSearches[T]:
     """The two ways to make a request, and how to handle their results. The methods raise SpecError."""
 
     request: Request

@@ -6,12 +6,10 @@ import itertools
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from tests.bench.lemmas import logic
 from tests.bench.lemmas.logic import BOOL, Assign, Formula, Protocol, Symbol, Term, Untranslatable, Var, app, joined
 
-T = TypeVar("T")
 TOKEN = re.compile(r"<->|->|:=|[!~<>]=|@?\w+|\S")
 #: Binary operators and their precedence.
 BINARY = (("<->", 1), ("->", 2), ("|", 3), ("&", 4), ("=", 5), ("!=", 5), ("~=", 5))
@@ -37,14 +35,14 @@ class Reader:
             raise Untranslatable(f"expected {expected or 'more'} at `{' '.join(self.tokens[:-8:-1])}`")
         return self.tokens.pop()
 
-    def several(self, item: Callable[[], T]) -> list[T]:
+    def several[T](self, item: Callable[[], T]) -> list[T]:
         """Items with commas between them."""
         found = [item()]
         while self.take(","):
             found.append(item())
         return found
 
-    def arguments(self, item: Callable[[], T]) -> list[T]:
+    def arguments[T](self, item: Callable[[], T]) -> list[T]:
         """Items in parentheses, if there are any."""
         if not self.take("(") or self.take(")"):
             return []
@@ -63,7 +61,7 @@ class Reader:
         """A variable with an optional sort."""
         return Var(self.word(), self.word() if self.take(":") else "")
 
-    def within(self, bound: Sequence[Var], read: Callable[[], T]) -> T:
+    def within[T](self, bound: Sequence[Var], read: Callable[[], T]) -> T:
         """Reads something in the scope of these variables."""
         outer, self.scope = self.scope, self.scope | {var.name: var for var in bound}
         found, self.scope = read(), outer

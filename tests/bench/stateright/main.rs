@@ -1,6 +1,6 @@
 //! Two-phase commit for stateright, with the rules of two_phase_commit.m. MANAGERS is given when it is compiled.
-use stateright::{Checker, Model, Property};
 use Phase::*;
+use stateright::{Checker, Model, Property};
 
 const N: usize = match usize::from_str_radix(env!("MANAGERS"), 10) {
     Ok(n) => n,
@@ -8,13 +8,27 @@ const N: usize = match usize::from_str_radix(env!("MANAGERS"), 10) {
 };
 
 #[derive(Clone, Copy, Debug, Hash, PartialEq)]
-enum Phase { Working, Prepared, Committed, Aborted }
+enum Phase {
+    Working,
+    Prepared,
+    Committed,
+    Aborted,
+}
 
 #[derive(Clone, Debug, Hash, PartialEq)]
-struct State { phase: [Phase; N], sent: u16, ready: u16, decision: Option<Phase> }
+struct State {
+    phase: [Phase; N],
+    sent: u16,
+    ready: u16,
+    decision: Option<Phase>,
+}
 
 #[derive(Clone, Debug, PartialEq)]
-enum Step { Decide(Phase), Hear(usize), Enter(usize, Phase) }
+enum Step {
+    Decide(Phase),
+    Hear(usize),
+    Enter(usize, Phase),
+}
 
 struct Commit;
 
@@ -23,7 +37,12 @@ impl Model for Commit {
     type Action = Step;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State { phase: [Working; N], sent: 0, ready: 0, decision: None }]
+        vec![State {
+            phase: [Working; N],
+            sent: 0,
+            ready: 0,
+            decision: None,
+        }]
     }
 
     fn actions(&self, s: &State, steps: &mut Vec<Step>) {
@@ -54,12 +73,18 @@ impl Model for Commit {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("consistent", |_, s: &State| !(s.phase.contains(&Committed) && s.phase.contains(&Aborted)))]
+        vec![Property::always("consistent", |_, s: &State| {
+            !(s.phase.contains(&Committed) && s.phase.contains(&Aborted))
+        })]
     }
 }
 
 fn main() {
     let done = Commit.checker().threads(1).spawn_bfs().join();
     done.assert_properties();
-    println!("{} distinct, {} generated", done.unique_state_count(), done.state_count());
+    println!(
+        "{} distinct, {} generated",
+        done.unique_state_count(),
+        done.state_count()
+    );
 }

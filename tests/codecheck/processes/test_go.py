@@ -128,7 +128,7 @@ def test_the_module_comes_from_a_git_url(election: Path, tmp_path: Path, monkeyp
     }
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    (election / "go.mod").write_text("module election\n\ngo 1.23\n", encoding="utf-8")
+    (election / "go.mod").write_text("module election\n\ngo 1.27\n", encoding="utf-8")
     source = "git.invalid/team/pyspec.git/pyspec/sdk/go@main"
     go(election, "mod", "edit", "-require=pyspec@v0.0.0", f"-replace=pyspec={source}")
     go(election, "mod", "tidy")

@@ -115,7 +115,7 @@ def pattern(number):
 
 @single
 class Caches(Service):
-    @functools.cached_property  # noqa: TID251 - users have it
+    @functools.cached_property
     def offset(self):
         return fibonacci(5)
 

@@ -111,7 +111,7 @@ class Client:
         self.timeout, self.session = struct.unpack_from("!iq", welcome, 4)
         self.password = welcome[20:36]
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *problem: object) -> None:

@@ -30,7 +30,7 @@ class Session:
     def __init__(self, node: OneNode) -> None:
         self.link = node.connect()
 
-    async def open(self, session: int = 0, password: bytes = b"") -> "Session":
+    async def open(self, session: int = 0, password: bytes = b"") -> Session:
         welcome = await self.link.exchange(encoded("b", encoded("iqiqb", 0, 0, 4000, session, password)))
         self.id, self.password = struct.unpack_from("!q", welcome, 12)[0], welcome[24:40]
         return self

@@ -27,11 +27,6 @@ RECORDED = Path(__file__).parent.parent / "recorded"
 
 @pytest.fixture(params=["mariadb", "mysql"])
 def runs(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
-    if request.param == "mysql":
-        try:
-            __import__("compression.zstd")
-        except ImportError:
-            pytest.importorskip("backports.zstd")
     unpack(RECORDED / f"{request.param}.tar.xz", tmp_path / request.param)
     return tmp_path / request.param
 

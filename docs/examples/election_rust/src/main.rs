@@ -30,11 +30,11 @@ impl Node for Simulated {
     }
 
     fn tick(&mut self, env: &Env) -> Result {
-        if env.random_range(0..5) == 0 {
-            if let Some(ask) = self.0.stand(env.nodes().len()) {
-                save(env, self.0.term)?;
-                env.broadcast(ask);
-            }
+        if env.random_range(0..5) == 0
+            && let Some(ask) = self.0.stand(env.nodes().len())
+        {
+            save(env, self.0.term)?;
+            env.broadcast(ask);
         }
         Ok(())
     }

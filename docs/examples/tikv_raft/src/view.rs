@@ -1,7 +1,7 @@
 //! The library's state and messages in the terms of the specification.
 
-use pyspec::{json, Env, Value};
-use raft::{prelude::*, storage::MemStorage, StateRole};
+use pyspec::{Env, Value, json};
+use raft::{StateRole, prelude::*, storage::MemStorage};
 
 /// Returns the entries that have been compacted, and those after them.
 pub fn read_log(raft: &Raft<MemStorage>, applied: &[Entry]) -> Vec<Entry> {

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
@@ -31,7 +31,6 @@ from pyspec.lang.typing.written_types import resolve_type
 
 #: Procedures are inlined, so a few lines can stand for very many statements.
 MOST_NODES = 5000
-Part = TypeVar("Part")
 
 
 class FlowBuilder:
@@ -361,7 +360,7 @@ class FlowBuilder:
         self._go_to(self._jumps["return"])
         self._jumps, self._result = outer
 
-    def _run_calls(self, node: Part, env: Env) -> Part:
+    def _run_calls[Part](self, node: Part, env: Env) -> Part:
         """Add the calls in a statement or an expression, and return it with their results in their place."""
         rest: Part = extract_calls(node, env, self._add_value)
         return rest

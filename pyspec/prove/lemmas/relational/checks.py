@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
-from pyspec.base.lazy import cached_property
 from pyspec.prove.lemmas.relational.circuit import FALSE, Solver
 from pyspec.prove.lemmas.relational.cubes import Cube
 from pyspec.prove.lemmas.relational.system import Atom, System

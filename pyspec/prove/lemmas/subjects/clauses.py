@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from random import Random
 from typing import NamedTuple
 
-from pyspec.base.lazy import cached_property
 from pyspec.lang import core
 from pyspec.lang.core.walk import expressions, locals_in
 from pyspec.model.data.values import Value

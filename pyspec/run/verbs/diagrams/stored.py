@@ -40,7 +40,7 @@ def make_key(wanted: Wanted) -> cache.Key | None:
     try:
         program = graphviz_program()
         layout = [program, os.stat(program).st_ctime_ns]
-    except (NoGraphviz, OSError):
+    except NoGraphviz, OSError:
         layout = []
     return cache.key(wanted.spec, {"diagram": repr(wanted), "single_file": wanted.single_file, "layout": layout})
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.words import plural
 from pyspec.run.reports import exits
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.prove.conditions.fragment import Arc, Arithmetic, Explanation, Place
 
-Located = TypeVar("Located", ArcReport, ArithmeticReport)
 #: The most cycles to list, and the most locations for one arc.
 MOST_LISTED = 4
 #: A longer analysis would bury the open obligations in the report of a proof.
@@ -185,7 +184,9 @@ def _write_arcs(out: Printer, arcs: Iterable[ArcReport]) -> None:
         say(out, f"  {source} -> {target}  {', '.join(by)}")
 
 
-def _grouped(items: Iterable[Located], name: Callable[[Located], str]) -> dict[str, list[str]]:
+def _grouped[Located: (ArcReport, ArithmeticReport)](
+    items: Iterable[Located], name: Callable[[Located], str]
+) -> dict[str, list[str]]:
     """The locations of some items, grouped by name."""
     groups: dict[str, dict[str, None]] = {}
     for item in items:

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.processes import ChildDied, call_with_progress
 from pyspec.base.source import NOWHERE
 
-T = TypeVar("T")
 #: A progress callback: items done, their total, and the current item.
 Tell = Callable[[int, int, str], None]
 
 
-def call_with_retry(work: Callable[[Tell], T], tell: Tell | None) -> T:
+def call_with_retry[T](work: Callable[[Tell], T], tell: Tell | None) -> T:
     """Returns or raises what `work` does. After a crash it is tried once more, and reuses what was cached.
 
     Raises SpecError if it crashes again.

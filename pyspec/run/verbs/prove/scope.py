@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Container, Iterable, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pyspec.base.diagnostics import error
 from pyspec.base.scope import SkippedClaim, VerdictScope
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from pyspec.lang import core
     from pyspec.run.reports.schema import Report
 
-AnyReport = TypeVar("AnyReport", bound=FileFields)
 #: The kinds of properties that a proof can cover.
 CLAIMS = ("invariant", "lemma", "step", "refines", "initially", "law")
 #: Why a property that was neither named nor used is skipped.
@@ -84,7 +83,7 @@ def excuse_capacities(skipped: Iterable[SkippedClaim], searched: Report | None) 
     return tuple(unreachable if omission.claim == BEYOND_CAPACITY else omission for omission in skipped)
 
 
-def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
+def with_scope[AnyReport: FileFields](report: AnyReport, scope: VerdictScope) -> AnyReport:
     """The report with the three lists. It no longer passes if something was skipped without excuse."""
     scoped = copy(report)
     lists = scope.to_json()
@@ -95,7 +94,9 @@ def with_scope(report: AnyReport, scope: VerdictScope) -> AnyReport:
     return scoped
 
 
-def with_omissions(report: AnyReport, path: str, unsought: Sequence[SkippedClaim] = ()) -> AnyReport:
+def with_omissions[AnyReport: FileFields](
+    report: AnyReport, path: str, unsought: Sequence[SkippedClaim] = ()
+) -> AnyReport:
     """The report with the parts of a TLA+ model that are not translated or not used, and its `unsought` warnings."""
     source = source_of(path)
     if not source.is_translated:

@@ -42,7 +42,7 @@ def find_purpose(path: str) -> Purpose:
         return Purpose()
     try:
         decls = parse(read(path)).decls
-    except (SpecError, OSError):
+    except SpecError, OSError:
         return Purpose()
     models = [decl for decl in decls if isinstance(decl, s.ModelDecl)]
     # A proof searches the default model, and those that are there to `check` a claim which that one does not test.
@@ -104,7 +104,7 @@ def _read_use(content: bytes, source: str) -> _Use:
     try:
         with warnings.catch_warnings(action="ignore"):
             nodes = list(ast.walk(ast.parse(content)))
-    except (SyntaxError, ValueError, RecursionError):  # `refine` says what is wrong with it
+    except SyntaxError, ValueError, RecursionError:  # `refine` says what is wrong with it
         return _Use(may_define=source == "pyspec" and b"implements" in content)
     imported = [node.name for node in nodes if isinstance(node, ast.alias)]
     imported += (node.module or "" for node in nodes if isinstance(node, ast.ImportFrom))

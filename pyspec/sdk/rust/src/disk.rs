@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result};
 
-use base64::prelude::{Engine, BASE64_STANDARD};
-use serde::de::DeserializeOwned;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-use crate::effect::{to_sorted_json, Effect, Effects, Shared};
+use crate::effect::{Effect, Effects, Shared, to_sorted_json};
 
 const MAX_NAME_BYTES: usize = 255;
 

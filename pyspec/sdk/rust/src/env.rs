@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::disk::Disk;
-use crate::effect::{to_sorted_json, Effect, Effects, Shared};
+use crate::effect::{Effect, Effects, Shared, to_sorted_json};
 
 /// The simulator's message `start`. Times are in microseconds, and files in base64.
 #[derive(Debug, Deserialize)]

@@ -17,9 +17,9 @@ mod replay;
 
 pub use disk::Disk;
 pub use env::Env;
-pub use node::{serve, serve_on, Node};
-pub use replay::{replay, try_replay, Driver, Failure, Initial, Summary};
-pub use serde_json::{json, Value};
+pub use node::{Node, serve, serve_on};
+pub use replay::{Driver, Failure, Initial, Summary, replay, try_replay};
+pub use serde_json::{Value, json};
 
 /// The result of a handler. `?` converts any error, and `"text".into()` makes one.
 pub type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;

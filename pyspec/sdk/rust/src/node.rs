@@ -7,9 +7,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::effect::{to_sorted_json, Effect};
+use crate::effect::{Effect, to_sorted_json};
 use crate::env::{Env, Start};
-use crate::{panics, Result};
+use crate::{Result, panics};
 
 /// One node of the program.
 ///
@@ -161,7 +161,7 @@ fn take_stdout() -> io::Result<impl Write> {
     use std::ffi::c_int;
     use std::os::fd::{AsFd, AsRawFd};
 
-    extern "C" {
+    unsafe extern "C" {
         fn dup2(from: c_int, to: c_int) -> c_int;
     }
     let original = io::stdout().as_fd().try_clone_to_owned()?;

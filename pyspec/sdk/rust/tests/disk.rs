@@ -4,7 +4,7 @@ mod simulator;
 
 use std::io::ErrorKind;
 
-use pyspec::{json, Value};
+use pyspec::{Value, json};
 use simulator::in_a_step;
 
 #[test]

@@ -5,7 +5,7 @@ mod simulator;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
-use pyspec::{json, Env, Node, Result, Value};
+use pyspec::{Env, Node, Result, Value, json};
 use simulator::{exchange, in_a_step, start_line};
 
 /// Adds up what it receives, and passes it on. It fails for 1 and panics for 2.

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use pyspec::{json, try_replay, Driver, Result, Summary, Value};
+use pyspec::{Driver, Result, Summary, Value, json, try_replay};
 use serde::{Deserialize, Serialize};
 
 #[derive(Deserialize)]

@@ -18,7 +18,7 @@ pub(crate) fn compare_state(
         _ => {
             return Err(format!(
                 "`state` must return at least one variable, or nothing is checked; it returned {shown}"
-            ))
+            ));
         }
     };
     let mut differences = Vec::new();
@@ -66,10 +66,10 @@ fn split_roles(variables: &BTreeMap<String, Term>, shown: Map<String, Value>) ->
 
 fn diff(path: &str, want: &Term, got: &Value) -> Vec<String> {
     // serde writes a variant with fields as {"Vote": {...}}.
-    if let (Some((name, fields @ [_, ..])), Value::Object(outer)) = (want.as_case(), got) {
-        if let (1, Some(Value::Object(inner))) = (outer.len(), outer.get(name)) {
-            return diff_maps(path, fields, entries_of(inner));
-        }
+    if let (Some((name, fields @ [_, ..])), Value::Object(outer)) = (want.as_case(), got)
+        && let (1, Some(Value::Object(inner))) = (outer.len(), outer.get(name))
+    {
+        return diff_maps(path, fields, entries_of(inner));
     }
     match (want, got) {
         (Term::None, Value::Null) => vec![],

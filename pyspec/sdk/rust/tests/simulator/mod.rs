@@ -1,6 +1,6 @@
 //! Takes the simulator's place: gives lines to a node, and collects its answers.
 
-use pyspec::{json, Env, Node, Result, Value};
+use pyspec::{Env, Node, Result, Value, json};
 
 /// The line that starts the node `n2` of three, with some fields replaced.
 pub fn start_line(fields: Value) -> Value {
