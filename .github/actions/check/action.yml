@@ -10,7 +10,8 @@ inputs:
 runs:
   using: composite
   steps:
-    - id: python
+    - name: Python
+      id: python
       uses: actions/setup-python@v6
       with: {python-version: "3.15", update-environment: false} # later steps keep the job's own Python
     - name: install pyspec
