@@ -19,6 +19,7 @@ class System(NamedTuple):
     page: str | None  # in docs/systems
     #: The specifications to test a program against, each with its example in docs/examples/systems.
     for_code: dict[str, str]
+    own_design: bool  # whether `new --code` takes those for the design, and not the protocols that they refine
     implementations: tuple[str, ...]  # in `impl`; the system's name stands for the first
 
 
@@ -35,5 +36,6 @@ def read_system(folder: Path) -> System:
         other_names=tuple(table.get("other_names", ())),
         page=table.get("page"),
         for_code=table.get("for_code", {}),
+        own_design=table.get("own_design", False),
         implementations=tuple(table.get("implementations", ())),
     )

@@ -52,6 +52,7 @@ def test_the_adapter_leads_to_the_design(pyspec_command, nodes):
     assert tested.name == "mine" or [link.other for link in tested.refines] == ["mine"]
     assert all(Path(file).resolve().is_relative_to(Path.cwd()) for file in tested.files)
     assert set(re.findall(r"\b([A-Z_]{2,})=", adapter)) <= {const.name for const in tested.consts}
+    assert any(re.search(r"^(guarantee )?liveness ", file.read_text(), re.M) for file in Path().glob("mine*.pspec"))
 
 
 @pytest.mark.parametrize("source", ["hotstuff", "consensus", "./paxos.pspec"])
@@ -65,3 +66,20 @@ def test_no_example_is_written_for_another_protocol(pyspec_command, source):
 
 def test_the_list_of_a_system_names_the_option(pyspec_command):
     assert "pyspec new mine --from mongodb --code\n" in pyspec_command("list mongodb").out
+
+
+@pytest.mark.library
+@pytest.mark.parametrize(
+    ("system", "old", "new"),
+    [
+        ("redis", "away[m] = now + TTL", "away[m] = END + TTL"),
+        ("xdcr", "        any ahead in", "        when doc.rev == 0 or not doc.deleted\n        any ahead in"),
+    ],
+)
+def test_an_edit_that_the_nodes_do_not_follow_breaks_the_link(pyspec_command, system, old, new):
+    assert pyspec_command(f"new mine --from {system} --code --bare").code == 0
+    design = Path("mine.pspec")
+    design.write_text(design.read_text().replace(old, new))
+    done = pyspec_command("check mine_nodes.pspec")
+    assert done.code == 1
+    assert "violated: refines_mine" in done.out

@@ -37,8 +37,6 @@ def copy_with_code(name: str, source: str) -> tuple[str, dict[str, str], str]:
         tested = f"{name}_nodes.pspec"
         files, left_out = _copy_linked(name, design, nodes, settings)
     code[f"test_{program}.py"] = adapter.replace(f'"{nodes}"', f'"{tested}"', 1)
-    if not any(re.search(r"^(guarantee )?liveness ", text, re.MULTILINE) for text in files.values()):
-        left_out += f"; progress, which the library does not claim of {design}"
     return design, files | code, left_out
 
 
@@ -47,7 +45,7 @@ def _choose_example(wanted: str | None) -> tuple[str, str, str]:
     for system in list_systems():
         for nodes, program in system.for_code.items():
             # An abstract specification, such as `atomic_broadcast`, is no design. The nodes are then their own.
-            refined = [decl.other for decl in _list_refinements(nodes) if nodes != system.main]
+            refined = [decl.other for decl in _list_refinements(nodes) if not system.own_design]
             design = next((other for other in refined if _locate(other).parent.name == system.name), nodes)
             if wanted in (system.main, nodes, design):
                 return nodes, program, design
