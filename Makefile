@@ -49,7 +49,7 @@ setup-nightly: setup
 
 verify: setup-commands ## `pyspec verify` on a new project of Paxos, and a test of its implementation; PROTOCOL=mysql chooses another
 	@rm -rf .pyspec/verify && mkdir -p .pyspec/verify
-	@cd .pyspec/verify && ../../$(PYTHON_BIN) -m pyspec new mine --from '$(PROTOCOL)' && ../../$(PYTHON_BIN) -m pyspec verify
+	@cd .pyspec/verify && "$(CURDIR)/$(PYTHON_BIN)" -m pyspec new mine --from '$(PROTOCOL)' && "$(CURDIR)/$(PYTHON_BIN)" -m pyspec verify
 	@$(PYTHON_BIN) -m pyspec refine campaign '$(PROTOCOL)' --seconds 5
 
 check: setup-commands ## check every specification (models named ci...) and run every flaw; a line for each, in some minutes
