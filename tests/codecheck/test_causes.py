@@ -168,7 +168,7 @@ def adapt_early_replica(**settings):
         "view": lambda self, node: {"view": 0, "accepted": node.accepted, "prepared": node.prepared, "executed": []},
         "client": lambda self, node, random: node.receive(None, "request"),
     }
-    implements = pyspec.implements("pbft_nodes", nodes=4, Request=["a"], then=[], timescale=1, **settings)
+    implements = pyspec.implements("pbft_nodes", nodes=4, byzantine=0, Request=["a"], then=[], timescale=1, **settings)
     return implements(type("Early", (), members))
 
 

@@ -102,3 +102,15 @@ def test_the_usual_followers_are_those_of_a_page(name):
     pages = "".join(page.read_text(encoding="utf-8") for page in (SYSTEMS.parents[1] / "systems").glob("*.md"))
     assert f"`then={list(then)}`".replace("'", '"') in pages
     assert {action.name for action in library_spec(library_path(name)).actions} >= set(then)
+
+
+def test_a_byzantine_role_needs_the_word_that_no_node_lies(adapt, tmp_path):
+    (tmp_path / "sales.pspec").write_text(SALES.replace("role Node", "byzantine role Node"))
+    options = {"faults": [], "client_only": []}
+    result = checked(adapt(**options), 2)
+    assert ([warning.code for warning in result.warnings], result.remedies) == (["U0894"], ("byzantine=0",))
+    assert AdapterCheck("Sales", "test_sales.py", 0, result).outcome().severity == exits.BUDGET
+    for name in ("byzantine", "Node.byzantine"):
+        assert checked(adapt(**options, **{name: 0}), 2).verdict == "passed"
+        with pytest.raises(pyspec.SpecError, match="no node can lie"):
+            checked(adapt(**options, **{name: 1}), 2)

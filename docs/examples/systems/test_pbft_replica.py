@@ -6,7 +6,12 @@ import pyspec
 
 
 @pyspec.implements(
-    "pbft_nodes", nodes=4, EARLY_COMMIT=True, Request=list("abcdef"), then=["pre_prepare", "accept", "execute"]
+    "pbft_nodes",
+    nodes=4,
+    byzantine=0,
+    EARLY_COMMIT=True,
+    Request=list("abcdef"),
+    then=["pre_prepare", "accept", "execute"],
 )
 class TestPbft:
     async def start(self, me):

@@ -45,6 +45,8 @@ def list_remedies(adapter: Adapter, totals: Totals) -> Iterator[str]:
     elif turned_off:
         choices = {**adapter.stated_faults, **dict.fromkeys(turned_off, False)}
         yield "faults={" + ", ".join(f'"{name}": {wanted}' for name, wanted in choices.items()) + "}"
+    if adapter.may_lie:
+        yield "byzantine=0"
     if adapter.checker is not None and (unasked := _list_unasked(adapter, totals)):
         # An action in `then` may also follow another, which can hide a bug. So that is the second choice.
         then = sorted({*(adapter.checker.then or ()), *unasked})
@@ -84,6 +86,9 @@ def _doubt_specification(adapter: Adapter, totals: Totals) -> Iterator[Diagnosti
         names = sorted({*list_client_only(adapter.checker), *unasked})
         hint = f"if each step needs a call of its own, pass client_only={json.dumps(names)}, and use pyspec.asks_for"
         yield doubt("U0892", f"what a client's call does also happened without a call ({counts})", adapter.place, hint)
+    if roles := ", ".join(adapter.may_lie):
+        message = f"{roles} may be Byzantine, but no node lied, so no defence against lies was tested"
+        yield doubt("U0894", message, adapter.place, "to test only honest nodes, pass byzantine=0")
     if _is_transport_unstated(adapter, totals):
         message = "the specification's network duplicates messages, but `me.send` never did"
         hint = 'if the real transport can duplicate or reorder, as retries do, pass faults={"unreliable_send": True}'
