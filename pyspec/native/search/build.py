@@ -44,7 +44,7 @@ CORRECTIONS = 0
 #: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "0beaf9a47fb076144a61d396705420aad3f6f360193dc803d6989493da45341f": (
+    "e182969f6c89e6ee38bcd104338feda9950566405f603089696ce6c37010d3b0": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }
