@@ -66,7 +66,9 @@ def test_a_demo_runs_the_users_driver() -> None:
 @pytest.mark.parametrize("time", ["None", "1.7e12", '"noon"'])
 def test_a_rejection_is_shown_whatever_the_times_are(time: str) -> None:
     event = f'{{"event": "issued", "number": 1, "time": {time}}}'
-    result = run.observe(make(Path("own"), returning(f'Observation({{"": [[{event}], [{event}]]}})')), "good")
+    folder = make(Path("own"), returning(f'Observation({{"": [[{event}], [{event}]]}})'))
+    (folder / "map.toml").write_text('[log]\norder = "files"\n' + (folder / "map.toml").read_text())
+    result = run.observe(folder, "good")
     assert result.exit_code == 1 and "event 2 of 2" in str(result)
 
 
