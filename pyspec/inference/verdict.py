@@ -507,7 +507,7 @@ class RunCheck:
         arrived = [message for message in likely if self._deliveries.may_change(change.node, message, change.index)]
         senders = {stepper.nodes.get(self._observations[cause].node) for cause in change.received}
         observation = self._observations[change.index]
-        may_be_message = observation.kind != "client" and not observation.for_other_keys
+        may_be_message = observation.kind not in ("client", "timer") and not observation.for_other_keys
         diagnosis.has_received = observation.causes is None or (bool(change.received) and may_be_message)
         fresh = self._list_fresh(change)
         arrived.sort(key=lambda message: not any(matches(message, shown.pattern) for shown in fresh))

@@ -15,7 +15,7 @@ from pyspec.inference.bounds import constants_in, upper_bound
 from pyspec.inference.copies import copied, extends, is_same
 from pyspec.inference.flat import record
 from pyspec.inference.gaps import ViewGap, find_gaps
-from pyspec.inference.patterns import Partial, Pattern, is_exact
+from pyspec.inference.patterns import Partial, Pattern, is_exact, text
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import values_of
@@ -53,6 +53,11 @@ class WireMessage(NamedTuple):
     fields: Mapping[str, Pattern]
     needs: tuple[tuple[str, int], ...]
     key: Hashable = None  # of the instance of the specification, if the program has several
+
+    def describe(self, without: tuple[str, ...] = ()) -> str:
+        """Return the message as a specification would write it."""
+        fields = ", ".join(f"{name}={text(value)}" for name, value in self.fields.items() if name not in without)
+        return f"{self.name}({fields})"
 
 
 class _Mismatch(Exception):

@@ -215,8 +215,7 @@ class WrongMessage(NamedTuple):
     def describe(self) -> list[str]:
         """Return the two messages, one above the other."""
         name = self.sent.name
-        fields = ", ".join(f"{field}={text(value)}" for field, value in self.sent.fields.items())
         allowed = f"no {name} from this node so far"
         if self.nearest is not None:
             allowed = f"{name}({', '.join(f'{field}={text(self.nearest[field])}' for field in self.sent.fields)})"
-        return [f"the code sent            {name}({fields})", f"the specification allows {allowed}"]
+        return [f"the code sent            {self.sent.describe()}", f"the specification allows {allowed}"]

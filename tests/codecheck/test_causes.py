@@ -207,3 +207,20 @@ def test_a_search_is_futile_if_hardly_any_run_is_decided(runs, undecided, is_fut
 def test_the_checker_gives_up_when_its_cpu_time_is_over():
     run = Run(prepared(adapt(OneBox, {"program": ForgetsVote})), make_schedule("n1")).execute()
     assert "no verdict: the time ran out" in run.check(cpu_deadline=0).failure.reason
+
+
+def test_the_chart_shows_a_message_as_the_adapter_decoded_it():
+    chart = "\n".join(replay(adapt(OneBox, {"program": CountsTwice}), "n1", events=DEAF).counterexample.chart)
+    assert "Vote(value=y)" in chart
+    assert "('Vote'," not in chart
+
+
+class LearnsAtTimer(Voter):
+    def on_ask(self, sender, key, value):
+        asyncio.get_running_loop().call_later(0.5, self.boxes[key].update, {"vote": "x"})
+
+
+def test_no_sender_is_blamed_for_the_step_of_a_timer():
+    result = replay(adapt(OneBox, {"program": LearnsAtTimer}), "n1")
+    assert result.verdict == "failed"
+    assert "sender" not in read_reason(result)

@@ -93,6 +93,14 @@ def _lanes(nodes: tuple[str, ...], width: int, step: Step | None) -> str:
     return "".join(cells)
 
 
+def _decode(run: RunRecord, step: Step) -> object:
+    """Returns what a step has read, as `view_message` showed it if that showed all of it."""
+    arrived = run.observations[step.index].arrived if step.index < len(run.observations) else None
+    if not arrived or None in arrived or run.adapter.has_keys:  # the key is no field of a message
+        return step.data
+    return ", ".join(message.describe(without=("from", "to")) for message in arrived if message)
+
+
 def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
     if step.node in run.adapter.services:
         return [str(step.data)]
@@ -105,8 +113,8 @@ def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
     if step.kind == "message" and step.sender in run.adapter.services:
         what = ["reply"]
     elif step.data is not None:
-        previous = next((other.data for other in earlier if (other.sender, other.kind) == (step.sender, step.kind)), "")
-        what = excerpt_message(step.data, previous, effects)
+        alike = (_decode(run, other) for other in earlier if (other.sender, other.kind) == (step.sender, step.kind))
+        what = excerpt_message(_decode(run, step), next(alike, ""), effects)
     if step.causes and step.time - (sent := run.steps[step.causes[0]].time) > 2 * run.schedule.latency:
         what[-1] += f" (sent at {sent:.3f})"
     if not effects and step.sent_to:
