@@ -177,12 +177,6 @@ class CommandRunner(FakeSocket):  # type: ignore[misc]  # mypy does not follow f
         run = super()._run_command
         return self._blocking(seconds, lambda _: run(*lmove, [source, target, source_end, target_end], False))
 
-    def copy(self, source: Any, target: Any, *options: bytes) -> Any:
-        """That of fakeredis leaves the source's wrapper in the database. The target is stored after the command."""
-        if copied := super().copy(source, target, *options):
-            del target.db[target.key]
-        return copied
-
     def set_(self, key: Any, value: bytes, *options: bytes) -> Any:
         for option in options:
             if option.upper() in (b"IFEQ", b"IFNE", b"IFDEQ", b"IFDNE"):
