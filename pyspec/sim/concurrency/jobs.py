@@ -51,7 +51,8 @@ class Job:
             return
         self.problem = None
         origin: Origin = "discarded job" if self._is_discarded() else "job"
-        self._process.record_error(problem, at=self._failed_at, origin=origin, is_held=is_held)
+        # Only a cycle through the traceback can hold a discarded job.
+        self._process.record_error(problem, at=self._failed_at, origin=origin, is_held=is_held and origin == "job")
         if not is_held:
             drop_frames(problem)  # as in a real process, the job's files and sockets are freed now
 

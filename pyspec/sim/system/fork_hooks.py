@@ -78,7 +78,10 @@ def _register(**hooks: Callable[[], object]) -> None:
     if packages is not None and packages.owns(sys._getframe(1)):
         return  # a node cannot fork, and Python would keep its modules for ever
     _real_register(**hooks)
-    hook = hooks.get("after_in_child")
+    _note(hooks.get("after_in_child"))
+
+
+def _note(hook: object) -> None:
     if isinstance(hook, FunctionType) and find_owner(hook.__code__.co_filename).kind == "library":
         names = frozenset(step.argval for step in dis.get_instructions(hook) if step.opname == "STORE_GLOBAL")
         if names and _Renewal(hook, names) not in RENEWALS.known:
@@ -87,4 +90,6 @@ def _register(**hooks: Callable[[], object]) -> None:
 
 def patches() -> Iterator[Patch]:
     """Yield the patch that learns of the hooks."""
+    # anyio's plug-in for pytest imports this module before any test can begin a simulation.
+    _note(getattr(sys.modules.get("anyio._backends._asyncio"), "_reset_threadpool_after_fork", None))
     yield Patch(os, "register_at_fork", _register)
