@@ -19,12 +19,12 @@ type outer struct {
 
 func TestValuesBecomeJSON(t *testing.T) {
 	for want, value := range map[string]any{
-		`[[],{},null]`:                                   []any{[]int(nil), map[string]int(nil), (*int)(nil)},
-		`["\\","é\ufffd"]`:                               []string{`\`, "é\xff"},
-		`["a","b","c"]`:                                  map[string]struct{}{"c": {}, "a": {}, "b": {}},
-		`{"1":true,"2":false}`:                           map[uint8]bool{2: false, 1: true},
-		`[[1,2],-3,0.5,"\"\n"]`:                          []any{[]byte{1, 2}, -3, 0.5, "\"\n"},
-		`[18446744073709551616,""]`:                      []any{new(big.Int).Lsh(big.NewInt(1), 64), netip.Addr{}},
+		`[[],{},null]`:              []any{[]int(nil), map[string]int(nil), (*int)(nil)},
+		`["\\","é�"]`:               []string{`\`, "é\xff"},
+		`["a","b","c"]`:             map[string]struct{}{"c": {}, "a": {}, "b": {}},
+		`{"1":true,"2":false}`:      map[uint8]bool{2: false, 1: true},
+		`[[1,2],-3,0.5,"\"\n"]`:     []any{[]byte{1, 2}, -3, 0.5, "\"\n"},
+		`[18446744073709551616,""]`: []any{new(big.Int).Lsh(big.NewInt(1), 64), netip.Addr{}},
 		`{"log_epoch":1,"leader_id":null,"other":false}`: &outer{inner: inner{1}, private: 2},
 	} {
 		converted, err := From(value)
