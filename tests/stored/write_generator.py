@@ -1,4 +1,4 @@
-"""Makes `pyspec/native/search/released.zip`: the C generator of 0.5.0, with only the name of its package changed.
+"""Makes `pyspec/native/search/released.zip`: the C generator of 0.5.0, with only the names of modules changed.
 
     python -m tests.stored.write_generator
 
@@ -21,7 +21,9 @@ def read_sources(folder: Path) -> dict[str, str]:
     """The text of each file of the archive. The release is unpacked into `folder`."""
     native = checkout(RELEASE, folder, ("pyspec/native/codegen", "pyspec/native/data")) / "pyspec" / "native"
     return {
-        path.relative_to(native).as_posix(): path.read_text(encoding="utf-8").replace("pyspec.native", PACKAGE)
+        path.relative_to(native).as_posix(): path.read_text(encoding="utf-8")
+        .replace("pyspec.native", PACKAGE)
+        .replace("pyspec.base.lazy", "functools")
         for path in sorted(native.rglob("*.py"))
         if path.stem not in UNUSED
     }
