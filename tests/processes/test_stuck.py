@@ -531,14 +531,15 @@ LEANING = {
 @each_engine
 def test_a_fault_is_no_way_out(name, engine):
     assert "a fault is no way out" in find_stuck_run(check(LEANING[name][0], engine))
+    assert "a fault is no way out" in find_stuck_run(check_unclaimed(LEANING[name][0], engine))
 
 
 @pytest.mark.parametrize("name", LEANING)
 @each_engine
 def test_a_design_that_needs_no_fault_is_clean(name, engine):
     text, old, new = LEANING[name]
-    result = check(text.replace(old, new), engine)
-    assert result.ok
+    assert check(text.replace(old, new), engine).ok
+    assert check_unclaimed(text.replace(old, new), engine).ok
 
 
 @pytest.mark.compiler

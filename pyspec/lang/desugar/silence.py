@@ -81,6 +81,8 @@ def lower_byzantine(
     if deadlock is not None:
         silence.add_fault(forging, deadlock.span)
     else:
+        if out.names.processes:  # they imply the search for a stuck design
+            silence.add_unaided_tests()
         out.actions += forging
     resolve(out, by_steps)
     if out.names.forges_as_released and any(message.decl.signed for message in out.names.messages.values()):
@@ -317,12 +319,11 @@ class _Silence:
         """
         out = self.out
         silent = c.StateVar(BOOL, SILENT, span=span)
-        unaided = [self.restrict_to_unaided(action) for action in out.actions]
+        unaided = self.add_unaided_tests()
         aided = {a.name for a in unaided if a != self.actions[a.name]} | {a.name for a in forging}
         # No step needs a Byzantine node, so its silence disables nothing.
         if not aided:
             return
-        out.functions += [self._write_unaided_test(action) for action in unaided if action.name in aided]
         # A terminal state may be stuck, so silence there would be no failure.
         ends = [p.body for p in out.properties if p.kind == "terminal"]
         going = _disjoin([*map(self._has_step, unaided), *ends], span)
@@ -340,8 +341,13 @@ class _Silence:
         out.vars.append(c.Var(SILENT, BOOL, FALSE, span=span))
         out.properties[:] = [_exempt_silence(p, silent) for p in out.properties]
 
+    def add_unaided_tests(self) -> list[c.Action]:
+        """Tell the search for a stuck design which steps are unaided. Returns each action with only those."""
+        unaided = [self.restrict_to_unaided(action) for action in self.out.actions]
+        self.out.functions += [self._write_unaided_test(a) for a in unaided if a != self.actions[a.name]]
+        return unaided
+
     def _write_unaided_test(self, unaided: c.Action) -> c.Function:
-        """For the search for a stuck design, which also must not count on a Byzantine node."""
         span = unaided.span
         offered = (op("set.in", BOOL, span, c.Local(p.type, p.name, span=span), p.domain) for p in unaided.params)
         body = self.completion.completes((*(c.When(test, span=span) for test in offered), *unaided.body))
