@@ -239,12 +239,11 @@ STORE = "import lib.store(bool, bool, false) as db\nmodel ci: Worker = 2\n" + HE
 RING = f"message Token to Worker\n{POOL}process boot:\n    any w in Worker\n    send Token to w\n"
 CREDITS = POOL + JOBS + loop(*TAKE, "jobs += 1").replace("run", "sender")
 CONSUME = ("atomic:", "    await jobs > 0", "    jobs -= 1", "either: free += 1")
+OPENED = POOL.replace("2 = 2", "2 = 0") + "process produce: free = 2\n"
 IDLE = {
     "jobs that a reviewer sends back": CREDITS + loop(*CONSUME, "or: served += 1", role="Worker"),
     "jobs that are tried again": POOL + loop(*TAKE, "either: free += 1", "or: served += 1", role="Worker"),
-    "supplied jobs that are tried again": POOL.replace("2 = 2", "2 = 0")
-    + "process produce: free = 2\n"
-    + loop(*TAKE, "either: free += 1", "or: pass", role="Worker"),
+    "supplied jobs that are tried again": OPENED + loop(*TAKE, "either: free += 1", "or: pass", role="Worker"),
     "a pool that is shut down": f"{POOL}{JOBS}action stop: ready = true\n"
     + loop("atomic:", "    await free > 0 and not ready", "    free -= 1", "free += 1", role="Worker"),
     "a token with a number of hops": f"network bag\n{RING}"
@@ -279,6 +278,7 @@ IDLE = {
     "a standby": LOCK
     + JOBS
     + loop("await lock == none or lock == self", "lock = self", "if ready: lock = none", role="Worker"),
+    "a job with a status": PRODUCER + HEARTBEAT + loop("await jobs == 2", "jobs = 1", "jobs = 0"),
     "a flag for another try": f"var dirty: bool = true\n{HEARTBEAT}"
     + loop("await dirty", "dirty = false", "either: dirty = true", "or: pass"),
 }
@@ -311,6 +311,12 @@ STUCK = {
     "a leak and polling": LOCK + TRY_LOCK + loop("if not try_lock(self): continue", *LEAK, role="Worker"),
     "a leak below the top": LOCK + loop("think: pass", "await lock == none", "lock = self", *LEAK, role="Worker"),
     "a leak and a pause": f"var held: bool = false\n{HEARTBEAT}{PAUSING}" + PAUSING.replace("run", "rival"),
+    "a lock that a starter opens": f"{JOBS}{HEARTBEAT}model ci: Worker = 2\nprocess boot: ready = true\n"
+    + loop("atomic:", "    await ready", "    ready = false", "either: ready = true", "or: pass", role="Worker"),
+    "a counted leak of a permit that a starter gives": OPENED.replace("free = 2", "free = 1")
+    + loop(*TAKE, "either: free += 1", "or: served += 1", role="Worker"),
+    "polling for a lock whose holder has ended": "var held: bool = false\nprocess once: held = true\n"
+    + loop("atomic:", "    if held: continue", "    held = true", "held = false"),
     "a crashed holder": LEAKED.replace("if cached: ", "").replace("= 2", "= 2, crashes <= 1") + HEARTBEAT,
     "a wait inside a job": f"{JOBS}{HEARTBEAT}process produce:\n    jobs = 1\n    ready = false\n"
     + loop("if jobs == 0: continue", "await ready"),
@@ -322,8 +328,9 @@ STUCK = {
     + loop("send Ask to Server", "receive Yes", role="Client"),
     "a write that hides a deadlock": SUBMIT + "var cached: bool = true\naction evict: cached = false\n",
 }
-#: Their first wait is open at the start, like one for a lock, so they cannot be told from a stuck design.
+#: Their first wait is open at the start, or they reopen it, as with a lock. So they cannot be told from a stuck design.
 EAGER = (
+    "supplied jobs that are tried again",
     "jobs that a reviewer sends back",
     "jobs that are tried again",
     "a pool that is shut down",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
@@ -23,7 +24,7 @@ from pyspec.check.plan.ledger import SearchLedger
 from pyspec.check.realtime.gaps import is_timed
 from pyspec.check.stuck.calm import CALM, STOP, FaultStopper, is_fault
 from pyspec.check.stuck.goals import ProgressGoal, can_end, list_declared_terminals, list_goals, with_goals
-from pyspec.check.stuck.losses import TwinSearch
+from pyspec.check.stuck.losses import TwinSearch, is_self_supplied
 from pyspec.check.stuck.waits import list_first_waits
 from pyspec.lang.core.processes import Process
 from pyspec.lang.desugar.processes.scheduling import may_idle
@@ -116,6 +117,8 @@ class _StandstillFinder:
         self.guess: Diagnostic | None = None  # a run after which the design is stuck, or else has run out of work
         self.bounds: set[str] = set()
         self._undecided: list[str] = []
+        #: Whether a process waits for something like a lock, not for work.
+        self._is_eager: dict[Process, bool] = {}
         self._is_open_at_limit = False
         self._has_finished = False
 
@@ -146,24 +149,32 @@ class _StandstillFinder:
 
     def _examine(self, graph: TrapGraph) -> None:
         """Looks for a trap that lacks a goal, and that no bound or limit explains."""
-        # Who claims nothing about deadlocks need not say that a server may be idle.
-        eager = self._list_eager(graph.machine)
         goals = list_goals(self._instance.spec)
-        goals = [goal for goal in goals if self._claim or not goal.is_restless or goal.process in eager]
         for goal in goals:
-            self._examine_goal(graph, goal, graph.list_runs(goal.state, goal.unchanged))
+            runs = graph.list_runs(goal.state, goal.unchanged)
+            if goal.is_restless and not self._claim:
+                runs = self._drop_idle(graph.machine, goal.process, runs)
+            self._examine_goal(graph, goal, runs)
         for goal in goals if self._instance.limits else ():
             if not goal.is_restless:
                 self._examine_goal(graph, goal, self._list_runs_beyond_limit(graph, goal))
         self._has_finished = True
 
-    def _list_eager(self, machine: Machine) -> set[Process]:
-        """The processes whose first wait is open at the start. They wait for something like a lock, not for work."""
-        spec, start = self._instance.spec, next(machine.each_initial())
-        possible = {runner.name for runner, _, _ in machine.successors(start)}
-        waits = ((process, wait) for process in spec.processes for wait in list_first_waits(spec, process))
-        blocking = ((process, wait.steps) for process, wait in waits if not wait.has_pause)
-        return {process for process, steps in blocking if any(s.name in possible and not may_idle(s) for s in steps)}
+    def _drop_idle(
+        self, machine: Machine, process: Process | None, runs: Iterator[list[State]]
+    ) -> Iterator[list[State]]:
+        """Who claims nothing about deadlocks need not say that a server may be idle, unless it waits for a lock."""
+        if process is None or (first := next(runs, None)) is None:
+            return
+        if process not in self._is_eager:
+            self._is_eager[process] = self._is_open_at_start(machine, process) or is_self_supplied(machine, process)
+        if self._is_eager[process]:
+            yield from chain([first], runs)
+
+    def _is_open_at_start(self, machine: Machine, process: Process) -> bool:
+        possible = {runner.name for runner, _, _ in machine.successors(next(machine.each_initial()))}
+        blocking = (wait for wait in list_first_waits(self._instance.spec, process) if not wait.has_pause)
+        return any(step.name in possible and not may_idle(step) for wait in blocking for step in wait.steps)
 
     def _explain_open(self, search: CheckResult, most: int) -> str:
         """Why a search that has found no stuck run does not show that there is none. Empty if it does."""

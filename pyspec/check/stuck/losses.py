@@ -110,6 +110,20 @@ def _is_user(spec: c.Spec, process: Process, var: c.Var, message: str | None) ->
     return any(action in writing for place in flow.reach(list_next(writing)) for action in flow.steps.get(place, ()))
 
 
+def is_self_supplied(machine: Machine, process: Process) -> bool:
+    """Whether a process can take what its first wait reads and give it back for ever, with no step of another.
+
+    await free; free = false; ...; free = true          # a lock, whoever has opened it first
+    await status == new; status = busy; status = old    # work, which somebody else must bring
+    """
+    spec = machine.instance.spec
+    steps = tuple(action for wait in list_first_waits(spec, process) for action in wait.steps)
+    awaited = variables_read(steps, {function.name: function for function in spec.functions})
+    shared = (var for var in spec.vars if var.name in awaited and var.kind in ("var", "field") and not var.control)
+    held = (SharedResource(var, (process,), None, False) for var in shared if _is_user(spec, process, var, None))
+    return any(TwinSearch(machine, resource).circling for resource in held)
+
+
 def _list_writes(action: c.Action, var: c.Var) -> list[c.Assign]:
     return [node for node in descendants(action.body) if isinstance(node, c.Assign) and node.var == var.name]
 
@@ -139,7 +153,7 @@ class TwinSearch:
         """Whether the trap of this state has a twin."""
         twins = self._by_data.get(self._read_data(trapped), [])
         if self._resource.is_passed_on:
-            return not self._circling.isdisjoint(twins)
+            return not self.circling.isdisjoint(twins)
         visited = self._list_places(self._reach([trapped], self._list_all))
         if not visited <= self._free_places:  # somebody does have it, as a leader has its lease
             return False
@@ -169,7 +183,7 @@ class TwinSearch:
         return self._list_places(state for state in self._states if self._read(state) == free)
 
     @cached_property
-    def _circling(self) -> set[State]:
+    def circling(self) -> set[State]:
         """The states on the cycles along which the users pass the token on."""
         states = list(self._states)
         numbers = {state: number for number, state in enumerate(states)}
