@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.check.plan import watching
 from pyspec.lang.desugar import watched_claims
 
 GATE = """const NEED: int = 2
@@ -222,10 +223,21 @@ def test_a_refinement_that_is_not_asked_for_has_no_claims(tmp_path: Path) -> Non
     assert list_false(check(path, only="few")) == []
 
 
+def test_a_small_model_affords_all_claims(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(watched_claims, "CHEAP_CLAIMS", 0)
+    abstract = gate(2, f"invariant few: knocks < 5\nlemma safe: {SAFE}")
+    right = check(write_chain(tmp_path, abstract, gate(2)))
+    assert list_claims(right, "skipped") == []
+    assert "the claims of p0" in list_claims(right, "checked")
+    wrong = check(write_chain(tmp_path, abstract.replace("knocks > 1", "knocks > 2"), gate(2)))
+    assert len(list_false(wrong)) == 1
+
+
 def test_costly_claims_are_left_out_only_with_the_usual_constants(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(watched_claims, "CHEAP_CLAIMS", 0)
+    monkeypatch.setattr(watching, "FEW_STATES", 3)
     abstract = gate(2, f"invariant few: knocks < 5\nlemma safe: {SAFE}")
     usual = check(write_chain(tmp_path, abstract, gate(2)))
     assert list_claims(usual, "skipped") == ["1 further claim of p0"]

@@ -34,6 +34,8 @@ FALSE_CLAIM = "U0804"
 #: file checks, only the sizes are new, and that is not worth a compilation.
 APART_STATES = 100_000
 USUAL_APART_STATES = 200
+#: A model of so many states is searched again for the claims that were left out for their cost: a second or two.
+FEW_STATES = 2_000
 #: A doubt lists no more steps of its run.
 MOST_STEPS = 30
 
@@ -99,6 +101,8 @@ class ClaimWatch:
         watched = _make_watched(ledger.instance) if passed else None
         if watched and not self._has_watched and not self._obstacle:
             self._search_again(ledger, watched, tuple(passed))
+        if watched and not self._obstacle and ledger.result.distinct <= FEW_STATES:
+            watched = self._search_unwatched(ledger, watched, tuple(passed))
         if ledger.options.guided and not self._has_watched:
             ledger.state(omitted=tuple(list_unwatched(ledger.instance, ledger.result)))
         if passed and watched is None:
@@ -122,6 +126,16 @@ class ClaimWatch:
         elif found.stopped_by:
             self._obstacle = NO_BUDGET_LEFT
             _pass_on_interrupt(ledger, found)
+
+    def _search_unwatched(self, ledger: SearchLedger, watched: Instance, names: tuple[str, ...]) -> Instance:
+        """Searches for the costly claims too. Returns the instance whose claims are then decided."""
+        if watched.recipe and any(claims.unwatched for claims in watched.watched):
+            with suppress(SpecError):
+                whole = replace(watched.recipe, watches_all=True).make()
+                self._search_again(ledger, whole, names)
+                watched = watched if self._obstacle else whole
+            self._obstacle = ""  # the first search stands
+        return watched
 
     def _record(self, ledger: SearchLedger, claims: WatchedClaims, interpret: InstanceSearch) -> None:
         if claims.problem:

@@ -6,6 +6,7 @@ and a false one violates the refinement (`check/plan/watching.py`).
 
 The dozens of invariants in the proof of a large protocol would make that search several times slower. So if the
 constants are those with which the abstract file is checked anyway, only its first guarantees are watched.
+The others get a second search if the model is small.
 """
 
 from __future__ import annotations
@@ -69,12 +70,14 @@ class WatchedClaims:
         )
 
 
-def watch_claims(spec: c.Spec, holds: HypothesisTest, demanded: Collection[str]) -> tuple[c.Spec, list[WatchedClaims]]:
+def watch_claims(
+    spec: c.Spec, holds: HypothesisTest, demanded: Collection[str], at_any_cost: bool
+) -> tuple[c.Spec, list[WatchedClaims]]:
     """The specification with the abstract claims in each refinement. Those of the `demanded` protocols are there."""
     watched = []
     for refines in list_claimed(spec):
         spec, claims, outcome = _map_chain(spec, refines, holds, demanded)
-        kept = _keep_affordable(claims, outcome.supporting) if outcome.is_usual else claims
+        kept = _keep_affordable(claims, outcome.supporting) if outcome.is_usual and not at_any_cost else claims
         mapped = tuple(dict.fromkeys(claim.name for claim in kept))
         unwatched = tuple(dict.fromkeys(claim.name for claim in claims if claim.name not in mapped))
         if kept:

@@ -143,6 +143,8 @@ class InstanceRecipe:
     load: Callable[[Source], core.Spec] | None = None
     #: Whether each refinement also demands the claims of its abstract protocol. See `check/plan/watching.py`.
     watches_claims: bool = field(default=False, kw_only=True)
+    #: With that, whether it also demands those that would slow a large search.
+    watches_all: bool = field(default=False, kw_only=True)
 
     @cached_property
     def watched(self) -> Instance:
@@ -193,7 +195,7 @@ class InstanceRecipe:
                 from pyspec.lang.desugar.watched_claims import watch_claims
 
                 demanded = {departure.other for departure in departures}
-                spec, watched = watch_claims(spec, partial(holds_in_model, make), demanded)
+                spec, watched = watch_claims(spec, partial(holds_in_model, make), demanded, self.watches_all)
                 make = Concretizer(spec, given, self.flaws, self.most_elements, shared)
             with phase("putting the sizes and constants into the specification"):
                 instance = _instantiate(make, block, self.flaws, self.searched)
