@@ -325,6 +325,46 @@ def test_an_added_action_must_keep_an_imported_scenario_impossible(write, tmp_pa
     assert [failure.name for failure in result.failures] == ["base.overshoot"] * code
 
 
+GATE = """protocol gate
+const KEYS: int = 1
+var opened: 0..KEYS = 0
+action open_:
+    when opened < KEYS
+    opened += 1
+scenario twice is impossible:
+    open_
+    open_
+model ci
+"""
+
+
+@pytest.mark.parametrize("rest", ["model ci: KEYS = 2", "action reset: opened = 0\nmodel ci\nmodel spare: KEYS = 2"])
+def test_an_imported_scenario_that_other_settings_make_possible_is_in_doubt(write, tmp_path, rest):
+    (tmp_path / "gate.pspec").write_text(GATE)
+    text = f"import gate\nreachable works: opened == 1\n{rest}"
+    result = check(write(text))
+    assert result.exit_code == 3
+    assert [failure.code for failure in result.failures] == ["U0805"]
+    assert check(write(paste(text, result.text))).exit_code == 0
+
+
+def test_an_imported_scenario_may_name_a_node_that_the_model_lacks(write, tmp_path):
+    scenario = "scenario alone is impossible:\n    ...\n    Node3.vote\n    Node3.vote\nmodel ci: Node = 3"
+    (tmp_path / "base.pspec").write_text(f"protocol base\n{ELECTION.partition('invariant')[0]}{scenario}")
+    assert check(tmp_path / "base.pspec").exit_code == 0
+    assert check(write("import base\nreachable votes: exists n in Node: n.voted == n\nmodel ci: Node = 2")).ok
+
+
+@pytest.mark.parametrize(("end", "code"), [("x == 1", 1), ("x == 3", 0)])
+@pytest.mark.parametrize("name", ["finished", "jammed"])
+def test_a_terminal_of_the_importer_only_adds_to_an_imported_deadlock_claim(write, tmp_path, name, end, code):
+    base = f"protocol base\n{COUNTER.partition('invariant')[0]}terminal finished: x == 2\ndeadlock free\n"
+    (tmp_path / "base.pspec").write_text(base)
+    result = check(write(f"import base\naction jam:\n    when x == 0\n    x = 3\nterminal {name}: {end}\nmodel ci"))
+    assert result.exit_code == code
+    assert [failure.name for failure in result.failures] == ["deadlock_free"] * code
+
+
 def test_a_count_down_from_a_bound_is_progress(write):
     text = "bound CHUNKS: int = 3\nvar left: 0..CHUNKS = CHUNKS\nfair action copy:\n    when left > 0\n    left -= 1\n"
     assert check(write(text + "liveness ends: eventually left == 0")).exit_code == 0

@@ -67,8 +67,9 @@ class UncitedClaims:
 
     def keep(self, header: s.Header, decls: Decls, cited: Collection[s.Decl], own: Decls) -> tuple[Decls, list[s.Decl]]:
         """The declarations of a protocol, and those among them to keep besides the ones that `own` has `cited`."""
-        # The importer's own `deadlock free` or `terminal` says where its runs may end.
-        keeps_deadlock = self.with_progress and not (claims_no_deadlock(own) or list_terminals(own))
+        # The importer's own `deadlock free` says where its runs may end. Its `terminal` alone only adds an end.
+        keeps_deadlock = self.with_progress and not claims_no_deadlock(own)
+        ends = list_terminals(decls) if keeps_deadlock else []
         refined_here = {d.other for d in own if isinstance(d, s.RefinesDecl)}
         files = frozenset(d.span.file for d in (header, *decls))
         renamed: list[s.Decl] = []
@@ -81,9 +82,12 @@ class UncitedClaims:
             if self.with_scenarios and isinstance(d, s.ScenarioDecl) and d.claim and d.model is None:
                 is_claim = d.claim.name == "impossible"
             renamed.append(self._keep_claim(header, d, files, d in cited) if is_claim else d)
-            if is_claim and d not in cited:
+            if isinstance(d, s.PropertyDecl) and d in ends and d not in cited:
+                renamed[-1] = replace(d, name=f"{header.name}.{d.name}")  # the importer may use the same name
                 kept.append(renamed[-1])
-        return tuple(renamed), [*kept, *(list_terminals(decls) if keeps_deadlock else ())]
+            elif is_claim and d not in cited:
+                kept.append(renamed[-1])
+        return tuple(renamed), kept
 
     def _keep_claim(self, header: s.Header, d: s.Decl, files: frozenset[str], is_cited: bool) -> s.Decl:
         (written,) = name_claims((d,))

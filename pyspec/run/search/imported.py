@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -27,6 +28,7 @@ from pyspec.model.instances.given import Given
 from pyspec.model.instances.hypotheses import holds_in_model
 from pyspec.model.instances.instance import choose_model
 from pyspec.model.traces.result import PropertyResult
+from pyspec.model.traces.text import trace_text
 from pyspec.model.traces.vacuity import VACUOUS
 from pyspec.run.search import sources
 
@@ -85,12 +87,12 @@ class ImportedClaims:
     def load(cls, spec: core.Spec, *, is_changed: bool = False) -> ImportedClaims:
         """Raises SpecError. The library's own models decide its progress, unless there are other settings or steps."""
         assert spec.with_uncited is not None
-        adds_steps = _adds_steps(spec)
-        with_progress = is_changed or adds_steps or _has_foreign_import(spec)
-        kinds = UncitedClaims(with_refinements=True, with_progress=with_progress, with_scenarios=adds_steps)
+        is_changed = is_changed or _adds_steps(spec)
+        with_progress = is_changed or _has_foreign_import(spec)
+        kinds = UncitedClaims(with_refinements=True, with_progress=with_progress, with_scenarios=is_changed)
         try:
             return cls._link(spec.with_uncited(kinds))
-        except SpecError:  # what the importer declares may clash with a mapping, or with a `terminal`
+        except SpecError:  # what the importer declares may clash with a mapping
             return cls._link(spec.with_uncited(UncitedClaims(with_refinements=False, with_progress=False)))
 
     @classmethod
@@ -108,16 +110,34 @@ class ImportedClaims:
         return any(holds_in_model(values, self.spec, type_region(region, self.names)) for region in regions)
 
 
-def _refute(spec: core.Spec, scenario: core.Scenario, decide: Decide) -> PropertyResult:
-    """The verdict on a scenario that is claimed to be impossible."""
-    from pyspec.check.scenario.scenarios import list_goals, run_scenario
+def _refute(recipe: InstanceRecipe, name: str, decide: Decide) -> PropertyResult:
+    """The verdict, in the model of the recipe, on a scenario that is claimed to be impossible."""
+    from pyspec.check.scenario.scenarios import choose_scenario_model, find_scenario, list_goals, run_scenario
 
+    model = recipe.model.name if recipe.spec.models else None
+    moved = replace(find_scenario(recipe.spec, name), model=model)
+    spec = replace(recipe, model=choose_scenario_model(recipe.spec, moved)).settle_edits()
+    scenario = replace(find_scenario(spec, name), model=model)
     run = run_scenario(spec, scenario, (), lambda product: decide(product, list_goals(product)))
     if run.outcome == "possible":
         return PropertyResult(scenario.name, "scenario", "violated", "counterexample", run.trace, scenario.span)
     if run.outcome == "impossible":
         return PropertyResult(scenario.name, "scenario", "holds", "exhaustive", None, scenario.span)
     return PropertyResult(scenario.name, "scenario", "unknown", "its search did not finish", None, scenario.span)
+
+
+def _doubt_scenario(ledger: Ledger, recipe: InstanceRecipe, claim: UncitedClaim, decide: Decide) -> None:
+    """Its file claims it of one model only. So if other settings may be what makes it possible, that is a doubt."""
+    with suppress(SpecError):  # it may name a node that this model lacks, and is then listed as skipped
+        found = _refute(recipe, claim.name, decide)
+        if found.verdict == "holds":
+            ledger.state(properties=(found,))
+        elif found.trace is not None:
+            message = f"the imported scenario {claim.full_name} is possible in this model"
+            hint = f"its file claims it to be impossible in its default model\n{trace_text(found.trace).rstrip()}"
+            remedy = Remedy(f"skip {claim.full_name}", model=recipe.model.name)
+            ledger.omit(claim.full_name, "it is possible in this model")
+            ledger.state(warnings=(Diagnostic(UNDECIDED, message, claim.span, hint, "unknown", remedy=remedy),))
 
 
 def add_imported_claims(
@@ -140,9 +160,15 @@ def add_imported_claims(
         denied = [claim for claim in claims if imported.is_denied(claim, recipe)]
         ledger.state(omitted=tuple(SkippedClaim(claim.full_name, DENIED, excused=True) for claim in denied))
         names = tuple(claim.name for claim in claims if claim not in denied)
-        scenarios = {scenario.name: scenario for scenario in imported.spec.scenarios if scenario.name in names}
-        if recipe.model == choose_model(recipe.spec, None) and not (recipe.overrides or recipe.flaws):
-            ledger.state(properties=tuple(_refute(imported.spec, one, decide) for one in scenarios.values()))
+        scenarios = {scenario.name for scenario in imported.spec.scenarios}.intersection(names)
+        with_scenarios = replace(recipe, spec=imported.spec)
+        for claim in claims if not (recipe.overrides or recipe.flaws) else ():
+            if claim.name not in scenarios:
+                continue
+            if recipe.model == choose_model(recipe.spec, None) and _adds_steps(recipe.spec):
+                ledger.state(properties=(_refute(with_scenarios, claim.name, decide),))
+            else:
+                _doubt_scenario(ledger, with_scenarios, claim, decide)
         if names := tuple(name for name in names if name not in scenarios):
             narrowed = narrow_forging(imported.spec, recipe.model, names, dict(recipe.overrides))
             found = ledger.charge(decide(replace(recipe, spec=narrowed, changes=(), load=None).make(), names))
