@@ -9,6 +9,7 @@ import pytest
 import pyspec
 from pyspec import run
 from pyspec.check import search
+from pyspec.check.plan import beyond
 from tests.run.small_specs import check, list_skipped, write
 
 COUNTER = "var x: 0..3 = 0\nfair action up:\n    when x < 3\n    x += 1\n"
@@ -64,6 +65,7 @@ def test_assertions_are_decided_after_an_expected_cycle_ends_a_search(tmp_path: 
 
 def test_evaluation_after_an_expected_cycle_is_listed(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(search, "FIRST_PAUSE", 100)
+    monkeypatch.setattr(beyond, "FOR_ERRORS", 200)
     path = write(tmp_path, STALLS.format(top=500).replace("    assert x < 500 - 1\n", ""))
     result = pyspec.load(path).check(engine="python")
     assert list_skipped(result) == {"evaluation beyond the expected violation": True}

@@ -365,6 +365,21 @@ def test_a_terminal_of_the_importer_only_adds_to_an_imported_deadlock_claim(writ
     assert [failure.name for failure in result.failures] == ["deadlock_free"] * code
 
 
+def test_an_expected_violation_hides_no_range_error(write):
+    text = "var x: 0..3 = 0\naction up: x += 1\ninvariant low: x < 1\nmodel ci: expect violated low"
+    assert check(write(text)).exit_code == 1
+    assert check(write(text.replace("x += 1", "x = 1"))).exit_code == 0
+
+
+@pytest.mark.parametrize("step", ["x += 1", "x = 2 * x + 1", "log += [x]; x = 1"])
+def test_a_model_may_be_infinite_beyond_an_expected_violation(write, step):
+    body = "".join(f"    {line}\n" for line in step.split("; "))
+    text = f"var x: int = 0\nvar log: seq[int] = []\naction up:\n{body}invariant low: x < 1\n"
+    result = check(write(text + "model ci: expect violated low"))
+    assert result.exit_code == 0
+    assert "evaluation beyond the expected violation" in result.text
+
+
 def test_a_count_down_from_a_bound_is_progress(write):
     text = "bound CHUNKS: int = 3\nvar left: 0..CHUNKS = CHUNKS\nfair action copy:\n    when left > 0\n    left -= 1\n"
     assert check(write(text + "liveness ends: eventually left == 0")).exit_code == 0

@@ -165,7 +165,9 @@ def test_every_option_that_is_not_known_to_be_neutral_is_in_the_key(name):
 
 def test_an_expected_violation_does_not_excuse_an_assertion(write, monkeypatch):
     text = LADDER.replace("invariant on_ladder: rung <= TOP\n", "") + "model ci: expect violated low\n"
-    assert claims(check(write(text)).skipped) == ["evaluation beyond the expected violation"]
+    assert claims(check(write(text)).skipped) == []
+    monkeypatch.setattr(beyond, "FOR_ERRORS", 10)
+    assert claims(check(write(text), cache=False).skipped) == ["evaluation beyond the expected violation"]
     assert check(write(text + "action look: assert rung < 15\n")).exit_code == 1
     assert check(write(text + "action look: assert rung < 99\n")).exit_code == 0
     monkeypatch.setattr(beyond, "BEYOND_EXPECTED", 10)

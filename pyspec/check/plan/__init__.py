@@ -92,7 +92,7 @@ def decide(
         ledger.search_own = watch = ClaimWatch(ledger.search_own)
     search_safety_first(ledger)
     if "the search beyond a violation" not in omit:
-        search_beyond(ledger, expected)
+        search_beyond(ledger, expected, engines.interpret)
     if is_timed(instance.spec):
         from pyspec.check.plan.between_ticks import decide_between_ticks
         from pyspec.check.plan.real_runs import withdraw_unreal_runs
