@@ -26,16 +26,16 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.settled import list_moot, list_settled
 from pyspec.model.traces.claim_parts import ClaimSplitter, Demand, with_value
 from pyspec.model.traces.result import CheckResult
-from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacuity
+from pyspec.model.traces.vacuity import VACUOUS, add_uncovered, warn_of_vacuity
 
-#: A place, what is wrong there, and a hint.
-Complaint = tuple[Span, str, str]
+#: A place, what is wrong there, and a hint. Unless it is about the whole claim, also the conjuncts around it.
+Complaint = tuple[Span, str, str] | tuple[Span, str, str, tuple[str, ...]]
 _STATED = ("invariant", "initially", "step", "reachable", "refines", *core.LIVENESS)
 _CHECK_NAMES = "check its names, primes, quantifiers and comparisons, and the sizes of the model"
 
 
 def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diagnostic]:
-    """At most one doubt for each property that holds, unless the result has one."""
+    """At most one doubt for each conjunct of a property that holds, unless the result has one."""
     written = instance.recipe.spec if instance.recipe else instance.spec
     if written.origin is not None:  # the types of a translation are inferred, often from these very claims
         return
@@ -45,15 +45,16 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
     settled = {omission.claim for omission in list_settled(instance)}
     holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
     critic = _ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
+    doubts = list(result.warnings)
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
             message = f"no model checks `{prop.name}`: their settings alone make it true"
             remedy = Remedy(f"skip {prop.name}", instance.model.name)
             hint = "add a model with other sizes or constants"
             yield Diagnostic("U0712", message, prop.span, hint, "unknown", claim=prop.name, remedy=remedy)
-        is_open = prop.name in holding - settled and not is_called_vacuous(prop, result.warnings)
-        if is_open and (complaint := next(critic.examine(prop), None)):
-            yield warn_of_vacuity(prop, *complaint)
+        if prop.name in holding - settled:
+            add_uncovered(doubts, (warn_of_vacuity(prop, *complaint) for complaint in critic.examine(prop)))
+    yield from doubts[len(result.warnings) :]
     if result.verdict == "holds" and result.limited and result.depth == 0:
         message = "this limit lets no run leave its initial state"
         hint = "a `limit` says which states to search, not at which to stop"
@@ -99,7 +100,7 @@ class _ClaimCritic:
             yield literal.span, "this literal decides it", "is it left over from an experiment?"
         demands = [part for part in self._splitter.split(prop) if isinstance(part, Demand)]
         for demand in demands:
-            yield from _examine_demand(demand)
+            yield from ((*complaint, demand.context.conjuncts) for complaint in _examine_demand(demand))
         # Beside variables that change, a fixed one may be meant as a constant, unless it is empty.
         named = variables_read(rewritten(as_written.body, self._hide_taken), self._functions)
         fixed = named if read.isdisjoint(self._varying) else (named & self._empty) - self._varying
@@ -140,7 +141,7 @@ def _is_empty(value: core.Expr | None) -> bool:
     return isinstance(value, core.Lit) and not value.value
 
 
-def _examine_demand(demand: Demand) -> Iterator[Complaint]:
+def _examine_demand(demand: Demand) -> Iterator[tuple[Span, str, str]]:
     predicate = demand.predicate
     if _cannot_fail(demand):
         yield predicate.span, f"this is {str(demand.wanted).lower()} whatever the protocol does", _CHECK_NAMES

@@ -50,6 +50,8 @@ class PartContext:
     shared: int | None = None
     #: Those conditions in the frames that only say that another alternative has not applied.
     fallbacks: tuple[core.Expr, ...] = ()
+    #: The places of the conjuncts and branches that lead here. Each is a claim by itself, and may have its own model.
+    conjuncts: tuple[str, ...] = ()
 
     @property
     def is_conditional(self) -> bool:
@@ -59,6 +61,13 @@ class PartContext:
     def within(self, frame: core.Quant | core.LetExpr | core.Op) -> PartContext:
         """The context below one more frame."""
         return replace(self, frames=(*self.frames, frame))
+
+    def enter(self, conjunct: core.Expr) -> PartContext:
+        """The context within a conjunct or a branch."""
+        span = conjunct.span
+        return replace(
+            self, conjuncts=(*self.conjuncts, f"{span.line}:{span.column}-{span.end_line}:{span.end_column}")
+        )
 
     def given(self, condition: core.Expr) -> PartContext:
         """The context in which a condition is true as well."""
@@ -164,11 +173,12 @@ class ClaimSplitter:
                 yield from self._walk(e.body, wanted, context.within(e))
             case core.IfExpr():
                 for value, branch, other in ((True, e.then, e.other), (False, e.other, e.then)):
+                    inner = aside.enter(branch)
                     if branch == core.Lit(BOOL, not wanted):  # only a violation takes this branch
-                        yield from self._walk(e.cond, not value, aside)
+                        yield from self._walk(e.cond, not value, inner)
                     elif other == core.Lit(BOOL, wanted):
-                        yield _premise(e.cond, value, aside)
-                    yield from self._walk(branch, wanted, aside.otherwise(with_value(e.cond, value)))
+                        yield _premise(e.cond, value, inner)
+                    yield from self._walk(branch, wanted, inner.otherwise(with_value(e.cond, value)))
             case core.Call() if self._is_written(e.name):
                 yield from self._walk(self._unfolder.inline(e), wanted, aside)
             case core.Op() if is_temporal(e):
@@ -188,7 +198,7 @@ class ClaimSplitter:
             sides[0] = (e.args[0], not wanted)
         if (e.op == "and") == wanted:  # each operand is a claim by itself
             for part, value in sides:
-                parts = self._walk(part, value, replace(context, shared=len(context.frames)))
+                parts = self._walk(part, value, replace(context.enter(part), shared=len(context.frames)))
                 # `not (p or q)` lists the cases of one bad thing, and a model need not come near each.
                 yield from (found for found in parts if wanted or isinstance(found, Demand))
             if context.is_conditional and not is_temporal(e) and not any(isinstance(part, core.Lit) for part in e.args):

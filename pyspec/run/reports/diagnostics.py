@@ -66,6 +66,8 @@ def to_json(diagnostic: Diagnostic) -> DiagnosticReport:
         ]
     if diagnostic.claim:
         report["claim"] = diagnostic.claim
+    if diagnostic.conjuncts:
+        report["conjuncts"] = list(diagnostic.conjuncts)
     if remedy := diagnostic.remedy:
         report["remedy"] = {"line": remedy.line, "model": remedy.model, "file": remedy.file}
     if diagnostic.cause:
@@ -93,6 +95,7 @@ def from_json(report: DiagnosticReport) -> Diagnostic:
         report["severity"],
         notes,
         claim=report.get("claim"),
+        conjuncts=tuple(report.get("conjuncts", ())),
         remedy=Remedy(**report["remedy"]) if "remedy" in report else None,
         cause=report.get("cause"),
     )

@@ -61,13 +61,23 @@ def _stands(doubt: DiagnosticReport, report: Report, of_file: Sequence[Report]) 
 
 
 def _tests(report: Report, doubt: DiagnosticReport) -> bool:
-    """Whether a search has put the part of a claim to the test that a doubt is about."""
+    """Whether a search has put the conjunct of a claim to the test that a doubt is about.
+
+    Any doubt about that conjunct counts. With two nodes nobody may lead, and with one all leaders are equal: the two
+    models have different doubts, and neither tests that there is only one leader.
+    """
     verdicts = {prop["name"]: prop["verdict"] for prop in report["properties"]}
     is_skipped = any(omission["claim"] == doubt["claim"] for omission in report.get("skipped", ()))
-    places = {(other.get("claim"), other["file"], other["line"], other["column"]) for other in list_doubts(report)}
-    is_vacuous = (doubt["claim"], doubt["file"], doubt["line"], doubt["column"]) in places
+    is_vacuous = any(_covers(other, doubt) for other in list_doubts(report) if other["code"] == VACUOUS)
     verdict = verdicts.get(doubt["claim"])
     return verdict == "violated" or (verdict == "holds" and not (is_skipped or is_vacuous))
+
+
+def _covers(outer: DiagnosticReport, inner: DiagnosticReport) -> bool:
+    """The same part may lie in other conjuncts, since the constants of a model can remove an `and` around it."""
+    is_same_part = (outer["file"], outer["line"], outer["column"]) == (inner["file"], inner["line"], inner["column"])
+    is_around = set(outer.get("conjuncts", ())) <= set(inner.get("conjuncts", ()))
+    return outer.get("claim") == inner["claim"] and (is_same_part or is_around)
 
 
 def _add_remedy(doubt: DiagnosticReport, report: Report) -> DiagnosticReport:

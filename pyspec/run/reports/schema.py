@@ -65,6 +65,7 @@ class DiagnosticReport(TypedDict):
     hint: str | None
     notes: NotRequired[list[NoteReport]]
     claim: NotRequired[str]
+    conjuncts: NotRequired[list[str]]
     remedy: NotRequired[RemedyReport]
     cause: NotRequired[Cause]
 
