@@ -154,6 +154,28 @@ def test_a_goal_that_no_sample_reaches_is_a_doubt(check, little_work):
     assert [failure.code for failure in check(text).failures] == ["U0811"]
 
 
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize(
+    ("claim", "codes"),
+    [
+        ("cells[0] > TOP + cells[1] implies cells[2] == 0", ["U0811"]),
+        ("not (cells[0] > TOP + cells[1] and cells[2] != 0)", ["U0811"]),
+        ("cells[0] > 0 implies cells[1] == cells[1]", ["U0811"]),
+        ("cells[0] > 0 implies cells[0] * cells[1] >= cells[1]", []),
+        ("cells[0] != 1 or cells[0] * cells[1] == cells[1]", []),
+    ],
+)
+def test_a_sample_must_put_its_claim_to_the_test(check, little_work, engine, claim, codes):
+    text = write_grid(f"invariant odd: {claim}").replace("model ci", "model ci: skip odd")
+    assert [failure.code for failure in check(text, engine).failures] == codes
+
+
+def test_a_sample_need_not_test_what_its_settings_switch_off(check, little_work):
+    belief = "flaw claims_low violates low\n"
+    belief += "guarantee step bounded: cells'[0] <= cells[0] + 1\ninvariant low: claims_low implies cells[0] < 2"
+    assert check(write_grid(belief)).ok
+
+
 def test_the_crash_is_tried_for_a_claim_of_another_model(check):
     text = VOTES.replace("Node = 3", "Node = 1, check begun") + "reachable begun: network.Vote != {}\n"
     assert [failure.code for failure in check(text + "model three: Node = 3\n").failures] == ["U0809"]

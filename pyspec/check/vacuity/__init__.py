@@ -4,5 +4,6 @@
 
 - `demands.py`: the parts that are true whatever the protocol does;
 - `unchanging.py`: the variables that keep their initial value;
+- `samples.py`: the claims that only a sample has checked;
 - `tableau.py`: whether a predicate can be true at all.
 """

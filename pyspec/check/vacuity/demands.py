@@ -44,7 +44,7 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
     holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
-    critic = _ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
+    critic = ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
     doubts = list(result.warnings)
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
@@ -73,8 +73,10 @@ def _is_always_settled(instance: Instance, name: str) -> bool:
     return not instance.overridden
 
 
-class _ClaimCritic:
-    def __init__(self, written: core.Spec, concrete: core.Spec, changes: ChangeFinder) -> None:
+class ClaimCritic:
+    """Judges the claims of an instance by their text, and by the `changes` of a search if there was one."""
+
+    def __init__(self, written: core.Spec, concrete: core.Spec, changes: ChangeFinder | None = None) -> None:
         self._splitter = ClaimSplitter(concrete.functions)
         # As written, since a constant or a flaw that is off may remove a prime or an assignment.
         self._written = {prop.name: prop for prop in written.properties}
@@ -84,6 +86,7 @@ class _ClaimCritic:
         self._empty = {var.name for var in written.vars if var.kind in ("var", "field") and _is_empty(var.init)}
 
     def examine(self, prop: core.Property) -> Iterator[Complaint]:
+        """All reasons why the property, or a part of it, cannot fail."""
         as_written = self._written.get(prop.name, prop)
         read = variables_read(as_written, self._functions)
         if not read:
@@ -108,7 +111,12 @@ class _ClaimCritic:
             yield prop.span, f"no action changes {', '.join(sorted(fixed))}", "is an assignment missing, or wrong?"
         # `not broken` says that nothing changes the flag, and so is tested.
         is_of_more = prop.kind == "refines" or not all(map(_pins_value, demands))
-        if prop.kind in ("invariant", "step", "refines") and is_of_more and self._changes.are_stuck(read):
+        if (
+            prop.kind in ("invariant", "step", "refines")
+            and is_of_more
+            and self._changes
+            and self._changes.are_stuck(read)
+        ):
             lack = f"no run changes {', '.join(sorted(read))}"
             yield prop.span, lack, "is the model too small, or a guard wrong?"
         nodes = descendants_through_calls(as_written, self._functions)

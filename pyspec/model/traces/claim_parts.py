@@ -30,7 +30,7 @@ from pyspec.lang.desugar.temporal import build_formula
 #: Where a predicate is evaluated: in the initial states, in all states, or on all steps.
 Moment = Literal["start", "state", "step"]
 NO_PREMISE = "the left side of this `implies` is never true"
-_MOMENTS: dict[str, Moment] = {"invariant": "state", "step": "step", "initially": "start"}
+MOMENTS: dict[str, Moment] = {"invariant": "state", "step": "step", "initially": "start"}
 
 
 @dataclass(frozen=True)
@@ -146,8 +146,8 @@ class ClaimSplitter:
 
     def split(self, prop: core.Property) -> Parts:
         """The parts of a property, from left to right. Lemmas, goals and refinements have none."""
-        if prop.kind in _MOMENTS and not prop.serves:  # an obligation of a rank is like a lemma
-            yield from self._walk(prop.body, True, PartContext(_MOMENTS[prop.kind], is_direct=prop.kind != "initially"))
+        if prop.kind in MOMENTS and not prop.serves:  # an obligation of a rank is like a lemma
+            yield from self._walk(prop.body, True, PartContext(MOMENTS[prop.kind], is_direct=prop.kind != "initially"))
         elif prop.kind in core.LIVENESS:
             context = PartContext("start")
             for name, of in prop.params:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import Diagnostic, Remedy
@@ -104,7 +105,7 @@ class _FurtherSearches:
                 for number, model in enumerate(others):
                     if not self._search_model(model, self._share(len(others) - number + bool(crashes), has_bounds)):
                         return self._further
-                self._doubt_goals(others)
+                self._doubt_samples(others)
                 for name in self._choose_crashing(others, has_bounds) if crashes else ():
                     if not self._add(self._try_crash(name, crashes, max(self._share(1, has_bounds), LEAST_SHARE))):
                         return self._further
@@ -131,16 +132,40 @@ class _FurtherSearches:
         self._untested -= _name_tested(report)
         return self._add(_describe_model(model.name, report))
 
-    def _doubt_goals(self, others: Sequence[core.Model]) -> None:
-        """A sample tests a claim about all states. A goal that it does not reach, it leaves open."""
+    def _doubt_samples(self, others: Sequence[core.Model]) -> None:
+        """For the claims that no complete search has: a sample must reach a goal, and put the others to the test."""
+        from pyspec.check.claims import claims_of
+        from pyspec.check.vacuity.samples import name_untested
+        from pyspec.model.instances.settled import list_settled
+
+        models = self._further["models"]
+        complete = (self._first, *(model["report"] for model in models if model["report"]))
+        decided = {claim["claim"] for report in complete for claim in report["checked"]}
+        claims = [prop for prop in claims_of(self.spec) if prop.name not in decided and prop.kind != "lemma"]
+        goals = {prop.name for prop in claims if prop.kind == "reachable"}
+        # Each open claim, with the samples that have it. A goal is open until it is reached.
+        sampled_in: dict[str, list[FurtherModelReport]] = {prop.name: [] for prop in claims}
         left_out = {model.name: model.left_out for model in others}
-        for goal in (prop for prop in self.spec.properties if prop.kind == "reachable" and prop.name in self._untested):
-            sampled = (model for model in self._further["models"] if model["report"] is None)
-            if model := next((model for model in sampled if goal.name not in left_out[model["name"]]), None):
-                message = f"no search has reached {goal.name}, and model {model['name']} was too large to finish"
+        for model in (model for model in models if model["report"] is None):
+            names = sampled_in.keys() - left_out[model["name"]]
+            if not names:
+                continue
+            request = replace(self._ask(), model=model["name"])
+            instance, _, _ = runner.prepare_search(request, self.spec)
+            names -= {omission.claim for omission in list_settled(instance)}
+            untested = name_untested(instance, names - goals, partial(self._rationed.sample_all, request))
+            untested |= names & goals & self._untested
+            for name in untested:
+                sampled_in[name].append(model)
+            for name in names - untested:
+                del sampled_in[name]
+        for prop in claims:
+            for model in sampled_in.get(prop.name, ()):
+                lack = f"reached {prop.name}" if prop.name in goals else f"put {prop.name} to the test"
+                message = f"no search has {lack}, and model {model['name']} was too large to finish"
                 hint = f"`-m {model['name']}` searches it to its end"
-                remedy = Remedy(f"skip {goal.name}", model["name"])
-                model["doubts"].append(to_json(Diagnostic("U0811", message, goal.span, hint, "unknown", remedy=remedy)))
+                remedy = Remedy(f"skip {prop.name}", model["name"])
+                model["doubts"].append(to_json(Diagnostic("U0811", message, prop.span, hint, "unknown", remedy=remedy)))
 
     def _choose_crashing(self, others: Sequence[core.Model], has_bounds: bool) -> Iterator[str | None]:
         """Each model while the work lasts. However little is left, each claim of safety gets one."""

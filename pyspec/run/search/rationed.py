@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base.interrupts import pass_on_interrupt
 from pyspec.check.costs import rate_compiling, rate_interpreting
 from pyspec.check.options import WORK_PER_SECOND
 from pyspec.model.instances.instance import choose_model
@@ -21,6 +22,8 @@ from pyspec.run.search.larger_hunt import has_compiler
 
 if TYPE_CHECKING:
     from pyspec.lang import core
+    from pyspec.model.instances.instance import Instance
+    from pyspec.model.traces.result import CheckResult
     from pyspec.run.reports.progress import ProgressLine
     from pyspec.run.reports.schema import Report
     from pyspec.run.search.request import Request
@@ -93,6 +96,19 @@ class RationedSearches:
         """The report of the interpreter, which may have seen only the first states. Raises SpecError."""
         per_state = rate_interpreting(self._spec)
         return self._exhaust(replace(request, engine="python"), int(work / per_state) + 1, per_state)
+
+    def sample_all(self, request: Request, instance: Instance) -> CheckResult:
+        """A sample that goes on until each property of a prepared instance is violated. Raises SpecError."""
+        names = tuple(prop.name for prop in instance.spec.properties)
+        request = replace(request, only=names, keep_going=True, symmetry=False, hunt=False)
+        if self._is_native:
+            request = replace(request, guided=True, max_work=int(MOST_SAMPLE * WORK_PER_SECOND), max_states=None)
+        else:
+            most = int(MOST_INTERPRETED / rate_interpreting(self._spec)) + 1
+            request = replace(request, engine="python", max_states=most)
+        result = runner.execute(request, instance, None)
+        pass_on_interrupt(result.stopped_by)
+        return result
 
     def _read_pinned_count(self, request: Request) -> int:
         expects = choose_model(self._spec, request.model).expects if runner.is_pristine(request) else ()
