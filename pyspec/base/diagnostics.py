@@ -49,7 +49,7 @@ class Diagnostic:
     overflow: Overflow | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: The property whose verdict is in doubt. If that verdict is taken back, so is the doubt.
     claim: str | None = field(default=None, compare=False, repr=False, kw_only=True)
-    #: For vacuity: the places of the conjuncts around the part in doubt, from the outside in. Empty for the whole claim.
+    #: For vacuity: the places of the conjuncts around the part in doubt. Empty for the whole claim.
     conjuncts: tuple[str, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     remedy: Remedy | None = field(default=None, compare=False, repr=False, kw_only=True)
     #: Tells apart the errors that share a released code.

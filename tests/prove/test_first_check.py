@@ -78,6 +78,7 @@ def test_a_doubt_of_the_check_is_one_of_the_proof(tmp_path: Path) -> None:
 
 def test_what_holds_only_because_a_flaw_is_off_is_not_called_proved(tmp_path: Path) -> None:
     belief = "invariant idle: claims_idle implies holder == none\nflaw claims_idle violates idle\n"
+    belief += "guarantee step grows: served <= served'\n"
     done = run.prove(write(tmp_path, belief + MODEL), threads=1)
     assert "idle" not in [claim.claim for claim in done.checked]
     assert "only the properties listed as checked" in done.text

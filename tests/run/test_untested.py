@@ -47,6 +47,10 @@ def list_codes(result):
     return sorted({failure.code for failure in result.failures})
 
 
+def list_remedies(result):
+    return [doubt["remedy"]["line"] for doubt in result.to_json()["doubts"]]
+
+
 @pytest.mark.parametrize(
     "claim",
     [
@@ -71,3 +75,58 @@ def test_a_larger_model_may_test_all_conjuncts(check):
 
 def test_each_conjunct_may_have_its_own_model(check):
     assert check(SIDES + "model ci\nmodel mirrored: LEFT = false").ok
+
+
+COUNTER = "var x: 0..2 = 0\naction up:\n    when x < 2\n    x += 1\n"
+BELIEF = "flaw claims_low violates low\n{}invariant low: claims_low implies x < 2\n"
+
+
+@pytest.mark.parametrize("others", ["", "invariant helps: x != 1 or x * x == x\n"])
+def test_a_guarantee_that_needs_a_flaw_to_be_off_is_unchecked(check, others):
+    text = COUNTER + others + BELIEF.format("guarantee ")
+    assert list_remedies(check(text)) == ["skip low"]
+    assert check(text + "model ci: skip low").ok
+
+
+def test_a_false_belief_may_stand_beside_the_guarantees(check):
+    assert check(COUNTER + "guarantee step rises: x' > x\n" + BELIEF.format("")).ok
+
+
+RECOVERY = """role Node:
+    data: bool = false
+    stable acked: bool = false
+    after crash:
+        when {}
+        data = acked
+    action write:
+        data = true
+        acked = true
+invariant durable: all n in Node: n.acked implies n.data
+model ci: Node = 1, """
+
+
+@pytest.mark.parametrize("budget", ["crashes", "Node.crashes"])
+def test_a_budget_of_crashes_that_none_uses_is_a_doubt(check, budget):
+    never = RECOVERY.format("data")
+    assert list_remedies(check(f"{never}{budget} <= 1")) == [f"{budget} <= 0"]
+    assert check(f"{never}{budget} <= 0").ok
+    assert check(f"{RECOVERY.format('acked')}{budget} <= 1").ok
+
+
+COMMIT = "const AT: int = 3\naction commit(k: 0..1):\n    when x == AT\n    assert x > k\n"
+
+
+def test_an_assertion_in_an_action_that_never_fires_is_a_doubt(check):
+    result = check(COUNTER + COMMIT)
+    assert list_codes(result) == ["U0801"]
+    assert [claim["claim"] for claim in result.to_json()["checked"]] == ["evaluation"]
+    assert check(COUNTER + COMMIT + list_remedies(result)[0]).ok
+
+
+def test_another_model_may_reach_an_assertion(check):
+    assert check(COUNTER + COMMIT + "model ci\nmodel early: AT = 2").ok
+
+
+@pytest.mark.parametrize("body", ["when x == 3\n    assert false", "assert x * x < 5\n    when x == 3"])
+def test_an_assertion_may_be_tested_although_its_action_never_fires(check, body):
+    assert check(f"{COUNTER}action commit:\n    {body}").ok

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.source import Span
+from pyspec.check.vacuity.idle import doubt_idle_assertions, doubt_idle_crashes
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
 from pyspec.check.vacuity.unchanging import ChangeFinder, list_varying
 from pyspec.lang import core
@@ -43,18 +44,23 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
     if any(prop.kind == "deadlock_free" and prop.name in holding for prop in result.properties):
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
-    holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
+    helpers = {prop.name for prop in written.properties if prop.is_helper}
+    moot = {omission.claim for omission in list_moot(written, instance.flaws)}
+    holding -= helpers & moot  # beside its guarantees, a file may record a false belief, which a flaw tests
     critic = ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
     doubts = list(result.warnings)
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
             message = f"no model checks `{prop.name}`: their settings alone make it true"
             remedy = Remedy(f"skip {prop.name}", instance.model.name)
-            hint = "add a model with other sizes or constants"
+            hint = "only a flaw can break it" if prop.name in moot else "add a model with other sizes or constants"
             yield Diagnostic("U0712", message, prop.span, hint, "unknown", claim=prop.name, remedy=remedy)
         if prop.name in holding - settled:
             add_uncovered(doubts, (warn_of_vacuity(prop, *complaint) for complaint in critic.examine(prop)))
     yield from doubts[len(result.warnings) :]
+    if result.verdict == "holds" and result.idle_actions:
+        yield from doubt_idle_assertions(instance, written, result.idle_actions)
+        yield from doubt_idle_crashes(instance, result.idle_actions)
     if result.verdict == "holds" and result.limited and result.depth == 0:
         message = "this limit lets no run leave its initial state"
         hint = "a `limit` says which states to search, not at which to stop"

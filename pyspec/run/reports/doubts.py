@@ -66,11 +66,10 @@ def _tests(report: Report, doubt: DiagnosticReport) -> bool:
     Any doubt about that conjunct counts. With two nodes nobody may lead, and with one all leaders are equal: the two
     models have different doubts, and neither tests that there is only one leader.
     """
-    verdicts = {prop["name"]: prop["verdict"] for prop in report["properties"]}
-    is_skipped = any(omission["claim"] == doubt["claim"] for omission in report.get("skipped", ()))
+    is_checked = any(one["claim"] == doubt["claim"] and one["evidence"] != "sampled" for one in report["checked"])
     is_vacuous = any(_covers(other, doubt) for other in list_doubts(report) if other["code"] == VACUOUS)
-    verdict = verdicts.get(doubt["claim"])
-    return verdict == "violated" or (verdict == "holds" and not (is_skipped or is_vacuous))
+    is_violated = any(prop["name"] == doubt["claim"] and prop["verdict"] == "violated" for prop in report["properties"])
+    return is_violated or (is_checked and not is_vacuous)
 
 
 def _covers(outer: DiagnosticReport, inner: DiagnosticReport) -> bool:
