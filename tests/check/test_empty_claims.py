@@ -56,6 +56,8 @@ SLIPS = {
     "empty_by_state": "invariant it: all i in <<0~2>>..len(log) - 1: log[i].ticket == i + 1",
     "empty_count": "invariant it: count(n in Node where n.phase == <<inside~broken>>) <= 1",
     "empty_subset": "invariant it: {n for n in Node if n.phase == <<inside~broken>>} <= set(log)",
+    "disjoint_from_empty": "invariant it: {n for n in Node if n.phase == <<inside~broken>>} & served == {}",
+    "both_sides_false": EACH + "(n.phase == <<inside~broken>>) == (owner == n and n.ticket > <<0~len(log)>>)",
     "count_by_size": "invariant it: count(n in Node where n.phase == inside) <= <<1~2>>",
     "count_of_one_value": "invariant it: len({n<<~.phase>> for n in Node if n.phase == inside}) <= 1",
     "never_raised": "var top: 0..2 = 0\naction note: top = <<max~min>>(top, entries)\ninvariant it: top <= entries",

@@ -184,7 +184,7 @@ class ClaimSplitter:
             case core.Op() if is_temporal(e):
                 yield from self._temporal(e, wanted, aside)
             case _:
-                yield from _list_bounded_sets(e, wanted, aside)
+                yield from _list_hidden_premises(e, wanted, aside)
                 yield Demand(aside, e, wanted)
 
     def _is_written(self, name: str) -> bool:
@@ -291,18 +291,28 @@ def _is_inhabited(domain: core.Expr) -> bool:
     return isinstance(domain, core.Domain)
 
 
-def _list_bounded_sets(e: core.Expr, wanted: bool, context: PartContext) -> Parts:
-    """`S <= T` and `len(S) <= 1` are claims about the elements of S, as a quantifier is. `len(S) < 1` denies them."""
+def _list_hidden_premises(e: core.Expr, wanted: bool, context: PartContext) -> Parts:
+    """`S <= T`, `len(S) <= 1` and `S & T == {}` are claims about elements, as a quantifier is.
+
+    `len(S) < 1` denies them instead. Between conditions, `p == q` says that `p implies q`.
+    """
+    # `S <= S'` may be about a set that only the last step fills, and `p' == p` about a flag that stays false.
+    if not wanted or context.moment == "step":
+        return
+    sets: Sequence[core.Expr] = ()
     match e:
         case core.Op(op="set.subset", args=(items, _)):
-            pass
-        case core.Op(op="le", args=(core.Op(op="set.size", args=(items,)), core.Lit(value=int(most)))) if most > 0:
-            pass
-        case core.Op(op="lt", args=(core.Op(op="set.size", args=(items,)), core.Lit(value=int(most)))) if most > 1:
-            pass
-        case _:
-            return
-    # `S <= S'` may be about a set that only the last step fills.
-    if wanted and context.moment != "step" and not _is_inhabited(items):
-        has_element = core.Quant(BOOL, "exists", core.Binder("item"), items, TRUE, span=items.span)
-        yield Occasion(context, has_element, items.span, "this set is always empty")
+            sets = (items,)
+        case core.Op(op="le", args=(core.Op(op="set.size", args=sizes), core.Lit(value=int(most)))) if most > 0:
+            sets = sizes
+        case core.Op(op="lt", args=(core.Op(op="set.size", args=sizes), core.Lit(value=int(most)))) if most > 1:
+            sets = sizes
+        case core.Op(op="eq", args=(core.Op(op="set.inter", args=sides), other)) if _is_nothing(other):
+            sets = sides
+        case core.Op(op="eq", args=(left, right)) if left.type == right.type == BOOL:
+            if not isinstance(left, core.Lit) and not isinstance(right, core.Lit):
+                yield _premise(left, True, context)
+    for items in sets:
+        if not _is_inhabited(items):
+            has_element = core.Quant(BOOL, "exists", core.Binder("item"), items, TRUE, span=items.span)
+            yield Occasion(context, has_element, items.span, "this set is always empty")
