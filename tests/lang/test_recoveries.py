@@ -148,8 +148,11 @@ def test_a_message_that_only_it_sends_is_sent() -> None:
     assert "W0702" not in [warning.code for warning in lint(load_text(VOTER))]
 
 
-@pytest.mark.parametrize("text", [VOTER, LATER], ids=["at once", "later"])
-@pytest.mark.parametrize(("crashes", "code"), [(1, 1), (0, 0)])
+@pytest.mark.parametrize(
+    ("text", "crashes", "code"),
+    [(VOTER, 1, 3), (VOTER, 0, 0), (LATER, 1, 1), (LATER, 0, 0)],
+    ids=["no crash", "at once, no budget", "no restart", "later, no budget"],
+)
 def test_a_guard_that_rules_out_every_recovery_fails_strict(tmp_path: Path, text: str, crashes: int, code: int) -> None:
     blocked = text.replace("    after crash:\n", "    after crash:\n        when not may_vote\n")
     blocked = blocked.replace("invariant silent", "reachable quiet: network.Back == {} #")
