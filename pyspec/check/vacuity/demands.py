@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from pyspec.base.diagnostics import Diagnostic, Remedy, SpecError
 from pyspec.base.source import Span
+from pyspec.check.vacuity.idle import doubt_idle_assertions, doubt_idle_crashes
 from pyspec.check.vacuity.tableau import find_bounds, find_stored_type, is_impossible
 from pyspec.check.vacuity.unchanging import ChangeFinder, list_varying
 from pyspec.lang import core
@@ -26,16 +27,16 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.instances.settled import list_moot, list_settled
 from pyspec.model.traces.claim_parts import ClaimSplitter, Demand, with_value
 from pyspec.model.traces.result import CheckResult
-from pyspec.model.traces.vacuity import VACUOUS, is_called_vacuous, warn_of_vacuity
+from pyspec.model.traces.vacuity import VACUOUS, add_uncovered, warn_of_vacuity
 
-#: A place, what is wrong there, and a hint.
-Complaint = tuple[Span, str, str]
+#: A place, what is wrong there, and a hint. Unless it is about the whole claim, also the conjuncts around it.
+Complaint = tuple[Span, str, str] | tuple[Span, str, str, tuple[str, ...]]
 _STATED = ("invariant", "initially", "step", "reachable", "refines", *core.LIVENESS)
 _CHECK_NAMES = "check its names, primes, quantifiers and comparisons, and the sizes of the model"
 
 
 def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diagnostic]:
-    """At most one doubt for each property that holds, unless the result has one."""
+    """At most one doubt for each conjunct of a property that holds, unless the result has one."""
     written = instance.recipe.spec if instance.recipe else instance.spec
     if written.origin is not None:  # the types of a translation are inferred, often from these very claims
         return
@@ -43,17 +44,23 @@ def doubt_empty_claims(instance: Instance, result: CheckResult) -> Iterator[Diag
     if any(prop.kind == "deadlock_free" and prop.name in holding for prop in result.properties):
         holding |= {prop.name for prop in instance.spec.properties if prop.kind == "terminal"}
     settled = {omission.claim for omission in list_settled(instance)}
-    holding -= {omission.claim for omission in list_moot(written, instance.flaws)}  # their flaws test these
-    critic = _ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
+    helpers = {prop.name for prop in written.properties if prop.is_helper}
+    moot = {omission.claim for omission in list_moot(written, instance.flaws)}
+    holding -= helpers & moot  # beside its guarantees, a file may record a false belief, which a flaw tests
+    critic = ClaimCritic(written, instance.spec, ChangeFinder(instance, result))
+    doubts = list(result.warnings)
     for prop in instance.spec.properties:
         if prop.name in holding & settled and _is_always_settled(instance, prop.name):
             message = f"no model checks `{prop.name}`: their settings alone make it true"
             remedy = Remedy(f"skip {prop.name}", instance.model.name)
-            hint = "add a model with other sizes or constants"
+            hint = "only a flaw can break it" if prop.name in moot else "add a model with other sizes or constants"
             yield Diagnostic("U0712", message, prop.span, hint, "unknown", claim=prop.name, remedy=remedy)
-        is_open = prop.name in holding - settled and not is_called_vacuous(prop, result.warnings)
-        if is_open and (complaint := next(critic.examine(prop), None)):
-            yield warn_of_vacuity(prop, *complaint)
+        if prop.name in holding - settled:
+            add_uncovered(doubts, (warn_of_vacuity(prop, *complaint) for complaint in critic.examine(prop)))
+    yield from doubts[len(result.warnings) :]
+    if result.verdict == "holds" and result.idle_actions:
+        yield from doubt_idle_assertions(instance, written, result.idle_actions)
+        yield from doubt_idle_crashes(instance, result.idle_actions)
     if result.verdict == "holds" and result.limited and result.depth == 0:
         message = "this limit lets no run leave its initial state"
         hint = "a `limit` says which states to search, not at which to stop"
@@ -72,8 +79,10 @@ def _is_always_settled(instance: Instance, name: str) -> bool:
     return not instance.overridden
 
 
-class _ClaimCritic:
-    def __init__(self, written: core.Spec, concrete: core.Spec, changes: ChangeFinder) -> None:
+class ClaimCritic:
+    """Judges the claims of an instance by their text, and by the `changes` of a search if there was one."""
+
+    def __init__(self, written: core.Spec, concrete: core.Spec, changes: ChangeFinder | None = None) -> None:
         self._splitter = ClaimSplitter(concrete.functions)
         # As written, since a constant or a flaw that is off may remove a prime or an assignment.
         self._written = {prop.name: prop for prop in written.properties}
@@ -83,6 +92,7 @@ class _ClaimCritic:
         self._empty = {var.name for var in written.vars if var.kind in ("var", "field") and _is_empty(var.init)}
 
     def examine(self, prop: core.Property) -> Iterator[Complaint]:
+        """All reasons why the property, or a part of it, cannot fail."""
         as_written = self._written.get(prop.name, prop)
         read = variables_read(as_written, self._functions)
         if not read:
@@ -99,7 +109,7 @@ class _ClaimCritic:
             yield literal.span, "this literal decides it", "is it left over from an experiment?"
         demands = [part for part in self._splitter.split(prop) if isinstance(part, Demand)]
         for demand in demands:
-            yield from _examine_demand(demand)
+            yield from ((*complaint, demand.context.conjuncts) for complaint in _examine_demand(demand))
         # Beside variables that change, a fixed one may be meant as a constant, unless it is empty.
         named = variables_read(rewritten(as_written.body, self._hide_taken), self._functions)
         fixed = named if read.isdisjoint(self._varying) else (named & self._empty) - self._varying
@@ -107,7 +117,12 @@ class _ClaimCritic:
             yield prop.span, f"no action changes {', '.join(sorted(fixed))}", "is an assignment missing, or wrong?"
         # `not broken` says that nothing changes the flag, and so is tested.
         is_of_more = prop.kind == "refines" or not all(map(_pins_value, demands))
-        if prop.kind in ("invariant", "step", "refines") and is_of_more and self._changes.are_stuck(read):
+        if (
+            prop.kind in ("invariant", "step", "refines")
+            and is_of_more
+            and self._changes
+            and self._changes.are_stuck(read)
+        ):
             lack = f"no run changes {', '.join(sorted(read))}"
             yield prop.span, lack, "is the model too small, or a guard wrong?"
         nodes = descendants_through_calls(as_written, self._functions)
@@ -140,7 +155,7 @@ def _is_empty(value: core.Expr | None) -> bool:
     return isinstance(value, core.Lit) and not value.value
 
 
-def _examine_demand(demand: Demand) -> Iterator[Complaint]:
+def _examine_demand(demand: Demand) -> Iterator[tuple[Span, str, str]]:
     predicate = demand.predicate
     if _cannot_fail(demand):
         yield predicate.span, f"this is {str(demand.wanted).lower()} whatever the protocol does", _CHECK_NAMES

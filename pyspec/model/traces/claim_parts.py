@@ -30,7 +30,7 @@ from pyspec.lang.desugar.temporal import build_formula
 #: Where a predicate is evaluated: in the initial states, in all states, or on all steps.
 Moment = Literal["start", "state", "step"]
 NO_PREMISE = "the left side of this `implies` is never true"
-_MOMENTS: dict[str, Moment] = {"invariant": "state", "step": "step", "initially": "start"}
+MOMENTS: dict[str, Moment] = {"invariant": "state", "step": "step", "initially": "start"}
 
 
 @dataclass(frozen=True)
@@ -50,6 +50,8 @@ class PartContext:
     shared: int | None = None
     #: Those conditions in the frames that only say that another alternative has not applied.
     fallbacks: tuple[core.Expr, ...] = ()
+    #: The places of the conjuncts and branches that lead here. Each is a claim by itself, and may have its own model.
+    conjuncts: tuple[str, ...] = ()
 
     @property
     def is_conditional(self) -> bool:
@@ -59,6 +61,13 @@ class PartContext:
     def within(self, frame: core.Quant | core.LetExpr | core.Op) -> PartContext:
         """The context below one more frame."""
         return replace(self, frames=(*self.frames, frame))
+
+    def enter(self, conjunct: core.Expr) -> PartContext:
+        """The context within a conjunct or a branch."""
+        span = conjunct.span
+        return replace(
+            self, conjuncts=(*self.conjuncts, f"{span.line}:{span.column}-{span.end_line}:{span.end_column}")
+        )
 
     def given(self, condition: core.Expr) -> PartContext:
         """The context in which a condition is true as well."""
@@ -137,8 +146,8 @@ class ClaimSplitter:
 
     def split(self, prop: core.Property) -> Parts:
         """The parts of a property, from left to right. Lemmas, goals and refinements have none."""
-        if prop.kind in _MOMENTS and not prop.serves:  # an obligation of a rank is like a lemma
-            yield from self._walk(prop.body, True, PartContext(_MOMENTS[prop.kind], is_direct=prop.kind != "initially"))
+        if prop.kind in MOMENTS and not prop.serves:  # an obligation of a rank is like a lemma
+            yield from self._walk(prop.body, True, PartContext(MOMENTS[prop.kind], is_direct=prop.kind != "initially"))
         elif prop.kind in core.LIVENESS:
             context = PartContext("start")
             for name, of in prop.params:
@@ -164,17 +173,18 @@ class ClaimSplitter:
                 yield from self._walk(e.body, wanted, context.within(e))
             case core.IfExpr():
                 for value, branch, other in ((True, e.then, e.other), (False, e.other, e.then)):
+                    inner = aside.enter(branch)
                     if branch == core.Lit(BOOL, not wanted):  # only a violation takes this branch
-                        yield from self._walk(e.cond, not value, aside)
+                        yield from self._walk(e.cond, not value, inner)
                     elif other == core.Lit(BOOL, wanted):
-                        yield _premise(e.cond, value, aside)
-                    yield from self._walk(branch, wanted, aside.otherwise(with_value(e.cond, value)))
+                        yield _premise(e.cond, value, inner)
+                    yield from self._walk(branch, wanted, inner.otherwise(with_value(e.cond, value)))
             case core.Call() if self._is_written(e.name):
                 yield from self._walk(self._unfolder.inline(e), wanted, aside)
             case core.Op() if is_temporal(e):
                 yield from self._temporal(e, wanted, aside)
             case _:
-                yield from _list_bounded_sets(e, wanted, aside)
+                yield from _list_hidden_premises(e, wanted, aside)
                 yield Demand(aside, e, wanted)
 
     def _is_written(self, name: str) -> bool:
@@ -188,7 +198,7 @@ class ClaimSplitter:
             sides[0] = (e.args[0], not wanted)
         if (e.op == "and") == wanted:  # each operand is a claim by itself
             for part, value in sides:
-                parts = self._walk(part, value, replace(context, shared=len(context.frames)))
+                parts = self._walk(part, value, replace(context.enter(part), shared=len(context.frames)))
                 # `not (p or q)` lists the cases of one bad thing, and a model need not come near each.
                 yield from (found for found in parts if wanted or isinstance(found, Demand))
             if context.is_conditional and not is_temporal(e) and not any(isinstance(part, core.Lit) for part in e.args):
@@ -281,18 +291,28 @@ def _is_inhabited(domain: core.Expr) -> bool:
     return isinstance(domain, core.Domain)
 
 
-def _list_bounded_sets(e: core.Expr, wanted: bool, context: PartContext) -> Parts:
-    """`S <= T` and `len(S) <= 1` are claims about the elements of S, as a quantifier is. `len(S) < 1` denies them."""
+def _list_hidden_premises(e: core.Expr, wanted: bool, context: PartContext) -> Parts:
+    """`S <= T`, `len(S) <= 1` and `S & T == {}` are claims about elements, as a quantifier is.
+
+    `len(S) < 1` denies them instead. Between conditions, `p == q` says that `p implies q`.
+    """
+    # `S <= S'` may be about a set that only the last step fills, and `p' == p` about a flag that stays false.
+    if not wanted or context.moment == "step":
+        return
+    sets: Sequence[core.Expr] = ()
     match e:
         case core.Op(op="set.subset", args=(items, _)):
-            pass
-        case core.Op(op="le", args=(core.Op(op="set.size", args=(items,)), core.Lit(value=int(most)))) if most > 0:
-            pass
-        case core.Op(op="lt", args=(core.Op(op="set.size", args=(items,)), core.Lit(value=int(most)))) if most > 1:
-            pass
-        case _:
-            return
-    # `S <= S'` may be about a set that only the last step fills.
-    if wanted and context.moment != "step" and not _is_inhabited(items):
-        has_element = core.Quant(BOOL, "exists", core.Binder("item"), items, TRUE, span=items.span)
-        yield Occasion(context, has_element, items.span, "this set is always empty")
+            sets = (items,)
+        case core.Op(op="le", args=(core.Op(op="set.size", args=sizes), core.Lit(value=int(most)))) if most > 0:
+            sets = sizes
+        case core.Op(op="lt", args=(core.Op(op="set.size", args=sizes), core.Lit(value=int(most)))) if most > 1:
+            sets = sizes
+        case core.Op(op="eq", args=(core.Op(op="set.inter", args=sides), other)) if _is_nothing(other):
+            sets = sides
+        case core.Op(op="eq", args=(left, right)) if left.type == right.type == BOOL:
+            if not isinstance(left, core.Lit) and not isinstance(right, core.Lit):
+                yield _premise(left, True, context)
+    for items in sets:
+        if not _is_inhabited(items):
+            has_element = core.Quant(BOOL, "exists", core.Binder("item"), items, TRUE, span=items.span)
+            yield Occasion(context, has_element, items.span, "this set is always empty")
