@@ -86,6 +86,24 @@ def test_a_further_model_may_expect_its_violation(check):
     assert [row["verdict"] for row in result.to_json()["further"]] == ["as expected"]
 
 
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_further_model_may_be_too_large_beyond_its_expected_violation(check, engine):
+    text = """protocol counters
+const MOST: int = 1
+var a, b, c: 0..MOST = 0
+action count_a: a = min(a + 1, MOST)
+action count_b: b = min(b + 1, MOST)
+action count_c: c = min(c + 1, MOST)
+invariant small: a < 2
+step grows: b' >= b
+model ci: MOST = 1
+model large: MOST = 1000, expect violated small
+"""
+    result = check(text, engine)
+    assert result.ok, result.text
+    assert result.to_json()["further"][0]["evidence"] != "exhaustive"
+
+
 def test_the_counts_of_a_further_model_are_compared(check):
     result = check(VOTES + "model two: Node = 2, crashes <= 0, expect 1 states\n")
     assert result.text.splitlines()[-1] == "failed: an expectation is not met, in model two"

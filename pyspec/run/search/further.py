@@ -257,7 +257,7 @@ def _describe_model(name: str, report: Report) -> FurtherModelReport:
     counts = is_decided(report)
     return {
         "name": name,
-        "evidence": "sampled" if report.get("guided") else "bounded" if report["stopped_by"] else "exhaustive",
+        "evidence": "sampled" if report.get("guided") else "bounded" if report["stopped_by"] or not counts else "exhaustive",
         "distinct": report["distinct"],
         "report": report if counts else None,
         # A part of the states cannot show that a claim is vacuous.

@@ -48,8 +48,11 @@ def is_decided(report: Report) -> bool:
     """Whether a search has found a failure, or has seen all that its model has."""
     if has_too_many_sets(report):
         return False
-    is_cut_short = report["stopped_by"] or report.get("guided")
-    return exit_code({**report, "expectations": []} if is_cut_short else report) == exits.FAILED or not is_cut_short
+    # Beyond an expected violation, only an open property shows that the budget ran out.
+    is_open = any(prop["verdict"] == "incomplete" for prop in report["properties"])
+    if not (report["stopped_by"] or report.get("guided") or is_open):
+        return True
+    return exit_code({**report, "expectations": [one for one in report["expectations"] if one["met"]]}) == exits.FAILED
 
 
 class RationedSearches:
